@@ -125,7 +125,10 @@ function resolveFromMembers(parsed: Parsed, terminal: boolean): Resolved<GroupNo
 
 /** `http://db4:5000` → `db4-5000`, which differs from the names of other new nodes. */
 function nameAfter(address: string): string {
-  return address.slice("http://".length).replace(/[^\w.-]+/g, "-").slice(-64);
+  return address
+    .slice("http://".length)
+    .replace(/[^\w.-]+/g, "-")
+    .slice(-64);
 }
 
 /** The cluster parameters apply only if this is the first worker and the controller sets none. */

@@ -206,7 +206,9 @@ export class Node {
     return this.builds.upgraded;
   }
 
-  /** Whether its group has dropped this node. Every request asks, so the cheap checks come first. */
+  /**
+   * Whether its group has dropped this node. Every request asks, so the cheap checks come first.
+   */
   get removed(): boolean {
     if (this.settings.role === "worker") return false;
     const { leader, follower, roster } = this.group;

@@ -38,7 +38,13 @@ export function serveGroupNode(
       const forward = createForward(node, parts.network);
       const anyKey = createForwardingService(node, { forward, clock: systemClock });
       const overTls = configured.security.tls.TLS_CERT !== undefined;
-      const membership = new MembershipCheck({ ...parts, node, clock: systemClock, logger, overTls });
+      const membership = new MembershipCheck({
+        ...parts,
+        node,
+        clock: systemClock,
+        logger,
+        overTls,
+      });
       return {
         node,
         here: anyKey.here,

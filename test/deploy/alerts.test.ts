@@ -206,6 +206,19 @@ describe("alerts of a group with a fixed leader", () => {
     await expectAlerts([{ scrape: both, minutes: 1 }], ["WritesRefused"]);
   });
 
+  const minor = { alerts: ["NodeDown", "FollowerBehind"] };
+  scenario("whose read-only member is down", minor, async (expectAlerts) => {
+    const urls = newUrls(2);
+    const [leader = "", address = ""] = urls;
+    const [, distant] = await Promise.all([start(leader, {}), start(address, { ROLE: "follower" })]);
+    await untilReady([leader]);
+    await call("POST", `${leader}/members`, { address, readOnly: true });
+    await untilReady(urls);
+    await kill(distant);
+    await untilMetric(leader, /^kvnode_follower_connected\{.*\} 0/m);
+    await expectAlerts([{ scrape: await scrape(urls), minutes: 20 }], minor.alerts);
+  });
+
   const lost = { alerts: ["NobodyLeads", "PossibleLoss"] };
   scenario("after a forced election", lost, async (expectAlerts) => {
     const urls = newUrls(2);

@@ -1,12 +1,17 @@
 /** The routes under `/members`, on a real group without automatic failover. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { MemberStatus } from "../../src/api/members.ts";
-import type { HttpParts } from "../../src/http/parts.ts";
 import { refusal } from "../../src/base/errors.ts";
 import { createMemberForwarding } from "../../src/http/forwarding/member-forwarding.ts";
+import type { HttpParts } from "../../src/http/parts.ts";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
-import { type HttpGroup, type HttpNode, startHttpGroup, startHttpNode } from "../support/http-group.ts";
+import {
+  type HttpGroup,
+  type HttpNode,
+  startHttpGroup,
+  startHttpNode,
+} from "../support/http-group.ts";
 import { ApiDocument } from "../support/openapi.ts";
 import { startScriptedNode } from "../support/scripted-node.ts";
 import { waitUntil } from "../support/wait-until.ts";

@@ -7,9 +7,11 @@ import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { isAccessError } from "../call-errors.ts";
 import { type ClientOptions, clientOf } from "../client-options.ts";
 import { type NodeClient, type NodeRequest, type Reply, refusal } from "../node-client.ts";
+import { printLine, printNote } from "../output.ts";
 import { clientForAddress } from "../reach.ts";
 
 const RETRY_MS = 100;
+const NOTE_AFTER_MS = 3_000;
 /** A frozen node must not use up the time that the other members need. */
 const LIST_MS_MAX = 3_000;
 /** The errors that a change of leader can cause. */
@@ -20,6 +22,7 @@ const TRANSIENT = new Set([
 
 export class MemberClient {
   readonly #entry: NodeClient;
+  readonly #json: boolean;
   #current: NodeClient;
   /** The members' addresses in the last answer. */
   #known: string[] = [];
@@ -27,6 +30,7 @@ export class MemberClient {
 
   constructor(options: ClientOptions) {
     this.#entry = clientOf(options);
+    this.#json = options.json ?? false;
     this.#current = this.#entry;
   }
 
@@ -35,7 +39,9 @@ export class MemberClient {
     return this.#accept(await this.#entry.request({ path: "/members" }));
   }
 
-  /** Finds the members. A removed node names its former group, so a command can be repeated there. */
+  /**
+   * Finds the members. A removed node names its former group, so a command can be repeated there.
+   */
   async connect(): Promise<MemberList> {
     const reply = await this.#entry.request({ path: "/members" });
     const { members } = reply.body;
@@ -59,20 +65,25 @@ export class MemberClient {
   }
 
   async #send<T extends MemberList>(request: NodeRequest): Promise<T> {
-    const deadlineMs = performance.now() + this.#entry.timeoutMs;
-    let inDoubt = false;
+    let failedAtMs: number | undefined;
     let failure: CommandError | undefined;
+    let inDoubt = false;
+    let noted = false;
     for (;;) {
       const result = await this.#attempt<T>(request);
       if (!(result instanceof CommandError)) return result;
       inDoubt ||= result.exitCode === EXIT.indeterminate;
       // What a member says explains more than the silence of another.
       if (failure === undefined || result.exitCode !== EXIT.unreachable) failure = result;
-      if (performance.now() >= deadlineMs || this.#known.length === 0) {
-        throw inDoubt ? unconfirmed() : failure;
+      failedAtMs ??= performance.now();
+      const waitedMs = performance.now() - failedAtMs;
+      if (waitedMs >= this.#entry.timeoutMs) throw inDoubt ? unconfirmed() : failure;
+      if (waitedMs >= NOTE_AFTER_MS && !noted) {
+        noted = true;
+        printNote("Waiting for the group to have a leader.");
       }
       await Bun.sleep(RETRY_MS);
-      const address = this.#known[this.#turn++ % this.#known.length] ?? "";
+      const address = this.#known[this.#turn++ % this.#known.length] ?? this.#entry.url;
       this.#current = await clientForAddress(this.#entry, address).catch(() => this.#entry);
     }
   }
@@ -94,6 +105,7 @@ export class MemberClient {
   }
 
   #accept<T extends MemberList>(reply: Reply): T {
+    if (!reply.ok && this.#json) printLine(reply.text.trim());
     if (!reply.ok) throw errorOf(reply);
     const answer = reply.body as unknown as T;
     this.#known = answer.members.map(({ address }) => address);

@@ -5,7 +5,13 @@ import { duration } from "../../base/words.ts";
 import type { ClientOptions } from "../client-options.ts";
 import { type Group, type Member, nameOf } from "../group.ts";
 import { colors, printJson, printLine, printTable } from "../output.ts";
-import { quorumWarning, recoveryAdvice, slowLeaderAdvice, upgradeNote, withJoinCommand } from "./advice.ts";
+import {
+  quorumWarning,
+  recoveryAdvice,
+  slowLeaderAdvice,
+  upgradeNote,
+  withJoinCommand,
+} from "./advice.ts";
 import { type Note, notReady, printNotes, reportsOf } from "./notes.ts";
 import { votersOf } from "./recovery.ts";
 import { printResources, resourcesJson, resourceWarnings } from "./resources.ts";
