@@ -210,7 +210,10 @@ describe("alerts of a group with a fixed leader", () => {
   scenario("whose read-only member is down", minor, async (expectAlerts) => {
     const urls = newUrls(2);
     const [leader = "", address = ""] = urls;
-    const [, distant] = await Promise.all([start(leader, {}), start(address, { ROLE: "follower" })]);
+    const [, distant] = await Promise.all([
+      start(leader, {}),
+      start(address, { ROLE: "follower" }),
+    ]);
     await untilReady([leader]);
     await call("POST", `${leader}/members`, { address, readOnly: true });
     await untilReady(urls);

@@ -120,7 +120,7 @@ test("a member is added and removed through a follower, as documented and repeat
   expect((await call("DELETE", `${url}/members/third`)).body.changed).toBe(false);
 });
 
-test("a read-only member is not a voter in the status, the metrics or the write trace", async () => {
+test("a read-only member is not a voter in the status, metrics or write trace", async () => {
   const { url } = startEmpty("distant");
   const leader = group.leader.url;
   await call("POST", members, { address: url, readOnly: true });

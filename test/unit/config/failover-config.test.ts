@@ -29,7 +29,7 @@ describe("nodes that share one environment", () => {
     [{ PORT: "6203", WRITE_QUORUM: "9" }, "127.0.0.1-6203"],
     [{ PORT: "6200", WRITE_QUORUM: "0" }, "node1"],
   ])("wait as followers instead of creating a group with %j", (env, nodeId) => {
-    expect(read({ MEMBERS, ...env })).toMatchObject({ role: "follower", nodeId });
+    expect(read({ MEMBERS, ...env }).settings).toMatchObject({ role: "follower", nodeId });
   });
 });
 
