@@ -10,6 +10,7 @@ export const SLOW_FILES = [
   // Fault injection and fuzzing against real processes.
   "test/process/torture/**",
   "test/process/linearizable.test.ts",
+  "test/process/etcd/**",
   "test/fuzz/fuzz.test.ts",
   // These start a simulator process for each injected bug.
   "test/simulation/{schedules,stories,transactions}/**",

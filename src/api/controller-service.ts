@@ -1,10 +1,17 @@
 /**
  * The interface between a controller and its HTTP API. Methods throw a KvError for any failure that
- * a client can cause.
+ * a client can cause. On a controller that does not lead, those that need the cluster's state throw
+ * `controller_unavailable`.
  */
-import type { Heartbeat, HeartbeatAnswer } from "./heartbeat.ts";
+import type { Heartbeat, HeartbeatAnswer, Presence } from "./heartbeat.ts";
 import type { Readiness } from "./service.ts";
-import type { ControllerStatus, EventView, PartitionView, WorkerView } from "./status.ts";
+import type {
+  ControllerStatus,
+  ElectionStatus,
+  EventView,
+  PartitionView,
+  WorkerView,
+} from "./status.ts";
 
 /** The outcomes of a heartbeat: `taken` if it was accepted, or else an error code. */
 export const HEARTBEAT_OUTCOMES = [
@@ -30,6 +37,12 @@ export interface ControllerService {
   readonly nodeId: string;
   /** Rejects with `invalid_request`, `not_member`, `id_taken`, `unsafe` or `storage_failed`. */
   heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer>;
+  /** Notes that the worker is up. Returns whether this controller holds the lead in etcd. */
+  presence(presence: Presence): boolean;
+  /** Undefined with the embedded store, whose only controller always leads. */
+  election(): ElectionStatus | undefined;
+  /** Returns the result of `read` once every decision that it may reveal is stored. */
+  whenStored<T>(read: () => T | Promise<T>): Promise<T>;
   status(): ControllerStatus;
   workers(): readonly WorkerView[];
   /** Returns the key's partition. Throws `recovering` until the first worker registers. */
@@ -44,6 +57,7 @@ export interface ControllerService {
   addressOf(worker: string): string | undefined;
   /** Explains why the controller currently can't store decisions, if that is the case. */
   problem(): string | undefined;
+  uptimeMs(): number;
   readiness(): Readiness;
   counters(): ControllerCounters;
 }

@@ -3,7 +3,7 @@
  * per worker, partition and event, so they are all loaded once and kept in memory.
  */
 
-export type RecordKind = "cluster" | "worker" | "partition" | "event" | "upgrade";
+export type RecordKind = "cluster" | "worker" | "partition" | "event" | "upgrade" | "moved";
 
 export interface StoredRecord {
   readonly kind: RecordKind;

@@ -106,23 +106,39 @@ export interface HeartbeatAnswer {
 
 /** A worker's client for the controller. Rejects on a timeout or an error response. */
 export interface ControllerPort {
+  /** The URL of the controller that gets the next heartbeat, if that can change. */
+  readonly address?: string;
   heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer>;
+}
+
+/** Tells a controller that gets none of a worker's heartbeats that the worker is up. */
+export type Presence = Pick<Heartbeat, "id" | "address">;
+
+/** A worker's client for one of the controllers in CONTROLLER. */
+export interface ListedController extends ControllerPort {
+  readonly address: string;
+  /** Resolves to whether that controller holds the lead in etcd. */
+  announce(presence: Presence): Promise<boolean>;
 }
 
 /**
  * The error message for a worker whose data belongs to another cluster. `own` is undefined if the
  * controller has no cluster yet. It must never advise deleting the data, which may be the only
- * copy.
+ * copy. `shared` says that the controller uses etcd.
  */
 export function keepsOtherData(
   worker: { readonly id: string; readonly clusterId: string },
   own: string | undefined,
+  shared = false,
 ): string {
   const { id, clusterId } = worker;
   const controller = own === undefined ? "has no cluster yet" : `belongs to cluster ${own}`;
+  const remedy = shared
+    ? `give the controller the etcd or the DATA_DIR that holds ${clusterId}`
+    : `start the controller with the DATA_DIR of ${clusterId}`;
   return (
-    `${id} has data from cluster ${clusterId}, but this controller ${controller}: start the ` +
-    `controller with the DATA_DIR of ${clusterId}, or set CONTROLLER on ${id} to that ` +
+    `${id} has data from cluster ${clusterId}, but this controller ${controller}: ${remedy}, ` +
+    `or set CONTROLLER on ${id} to that ` +
     `cluster's controller. Keep the data on ${id}, which continues to serve it.`
   );
 }

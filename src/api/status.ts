@@ -87,7 +87,7 @@ export interface FollowerStatus {
 export interface WorkerStatus extends ReplicaUpkeep {
   readonly node: string;
   readonly role: "worker";
-  /** The controller's URL. */
+  /** The URL of the controller that gets its heartbeats. */
   readonly controller: string;
   /** `none` means no response yet. The worker serves its replicas in every state. */
   readonly controllerState: "none" | "heard" | "lost" | "refused";
@@ -195,6 +195,27 @@ export interface ControllerStatus {
   readonly upgraded?: boolean;
   /** Until then, the IDs of the workers that run an earlier release or are not up. */
   readonly upgradeWaitsFor?: readonly string[];
+  /** Only with CONTROLLER_STORE. */
+  readonly election?: ElectionStatus;
+}
+
+/** A controller's NODE_ID and ADDRESS. */
+export interface ControllerName {
+  readonly id: string;
+  readonly address: string;
+}
+
+/** What a controller on etcd knows about the leadership and about etcd. */
+export interface ElectionStatus {
+  readonly leads: boolean;
+  /** Null if no leader is known. */
+  readonly leader: ControllerName | null;
+  readonly etcd: {
+    /** The `host:port` of each. */
+    readonly endpoints: readonly string[];
+    /** Why etcd can't be used. Normally null. */
+    readonly problem: string | null;
+  };
 }
 
 /** A worker, as its controller sees it. */

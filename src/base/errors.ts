@@ -37,6 +37,7 @@ export const ERROR_STATUS = {
   overloaded: 503,
   storage_failed: 503,
   stopping: 503,
+  controller_unavailable: 503,
   out_of_memory: 507,
   quorum_timeout: 504,
   quorum_unreachable: 504,
@@ -48,6 +49,9 @@ export const ERROR_STATUS = {
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_STATUS;
+
+/** These codes have the status 504 instead of 503 if the outcome is indeterminate. */
+const MAY_BE_INDETERMINATE: readonly ErrorCode[] = ["storage_failed", "controller_unavailable"];
 
 export interface KvErrorOptions {
   readonly code: ErrorCode;
@@ -75,7 +79,7 @@ export class KvError extends Error {
 
   /** The HTTP status for this error. */
   get status(): number {
-    if (this.code === "storage_failed" && this.outcome === "indeterminate") {
+    if (MAY_BE_INDETERMINATE.includes(this.code) && this.outcome === "indeterminate") {
       return 504;
     }
     return ERROR_STATUS[this.code];

@@ -177,6 +177,14 @@ export type ClusterEventType = keyof typeof CLUSTER_EVENTS;
 
 const OF_CONTROLLERS = {
   "cluster.founded": "A new cluster was created with these parameters, which can't be changed.",
+  "controller.elected": "This controller took the lead in etcd, and now makes the decisions.",
+  "controller.standby": "Another controller leads, and this one forwards requests to it.",
+  "controller.deposed": "This controller no longer leads. `reason` says why.",
+  "controller.moved": "The controller's data directory was moved into etcd.",
+  "etcd.failed":
+    "The controller can't use etcd, and `reason` says what to do. Reads and writes continue, " +
+    "but failed workers are not replaced.",
+  "etcd.recovered": "The controller can use etcd again.",
   "heartbeat.refused": "The controller rejected a worker. `reason` says what to do.",
 } as const;
 

@@ -12,6 +12,9 @@ export const WORKERS_MAX = 1_000;
 /** The longest address that a group can store for a member. */
 const ADDRESS_MAX = 256;
 
+/** The most controllers that a worker may list. Each gets a request per heartbeat interval. */
+const CONTROLLERS_MAX = 9;
+
 const ALLOWED =
   "expected host:port or http://host:port, such as follower1:5000 or http://127.0.0.1:5001";
 
@@ -84,6 +87,13 @@ export function parseAddressList(most: number): (text: string) => readonly strin
   };
 }
 
+/** Parses one address or a list of them. Throws NotAllowed. */
+export function parseControllers(text: string): readonly string[] {
+  return splitList(text).length > 1 || text.startsWith('["')
+    ? parseAddressList(CONTROLLERS_MAX)(text)
+    : [parseAddress(text)];
+}
+
 function parseListed(part: string): string {
   try {
     return parseAddress(part);
@@ -97,7 +107,7 @@ function parseListed(part: string): string {
  * Splits a list at commas, semicolons or whitespace, ignoring YAML-style dashes. Also accepts an
  * array in JSON or with Python's single quotes.
  */
-function splitList(text: string): readonly string[] {
+export function splitList(text: string): readonly string[] {
   // An IPv6 address also starts with a bracket.
   if (!text.startsWith("[") || /^\[[0-9a-f:.]*:[0-9a-f:.]*\]:/i.test(text)) {
     return text

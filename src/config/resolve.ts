@@ -5,6 +5,7 @@ import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "../base/default-quorum
 import { formatDuration } from "../base/duration.ts";
 import { isLoopback, isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
+import { resolveEtcd } from "./controller-store.ts";
 import { PENDING_BYTES, resolveMemory } from "./max-memory.ts";
 import { resolveSecurity } from "./security.ts";
 import { SettingError } from "./setting.ts";
@@ -133,13 +134,13 @@ function nameAfter(address: string): string {
 
 /** The cluster parameters apply only if this is the first worker and the controller sets none. */
 function resolveWorker(common: CommonSettings, parsed: Parsed): Resolved<WorkerSettings> {
-  const controller = parsed.CONTROLLER;
-  if (controller === undefined) {
+  const controllers = parsed.CONTROLLER;
+  if (controllers === undefined) {
     throw new SettingError(
       "CONTROLLER is missing: a worker needs its controller's URL, such as http://controller:8000.",
     );
   }
-  refuseItself("CONTROLLER", "worker", [controller], common);
+  refuseItself("CONTROLLER", "worker", controllers, common);
   const replicaSettings = resolveReplicas(parsed);
   const quorum = resolveReplicaQuorum(parsed);
   return {
@@ -148,7 +149,7 @@ function resolveWorker(common: CommonSettings, parsed: Parsed): Resolved<WorkerS
       partitions: parsed.PARTITIONS ?? DEFAULT_PARTITIONS,
       replicas: parsed.REPLICAS ?? DEFAULT_REPLICAS,
       writeQuorum: quorum.value ?? DEFAULT_REPLICA_QUORUM,
-      controller,
+      controllers,
       rebalanceBytesPerSecond: parsed.REBALANCE_RATE ?? 32 * MIB,
     },
     notes: { ...replicaSettings.notes, WRITE_QUORUM: quorum.note },
@@ -163,6 +164,7 @@ function resolveController(common: CommonSettings, parsed: Parsed): Resolved<Con
     settings: {
       ...{ role: "controller", ...common, workers, ...resolveLiveness(parsed) },
       dataDirectory: parsed.DATA_DIR ?? resolve(join("kvnode-data", common.nodeId)),
+      etcd: resolveEtcd(parsed),
       partitions: parsed.PARTITIONS,
       replicas: parsed.REPLICAS,
       writeQuorum: quorum.value,

@@ -25,7 +25,7 @@ export function resolveSecurity(parsed: Parsed): SecuritySettings {
     throw new SettingError(`${needed} is missing: set it too, or remove ${given}.`);
   }
   const { TLS_CERT, TLS_CA, TLS_LINKS, FOLLOWERS = [], MEMBERS, CONTROLLER } = parsed;
-  const dials = FOLLOWERS.length > 0 || MEMBERS !== undefined || CONTROLLER !== undefined;
+  const dials = FOLLOWERS.length > 0 || (MEMBERS ?? CONTROLLER ?? parsed.CONTROLLER_STORE);
   if (TLS_CERT !== undefined && TLS_CA === undefined && dials) {
     throw new SettingError(
       "TLS_CA is missing: set it to the certificate file of the private CA that signed the " +

@@ -99,8 +99,8 @@ export interface LivenessSettings {
 /** A worker of a partitioned cluster. */
 export interface WorkerSettings extends CommonSettings, ReplicaSettings, LivenessSettings {
   readonly role: "worker";
-  /** The `http://host:port` of its controller. */
-  readonly controller: string;
+  /** The `http://host:port` of each of its controllers. There is at least one. */
+  readonly controllers: readonly string[];
   /** These three apply to a new cluster if its controller does not set them. */
   readonly partitions: number;
   readonly replicas: number;
@@ -110,11 +110,22 @@ export interface WorkerSettings extends CommonSettings, ReplicaSettings, Livenes
   readonly rebalanceBytesPerSecond: number;
 }
 
+/** How a controller reaches etcd. */
+export interface EtcdSettings {
+  /** Each is `http://host:port` or `https://host:port`. */
+  readonly endpoints: readonly string[];
+  readonly caFile: string | undefined;
+  readonly certFile: string | undefined;
+  readonly keyFile: string | undefined;
+}
+
 /** The controller of a partitioned cluster. */
 export interface ControllerSettings extends CommonSettings, LivenessSettings {
   readonly role: "controller";
   /** Always set, because the controller's decisions must survive a restart. */
   readonly dataDirectory: string;
+  /** If set, the decisions are stored there instead, and the directory is only moved into it. */
+  readonly etcd: EtcdSettings | undefined;
   /** The `http://host:port` of each worker that is expected at the first start. */
   readonly workers: readonly string[];
   /** If this or one of the next two is undefined, the first worker to register sets it. */

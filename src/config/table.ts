@@ -9,9 +9,11 @@ import {
   FOLLOWERS_MAX,
   parseAddress,
   parseAddressList,
+  parseControllers,
   parseHost,
   WORKERS_MAX,
 } from "./address.ts";
+import { parseEndpoints } from "./controller-store.ts";
 import { parseDirectory } from "./directory.ts";
 import { parseFile, parseSecrets } from "./secret.ts";
 import {
@@ -64,6 +66,10 @@ function setting<T>(row: Omit<Setting<T>, "aliases"> & Partial<Setting<T>>): Set
 function file(defaultText: string, meaning: string): Setting<string> {
   const read = { parse: parseFile, asWritten: true, unquotable: true };
   return setting({ placeholder: "file", defaultText, meaning, ...read });
+}
+
+function etcdFile(defaultText: string, meaning: string): Setting<string> {
+  return { ...file(defaultText, meaning), roles: ["controller"] };
 }
 
 const KIB = 1024;
@@ -183,12 +189,32 @@ export const SETTINGS = {
     parse: parseWhole(0, FOLLOWERS_MAX),
   }),
   CONTROLLER: setting({
-    placeholder: "url",
+    placeholder: "list",
     defaultText: "none",
-    meaning: "The URL of the worker's controller, such as http://controller:8000.",
+    meaning:
+      "The URL of the worker's controller, such as http://controller:8000. With " +
+      "CONTROLLER_STORE, list all controllers, separated by commas.",
     roles: ["worker"],
-    parse: parseAddress,
+    parse: parseControllers,
   }),
+  CONTROLLER_STORE: setting({
+    placeholder: "list",
+    defaultText: "none: in DATA_DIR",
+    meaning:
+      "The client URLs of an etcd cluster, such as http://etcd1:2379,http://etcd2:2379. The " +
+      "controller stores its decisions there, so that several controllers can run.",
+    roles: ["controller"],
+    parse: parseEndpoints,
+  }),
+  CONTROLLER_STORE_CA: etcdFile(
+    "the system's CAs",
+    "The PEM file of the CA that signed etcd's certificates.",
+  ),
+  CONTROLLER_STORE_CERT: etcdFile(
+    "none",
+    "The PEM file of the client certificate that the controller presents to etcd.",
+  ),
+  CONTROLLER_STORE_KEY: etcdFile("none", "The PEM file of that certificate's private key."),
   WORKERS: setting({
     placeholder: "list",
     defaultText: "none",

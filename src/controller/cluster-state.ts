@@ -31,6 +31,8 @@ export interface PlanSettings {
   readonly expected: readonly string[];
   /** The first generation of every partition; see `firstEpoch`. */
   readonly firstGeneration: number;
+  /** Whether the decisions are stored in etcd. It changes only the advice in messages. */
+  readonly shared?: boolean;
 }
 
 /** A worker's stored record. */

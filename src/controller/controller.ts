@@ -27,6 +27,7 @@ import { createCluster } from "./create-cluster.ts";
 import { type ClusterEvent, EventLog } from "./events.ts";
 import { assignmentsSince, hasSuccessors } from "./heartbeat-answer.ts";
 import {
+  ClusterSettingError,
   type ClusterSettings,
   checkSettings,
   enablesHashTags,
@@ -69,6 +70,20 @@ export interface ControllerParts {
   /** The controller does not close it. */
   readonly store: ControllerStore;
   readonly logger: Logger;
+  /** The totals to add to, if this process had a controller before. */
+  readonly counters?: Counters;
+}
+
+type Counters = ReturnType<typeof createCounters>;
+
+export function createCounters() {
+  return {
+    heartbeats: {} as Record<string, number>,
+    events: {} as Record<string, number>,
+    assignments: 0,
+    commits: 0,
+    failures: 0,
+  } satisfies ControllerCounters;
 }
 
 /** How long the injected bug `generation-reissued` delays storing a decision. */
@@ -78,13 +93,7 @@ const LATE_MS = 200;
 export class Controller implements ControllerPort {
   readonly settings: ControllerOptions;
   readonly refusals = new Refusals();
-  readonly counters = {
-    heartbeats: {} as Record<string, number>,
-    events: {} as Record<string, number>,
-    assignments: 0,
-    commits: 0,
-    failures: 0,
-  } satisfies ControllerCounters;
+  readonly counters: Counters;
   readonly #parts: ControllerParts;
   readonly #stored: StoredCluster;
   readonly #events: EventLog;
@@ -102,7 +111,13 @@ export class Controller implements ControllerPort {
     const { settings, store, clock, logger } = parts;
     this.#parts = parts;
     this.settings = settings;
+    this.counters = parts.counters ?? createCounters();
     this.#stored = fromRecords(store.load());
+    if (this.#stored.moved !== undefined) {
+      throw new ClusterSettingError(
+        "The cluster in DATA_DIR has moved into etcd; set CONTROLLER_STORE to that etcd.",
+      );
+    }
     this.#events = new EventLog(this.#stored.events);
     this.#rounds = new Rounds({ clock, logger, run: () => this.#decide() });
     this.#startedMs = clock.nowMs();
@@ -266,6 +281,7 @@ export class Controller implements ControllerPort {
       retainMs: settings.retainMs ?? RETAIN_MS,
       expected: settings.workers,
       firstGeneration: firstEpoch({ timeOfDayMs: clock.timeOfDayMs(), seen: 0 }),
+      shared: settings.shared ?? false,
     };
     const { workers, assignments, upgraded } = this.#stored;
     const stored = { identity, workers, assignments, upgraded };

@@ -15,6 +15,8 @@ export interface ClusterSettings {
   readonly partitions: number | undefined;
   readonly replicas: number | undefined;
   readonly writeQuorum: number | undefined;
+  /** Whether the store is shared with other controllers, in etcd. */
+  readonly shared?: boolean;
 }
 
 /** The settings conflict with the stored cluster. The message says what to do. */
@@ -47,12 +49,16 @@ function refuseOther(name: string, stored: Value, configured: Value | undefined)
   );
 }
 
-/** Returns undefined if a parameter is unset, so that the first worker has to supply it. */
+/**
+ * Returns undefined if a parameter is unset, so that the first worker has to supply it. An empty
+ * shared store waits for a worker too: it may have lost a cluster, or be about to receive one.
+ */
 export function identityOfSettings(
   configured: ClusterSettings,
   random: Random,
 ): ClusterIdentity | undefined {
   const { cluster: name, partitions, replicas, writeQuorum } = configured;
+  if (configured.shared) return undefined;
   if (partitions === undefined || replicas === undefined || writeQuorum === undefined) {
     return undefined;
   }
@@ -68,7 +74,7 @@ export function identityOfFirst(
   heartbeat: Heartbeat,
   random: Random,
 ): ClusterIdentity {
-  refuseForeign(heartbeat, configured.cluster);
+  refuseForeign(heartbeat, configured);
   const partitions = configured.partitions ?? heartbeat.settings.partitions;
   const replicas = configured.replicas ?? heartbeat.settings.replicas;
   const writeQuorum = configured.writeQuorum ?? heartbeat.settings.writeQuorum;
@@ -99,7 +105,8 @@ export function supportsHashTags(heartbeat: Heartbeat): boolean {
   return enablesHashTags(heartbeat) || heartbeat.instance === "";
 }
 
-function refuseForeign({ id, cluster, clusterId }: Heartbeat, name: string): void {
+function refuseForeign({ id, cluster, clusterId }: Heartbeat, configured: ClusterSettings): void {
+  const { cluster: name, shared } = configured;
   if (cluster !== "" && cluster !== name) {
     throw notMember(
       `${id} has CLUSTER=${cluster}, but this controller has CLUSTER=${name}: correct the ` +
@@ -107,7 +114,7 @@ function refuseForeign({ id, cluster, clusterId }: Heartbeat, name: string): voi
     );
   }
   if (clusterId !== undefined) {
-    throw notMember(keepsOtherData({ id, clusterId }, undefined));
+    throw notMember(keepsOtherData({ id, clusterId }, undefined, shared));
   }
 }
 

@@ -131,7 +131,7 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
     return { code: "other_cluster", message };
   }
   if (clusterId !== undefined && clusterId !== identity.id) {
-    const message = keepsOtherData({ id, clusterId }, identity.id);
+    const message = keepsOtherData({ id, clusterId }, identity.id, state.settings.shared);
     return { code: "other_cluster", message };
   }
   if (state.behind !== undefined) {
@@ -140,8 +140,10 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
   if (heartbeat.mapVersion > state.mapVersion) {
     const message =
       `${id} has a newer partition map than this controller (version ` +
-      `${heartbeat.mapVersion}, here ${state.mapVersion}): start the controller with its ` +
-      "newest directory.";
+      `${heartbeat.mapVersion}, here ${state.mapVersion}): ` +
+      (state.settings.shared
+        ? "restore the newest snapshot of etcd."
+        : "start the controller with its newest directory.");
     // Anyone can claim a newer map, so trust only a worker that has this cluster's data.
     if (clusterId === identity.id) {
       state.behind = message;

@@ -12,6 +12,15 @@ export interface StoredCluster {
   readonly assignments: readonly StoredAssignment[];
   readonly events: readonly ClusterEvent[];
   readonly upgraded: boolean;
+  /** Set in a data directory whose cluster has moved into etcd. */
+  readonly moved: Moved | undefined;
+}
+
+export type Moved = "started" | "done";
+
+/** Earlier releases would ignore this record, so they must reject its file. */
+export function movedRecord(value: Moved): RecordChange {
+  return { kind: "moved", id: "marker", value, since: 3 };
 }
 
 /** The ID of the only `cluster` record. */
@@ -36,6 +45,7 @@ export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
     assignments: valuesOf<StoredAssignment>("partition"),
     events: valuesOf<ClusterEvent>("event"),
     upgraded: byKind.has("upgrade"),
+    moved: valuesOf<Moved>("moved")[0],
   };
 }
 

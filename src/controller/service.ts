@@ -32,6 +32,18 @@ export class ControllerView implements ControllerService {
     return this.#controller.heartbeat(heartbeat);
   }
 
+  presence(): boolean {
+    return false;
+  }
+
+  election(): undefined {
+    return undefined;
+  }
+
+  async whenStored<T>(read: () => T | Promise<T>): Promise<T> {
+    return read();
+  }
+
   status(): ControllerStatus {
     const { state, uptimeMs, refusals, events } = this.#controller;
     const [workers, partitions] = [this.workers(), this.partitions()];
@@ -121,19 +133,11 @@ export class ControllerView implements ControllerService {
       return { ready: false, reason: problem, error };
     }
     const { uptimeMs, settings } = this.#controller;
-    const { heartbeatTimeoutMs } = settings;
-    if (uptimeMs < heartbeatTimeoutMs) {
-      const elapsed = formatDuration(Math.round(uptimeMs));
-      const whole = formatDuration(heartbeatTimeoutMs);
-      return {
-        ready: false,
-        reason:
-          `The controller is still collecting heartbeats after its start (${elapsed} of ` +
-          `${whole}).`,
-        error: "recovering",
-      };
-    }
-    return { ready: true };
+    return readinessAfter(uptimeMs, settings.heartbeatTimeoutMs);
+  }
+
+  uptimeMs(): number {
+    return this.#controller.uptimeMs;
   }
 
   counters(): ControllerCounters {
@@ -157,4 +161,20 @@ export class ControllerView implements ControllerService {
       return { partition, worker, since: this.#controller.timeOf(sinceMs) };
     });
   }
+}
+
+/** The readiness of a controller that has no problem. */
+export function readinessAfter(uptimeMs: number, heartbeatTimeoutMs: number): Readiness {
+  if (uptimeMs < heartbeatTimeoutMs) {
+    const elapsed = formatDuration(Math.round(uptimeMs));
+    const whole = formatDuration(heartbeatTimeoutMs);
+    return {
+      ready: false,
+      reason:
+        `The controller is still collecting heartbeats after its start (${elapsed} of ` +
+        `${whole}).`,
+      error: "recovering",
+    };
+  }
+  return { ready: true };
 }

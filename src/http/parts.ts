@@ -9,6 +9,7 @@ import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import { tokenOf } from "./access/caller.ts";
+import type { AtLeader } from "./controller/at-leader.ts";
 import type { ControllerMetrics } from "./controller/metrics.ts";
 import type { Metrics } from "./metrics/metrics.ts";
 import type { BodyLimits } from "./request/body.ts";
@@ -41,7 +42,9 @@ interface Parts<Service, Measures> extends AppOptions<Service, Measures>, BodyLi
 }
 
 /** The dependencies of a controller's features. */
-export type ControllerParts = Parts<ControllerService, ControllerMetrics>;
+export interface ControllerParts extends Parts<ControllerService, ControllerMetrics> {
+  readonly atLeader: AtLeader;
+}
 
 /** The dependencies of a group member's or a worker's features. */
 export interface HttpParts extends Parts<KvService, Metrics> {

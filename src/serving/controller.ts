@@ -1,17 +1,28 @@
 /** Runs a controller process until it is asked to stop. */
 import { version } from "../../package.json";
+import type { ControllerService } from "../api/controller-service.ts";
+import type { ControllerStore } from "../api/controller-store.ts";
 import type { OnLinkRules } from "../api/link-rules.ts";
 import { systemClock } from "../base/clock.ts";
+import { refusal } from "../base/errors.ts";
+import type { Logger } from "../base/log.ts";
 import { systemRandom } from "../base/random.ts";
-import type { ControllerSettings } from "../config/settings.ts";
+import { withListeningPort } from "../config/read-settings.ts";
+import type { ControllerSettings, EtcdSettings } from "../config/settings.ts";
 import { Controller } from "../controller/controller.ts";
+import { ElectedController } from "../controller/election/service.ts";
 import { ControllerView } from "../controller/service.ts";
 import { createControllerApp } from "../http/controller/app.ts";
 import { createControllerMetrics } from "../http/controller/metrics.ts";
-import { openControllerStore } from "../storage/sqlite-controller.ts";
+import { errorAnswer } from "../http/response/answers.ts";
+import { EtcdStore } from "../storage/etcd/store.ts";
+import { hasControllerStore, openControllerStore } from "../storage/sqlite-controller.ts";
 import { injectFaults } from "./faults.ts";
-import { type ServeInput, serveProcess } from "./process.ts";
-import { startupStep } from "./start-failure.ts";
+import { type Application, type ServeInput, serveProcess } from "./process.ts";
+import { failStartup, startupStep } from "./start-failure.ts";
+
+const SYSTEM = { clock: systemClock, random: systemRandom };
+const STARTING = "The controller is connecting to etcd; try again in a few seconds.";
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveController(
@@ -23,20 +34,15 @@ export function serveController(
   return serveProcess({
     ...options,
     requestMsMax: configured.replicationTimeoutMs,
-    start({ connections, security, stalls, closeLast }) {
-      const controller = startupStep(() => {
-        const store = openControllerStore({
-          directory: configured.dataDirectory,
-          nodeId: configured.nodeId,
-        });
-        closeLast(store);
-        const given = { settings: configured, store, logger };
-        const made = new Controller({ ...given, clock: systemClock, random: systemRandom });
-        made.start();
-        return made;
-      });
+    whileStarting: () => errorAnswer(refusal("controller_unavailable", STARTING)),
+    async start({ port, connections, security, stalls, closeLast }) {
+      const parts = { settings: withListeningPort(configured, port), logger, closeLast };
+      const { service, end } =
+        configured.etcd === undefined
+          ? startupStep(() => startEmbedded(parts))
+          : await startOnEtcd(parts, configured.etcd).catch(failStartup);
       const { fetch } = createControllerApp({
-        service: new ControllerView(controller),
+        service,
         logger,
         maxValueBytes: configured.maxValueBytes,
         pendingBytes: configured.pendingBytes,
@@ -48,7 +54,42 @@ export function serveController(
         overTls: security.certificates.server !== undefined,
         metrics: createControllerMetrics(logger.counts),
       });
-      return { fetch, end: () => controller.stop() };
+      return { fetch, end };
     },
   });
+}
+
+interface StartParts {
+  readonly settings: ControllerSettings;
+  readonly logger: Logger;
+  closeLast(store: { close(): void }): void;
+}
+
+interface Started extends Pick<Application, "end"> {
+  readonly service: ControllerService;
+}
+
+function startEmbedded(parts: StartParts): Started {
+  const { settings, logger } = parts;
+  const controller = new Controller({ ...SYSTEM, settings, logger, store: openDirectory(parts) });
+  controller.start();
+  return { service: new ControllerView(controller), end: () => controller.stop() };
+}
+
+async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Started> {
+  const { settings, logger, closeLast } = parts;
+  const { address, cluster, dataDirectory: directory } = settings;
+  const own = hasControllerStore(directory) ? openDirectory(parts) : undefined;
+  const former = own && { directory, records: [...own.load()], commit: own.commit.bind(own) };
+  const store = new EtcdStore(etcd, cluster);
+  closeLast(store);
+  const service = new ElectedController({ ...SYSTEM, settings, logger, address, store, former });
+  await service.start();
+  return { service, end: () => service.stop() };
+}
+
+function openDirectory({ settings, closeLast }: StartParts): ControllerStore {
+  const store = openControllerStore({ directory: settings.dataDirectory, nodeId: settings.nodeId });
+  closeLast(store);
+  return store;
 }

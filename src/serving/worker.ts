@@ -5,6 +5,7 @@ import { systemRandom } from "../base/random.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { WorkerSettings } from "../config/settings.ts";
 import { createHttpController } from "../transport/http-controller.ts";
+import { ControllerList } from "../worker/controller-list.ts";
 import { Worker } from "../worker/worker.ts";
 import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
@@ -23,7 +24,7 @@ export function serveWorker(
     Pick<ServeOptions<WorkerSettings>, "onLinkRules">,
 ): Promise<void> {
   const { configured, given, logger } = options;
-  const { controller, heartbeatIntervalMs, replicationTimeoutMs } = configured;
+  const { controllers, heartbeatIntervalMs, replicationTimeoutMs } = configured;
   const { least, most } = HEARTBEAT_ANSWER_MS;
   const answerMs = Math.min(most, Math.max(least, 2 * heartbeatIntervalMs));
   return servePeerNode({
@@ -31,11 +32,24 @@ export function serveWorker(
     // A request first waits for a primary, and then for its response.
     requestMsMax: 2 * replicationTimeoutMs + FORWARD_MARGIN_MS,
     create: ({ settings, network, storage, createFile }) => {
-      const worker = new Worker({
-        settings: { ...settings, partitionsGiven: given.has("PARTITIONS") },
+      const controller = new ControllerList({
+        controllers: controllers.map((address) => {
+          return createHttpController({ address, timeoutMs: answerMs });
+        }),
+        clock: systemClock,
+        intervalMs: heartbeatIntervalMs,
+        presence: { id: settings.nodeId, address: settings.address },
+        onNewLeader: () => worker.heartbeats.sendNow(),
+      });
+      const worker: Worker = new Worker({
+        settings: {
+          ...settings,
+          controller: controller.address,
+          partitionsGiven: given.has("PARTITIONS"),
+        },
         ...{ clock: systemClock, random: systemRandom, network, storage, createFile, logger },
         residentBytes: process.memoryUsage.rss,
-        controller: createHttpController({ address: controller, timeoutMs: answerMs }),
+        controller,
         forward: (node) => createForward(node, network),
       });
       return {
@@ -43,10 +57,14 @@ export function serveWorker(
         here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,
-        start: () => worker.start(),
+        start: () => {
+          controller.start();
+          worker.start();
+        },
         end: async () => {
           await worker.leave(LEAVE_MS);
           await worker.drain(DRAIN_MS);
+          controller.stop();
           worker.stop();
         },
       };

@@ -1,5 +1,7 @@
 /** Stores a controller's records in one SQLite file in its data directory. */
 import type { Database, Statement } from "bun:sqlite";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type {
   ControllerStore,
   RecordChange,
@@ -7,7 +9,7 @@ import type {
   StoredRecord,
 } from "../api/controller-store.ts";
 import { controllerChecksum } from "./checksum.ts";
-import { openDataDirectory } from "./data-directory.ts";
+import { DATABASE_FILE, openDataDirectory } from "./data-directory.ts";
 import { type DatabaseOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { DamagedRow, toOpeningError, toStorageError } from "./disk-error.ts";
@@ -47,6 +49,11 @@ export function openControllerStore(options: ControllerStoreOptions): Controller
     lock.release();
     throw toOpeningError(error, path, RECOVERY_ADVICE);
   }
+}
+
+/** Whether the directory has a database, so that opening it creates none. */
+export function hasControllerStore(directory: string): boolean {
+  return existsSync(join(directory, DATABASE_FILE));
 }
 
 class SqliteControllerStore implements ControllerStore {

@@ -1,6 +1,6 @@
 /** A worker's client for the controller, with one HTTP request per heartbeat. */
 
-import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../api/heartbeat.ts";
+import type { Heartbeat, HeartbeatAnswer, ListedController } from "../api/heartbeat.ts";
 import { DialError, whyClosed } from "../base/dial.ts";
 import { errorIn } from "../base/errors.ts";
 import { requestTo } from "../base/http-connection.ts";
@@ -15,20 +15,30 @@ export interface HttpControllerOptions {
 
 /**
  * The client rejects with a KvError if the controller refuses, and with an Error if it is
- * unreachable.
+ * unreachable or has no leader. A worker stays ready in the second case.
  */
 export function createHttpController({
   address,
   timeoutMs,
-}: HttpControllerOptions): ControllerPort {
+}: HttpControllerOptions): ListedController {
   const pool = new HttpPool();
 
   return {
+    address,
+    async announce(presence) {
+      const { leads } = (parse((await post("/presence", JSON.stringify(presence))).body) ?? {}) as {
+        leads?: unknown;
+      };
+      if (typeof leads !== "boolean") throw strangeAnswer(address, "no presence response");
+      return leads;
+    },
     async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
       const response = await post("/heartbeat", JSON.stringify(heartbeat));
       const answer = parse(response.body);
       if (response.status !== 200) {
-        throw errorIn(answer) ?? strangeAnswer(address, `HTTP ${response.status}`);
+        const error = errorIn(answer);
+        if (error?.code === "controller_unavailable") throw new Error(error.message);
+        throw error ?? strangeAnswer(address, `HTTP ${response.status}`);
       }
       if (!isHeartbeatAnswer(answer)) {
         throw strangeAnswer(address, "something other than a heartbeat response");

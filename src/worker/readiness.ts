@@ -10,7 +10,7 @@ export interface ReadinessOptions {
   readonly node: Node;
   readonly map: WorkerMap;
   /** The controller's URL, for messages. */
-  readonly controller: string;
+  readonly controller: () => string;
   readonly contact: () => Contact;
 }
 
@@ -30,7 +30,7 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
   }
   if (map.cluster === undefined) {
     const { code: error, message: reason } = notRegistered(
-      controller,
+      controller(),
       "reason" in how ? how.reason : undefined,
     );
     return { ready: false, reason, error };

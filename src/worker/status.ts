@@ -36,7 +36,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
   return {
     node: settings.nodeId,
     role: "worker",
-    controller,
+    controller: controller(),
     controllerState: how.state,
     controllerReason: "reason" in how ? how.reason : null,
     cluster: map.cluster ?? null,

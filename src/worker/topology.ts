@@ -34,7 +34,7 @@ export class WorkerTopology implements Topology {
     const { map, controller, contact } = this.#parts;
     if (map.cluster !== undefined) return partitionIn(map.cluster, key);
     const how = contact();
-    throw notRegistered(controller, "reason" in how ? how.reason : undefined);
+    throw notRegistered(controller(), "reason" in how ? how.reason : undefined);
   }
 
   partitionToWrite(key: string): number {

@@ -115,7 +115,7 @@ export class Worker {
     this.service = createWorkerService({
       node: this.node,
       map: this.map,
-      controller: settings.controller,
+      controller: () => controller.address ?? settings.controller,
       contact: () => this.heartbeats.contact,
       outdated: () => this.heartbeats.sendSoon(),
       forward: this.#forward,

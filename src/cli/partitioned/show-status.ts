@@ -38,10 +38,19 @@ export function showCluster(
     }));
     const notes = advice === undefined ? warnings : [...warnings, note(advice)];
     const { url } = controller;
-    printJson({ controller: url, cluster, workers, partitions, moving, refused, upgraded, notes });
+    const shown = { controller: url, cluster, workers, partitions, moving, refused, upgraded };
+    printJson({ ...shown, election: status.election, notes });
     return;
   }
-  printLine(`${status.node} at ${controller.url}: ${describeCluster(status)}\n`);
+  const { leader, etcd } = status.election ?? {};
+  printLine(`${status.node} at ${leader?.address ?? controller.url}: ${describeCluster(status)}`);
+  if (etcd !== undefined) {
+    const state = etcd.problem === null ? "is working" : "is failing";
+    printLine(
+      `${status.node} leads the controllers. etcd at ${etcd.endpoints.join(", ")} ${state}.`,
+    );
+  }
+  printLine("");
   if (status.workers.length > 0) {
     const headings = ["WORKER", "ADDRESS", "COPIES", "PRIMARY OF", "HEARTBEAT", "STATE"];
     printTable(

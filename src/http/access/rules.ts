@@ -51,6 +51,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     { needs: "node" },
     "GET /peer",
     "POST /heartbeat",
+    "POST /presence",
     "POST /hold",
     "POST /watch",
     "POST /transact",

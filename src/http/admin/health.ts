@@ -31,22 +31,25 @@ export function health({ service }: HttpParts) {
 /** The checks of a controller. */
 export function controllerHealth({ service }: ControllerParts) {
   const node = service.nodeId;
+  const more = () => ({ election: service.election() });
   const up = { status: "controller up", role: "controller" };
   return checks(service, {
     health() {
       const alive = service.workers().filter(({ status }) => status !== "down").length;
       const { status, role } = up;
-      return { status, workers_count: alive, node, role, problem: service.problem() };
+      return { status, workers_count: alive, node, role, problem: service.problem(), ...more() };
     },
     description:
       "`workers_count` is the number of live workers. `problem` explains why the controller " +
       "can't make decisions, if that is the case.",
+    more,
     example: { ...up, workers_count: 4, node: "controller" },
     ready: {
       summary: "Check that the controller is ready",
       description:
         "The controller is ready if its disk works and it has been collecting heartbeats for " +
-        "one HEARTBEAT_TIMEOUT.",
+        "one HEARTBEAT_TIMEOUT. With CONTROLLER_STORE, it must reach etcd and know the leader, " +
+        "which `election` names; a standby is ready too.",
       node: "controller",
       not: {
         reason: "The controller is still collecting heartbeats after its start (2s of 6s).",
@@ -61,6 +64,8 @@ interface Checks {
   readonly health: () => object;
   readonly description?: string;
   readonly example: object;
+  /** Further fields of the response of `/ready`. */
+  readonly more?: () => object;
   /** The OpenAPI description of `/ready`. `not` is an example of a failed check. */
   readonly ready: {
     readonly summary: string;
@@ -72,7 +77,7 @@ interface Checks {
 
 function checks(
   service: { readonly nodeId: string; readiness(): Readiness },
-  { health: healthOf, description, example, ready }: Checks,
+  { health: healthOf, description, example, more, ready }: Checks,
 ) {
   const healthDoc = describeRoute({
     tag: "operation",
@@ -100,10 +105,10 @@ function checks(
       "/ready",
       () => {
         const readiness = service.readiness();
-        if (readiness.ready) return jsonOf({ ready: true, node: service.nodeId });
+        if (readiness.ready) return jsonOf({ ready: true, node: service.nodeId, ...more?.() });
         const { reason, error } = readiness;
         const body = { ready: false, node: service.nodeId, reason, error, message: reason };
-        return jsonOf(body, 503);
+        return jsonOf({ ...body, ...more?.() }, 503);
       },
       { detail: readyDoc },
     );

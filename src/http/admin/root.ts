@@ -84,9 +84,12 @@ function whereToWrite(service: KvService): string {
 function linesOfController(service: ControllerService): string[] {
   const workers = service.workers();
   const up = workers.filter(({ status }) => status !== "down").length;
+  const state =
+    service.election()?.leads === false
+      ? "on standby"
+      : `with ${up} of ${workers.length} workers up`;
   return [
-    `kvnode: the controller of a partitioned key-value store, with ${up} of ` +
-      `${workers.length} workers up.`,
+    `kvnode: the controller of a partitioned key-value store, ${state}.`,
     "Send reads and writes to any worker; the controller stores no keys.",
     "",
     "GET /status   workers and partitions       GET /map?key=…   where a key is stored",

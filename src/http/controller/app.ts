@@ -10,10 +10,12 @@ import { ui } from "../pages/ui.ts";
 import type { AppOptions } from "../parts.ts";
 import { BodyBudget } from "../request/body-budget.ts";
 import { composeApp } from "../server/compose-app.ts";
+import { createAtLeader } from "./at-leader.ts";
 import { drain } from "./drain.ts";
 import { heartbeat } from "./heartbeat.ts";
 import { map } from "./map.ts";
 import { type ControllerMetrics, createControllerMetrics } from "./metrics.ts";
+import { presence } from "./presence.ts";
 import { status } from "./status.ts";
 import { VIA_TEMPLATE, via } from "./worker-proxy.ts";
 import { workers } from "./workers.ts";
@@ -21,7 +23,8 @@ import { workers } from "./workers.ts";
 /** Builds the app without opening a port. Serve it through its `fetch`. */
 export function createControllerApp(options: AppOptions<ControllerService, ControllerMetrics>) {
   const { metrics = createControllerMetrics() } = options;
-  const parts = { ...options, metrics, bodies: new BodyBudget(options.pendingBytes) };
+  const atLeader = createAtLeader(options.service, options.forwardTimeoutMs);
+  const parts = { ...options, metrics, atLeader, bodies: new BodyBudget(options.pendingBytes) };
   const features = [
     controllerRoot(parts),
     ui(),
@@ -30,6 +33,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     map(parts),
     workers(parts),
     heartbeat(parts),
+    presence(parts),
     status(parts),
     drain(parts),
     via(parts),

@@ -15,12 +15,14 @@ export function drain(parts: ControllerParts) {
     "/admin/drain",
     async ({ request }) => {
       strictQuery(request.url, []);
-      const fields = parseFields(await readBody(request, parts));
+      const body = await readBody(request, parts);
+      const fields = parseFields(body);
       onlyFields(fields, ["worker", "undo"]);
       const undo = fields.has("undo") && readBoolean(fields, "undo");
       const worker = readText(fields, "worker");
       noteAudited(request, { worker: worker.slice(0, 64), undo });
-      return jsonOf(await parts.service.drain(worker, !undo));
+      const here = async () => jsonOf(await parts.service.drain(worker, !undo));
+      return parts.atLeader(request, here, body);
     },
     { parse: "none", detail: DOC },
   );
@@ -66,5 +68,8 @@ const DOC = describeRoute({
       example: { ...WORKER_EXAMPLE, status: "draining" },
     },
   },
-  errors: ["invalid_request", "not_found", "unsafe", "too_large", "storage_failed", "stopping"],
+  errors: [
+    ...(["invalid_request", "not_found", "unsafe", "too_large"] as const),
+    ...(["storage_failed", "stopping", "controller_unavailable"] as const),
+  ],
 });

@@ -14,18 +14,23 @@ const HEARTBEAT_BYTES_MAX = 64 * 1024 ** 2;
 
 /** The response includes `status` for compatibility. */
 export function heartbeat(parts: ControllerParts) {
-  const { service, bodies } = parts;
+  const { service, bodies, atLeader } = parts;
   return new Elysia({ name: "controller-heartbeat" }).post(
     "/heartbeat",
     async ({ request }) => {
       const text = await readLarge(request, { maxValueBytes: HEARTBEAT_BYTES_MAX, bodies });
       const received = readHeartbeat(text);
       const { id: worker, address } = received;
-      const joinsOrMoves = service.addressOf(worker) !== address;
-      const answer = await service.heartbeat(received);
-      // A rejected worker retries every second, so `heartbeat.refused` logs that once instead.
-      if (joinsOrMoves) noteAudited(request, { worker, address });
-      return jsonOf({ status: "ok", ...answer });
+      // A heartbeat that is forwarded shows this controller, too, that the worker is up.
+      service.presence(received);
+      const here = async () => {
+        const joinsOrMoves = service.addressOf(worker) !== address;
+        const answer = await service.heartbeat(received);
+        // A rejected worker retries every second, so `heartbeat.refused` logs that once instead.
+        if (joinsOrMoves) noteAudited(request, { worker, address });
+        return jsonOf({ status: "ok", ...answer });
+      };
+      return atLeader(request, here, text);
     },
     { parse: "none", detail: DOC },
   );
@@ -111,6 +116,6 @@ const DOC = describeRoute({
   },
   errors: [
     ...(["invalid_request", "id_taken", "not_member", "unsafe", "overloaded"] as const),
-    ...(["upgrade_first", "storage_failed", "stopping"] as const),
+    ...(["upgrade_first", "storage_failed", "stopping", "controller_unavailable"] as const),
   ],
 });

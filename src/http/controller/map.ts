@@ -8,16 +8,18 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
 /** Returns the key's partition with `?key=`, and all partitions without it. */
-export function map({ service }: ControllerParts) {
+export function map({ service, atLeader }: ControllerParts) {
   return new Elysia({ name: "controller-map" }).get(
     "/map",
     ({ request }) => {
       const key = strictQuery(request.url, ["key"]).get("key");
-      if (key !== undefined) {
-        return jsonOf({ key: checkKey(key), ...placeOf(service.partitionOf(key)) });
-      }
-      const mapVersion = service.mapVersion();
-      return jsonOf({ mapVersion, partitions: service.partitions().map(placeOf) });
+      return atLeader(request, () => {
+        if (key !== undefined) {
+          return jsonOf({ key: checkKey(key), ...placeOf(service.partitionOf(key)) });
+        }
+        const mapVersion = service.mapVersion();
+        return jsonOf({ mapVersion, partitions: service.partitions().map(placeOf) });
+      });
     },
     { detail: DOC },
   );
@@ -77,5 +79,5 @@ const DOC = describeRoute({
       example: EXAMPLE,
     },
   },
-  errors: ["invalid_request", "recovering"],
+  errors: ["controller_unavailable", "invalid_request", "recovering"],
 });

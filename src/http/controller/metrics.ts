@@ -2,7 +2,11 @@
  * A controller's Prometheus metrics. The controller keeps the counts, and each scrape reads them.
  */
 import { type Gauge, Registry } from "prom-client";
-import { type ControllerCounters, HEARTBEAT_OUTCOMES } from "../../api/controller-service.ts";
+import {
+  type ControllerCounters,
+  type ControllerService,
+  HEARTBEAT_OUTCOMES,
+} from "../../api/controller-service.ts";
 import type { StallStatus } from "../../api/stalls.ts";
 import { type ControllerStatus, PARTITION_STATES, type PartitionView } from "../../api/status.ts";
 import type { EventCounts } from "../../base/log.ts";
@@ -18,11 +22,7 @@ import { defineStalls } from "../metrics/resource-metrics.ts";
 
 export interface ControllerMetrics extends RequestCounter {
   /** Renders all metrics in the Prometheus text format. */
-  render(
-    status: ControllerStatus,
-    counters: ControllerCounters,
-    stalls?: StallStatus,
-  ): Promise<string>;
+  render(service: ControllerService, stalls?: StallStatus): Promise<string>;
   readonly contentType: string;
 }
 
@@ -34,21 +34,40 @@ export function createControllerMetrics(counts: EventCounts = new Map()): Contro
   const registry = new Registry();
   const requests = defineRequests(registry);
   const process = defineProcess(registry);
-  const state = defineState(registry);
+  const ofLeader = new Registry();
+  const state = defineState(ofLeader);
+  const health = defineHealth(registry);
   const flow = defineFlow(registry);
   const setStalls = defineStalls(registry);
   const events = defineEvents(registry, "controller", counts);
   return {
     contentType: registry.contentType,
     requestAnswered: requests.requestAnswered,
-    render(status, counters, stalls) {
+    async render(service, stalls) {
+      // A standby knows nothing about the cluster, and zeros would set off alerts.
+      const leads = service.election()?.leads ?? true;
       setStalls(stalls);
-      state.set(status);
-      flow.set(counters);
+      if (leads) state.set(service.status());
+      health.set(service);
+      flow.set(service.counters());
       requests.set();
       events.set();
       process.set();
-      return registry.metrics();
+      return (await registry.metrics()) + (leads ? `\n${await ofLeader.metrics()}` : "");
+    },
+  };
+}
+
+function defineHealth(registry: Registry) {
+  const { gauge } = metricsIn(registry);
+  const healthy = gauge("kvnode_storage_healthy", "1 if decisions can be stored, else 0.");
+  const leader = gauge("kvnode_controller_leader", "1 if this controller leads, else 0.");
+  const uptime = gauge("kvnode_uptime_seconds", "Seconds since the controller started.");
+  return {
+    set(service: ControllerService): void {
+      healthy.set(service.problem() === undefined ? 1 : 0);
+      leader.set(service.election()?.leads === false ? 0 : 1);
+      uptime.set(service.uptimeMs() / 1000);
     },
   };
 }
@@ -80,8 +99,6 @@ function defineState(registry: Registry) {
   const mapVersion = gauge("kvnode_map_version", "Map version; increases with each decision.");
   const highest = gauge("kvnode_generation_max", "The highest generation of any partition.");
   const moving = gauge("kvnode_moving_copies", "Replicas that are catching up.");
-  const healthy = gauge("kvnode_storage_healthy", "1 if decisions can be stored, else 0.");
-  const uptime = gauge("kvnode_uptime_seconds", "Seconds since the controller started.");
   return {
     set(status: ControllerStatus): void {
       const livenesses = status.workers.map(({ status: liveness }) => liveness);
@@ -98,8 +115,6 @@ function defineState(registry: Registry) {
       mapVersion.set(status.mapVersion);
       highest.set(status.partitions.reduce((max, one) => Math.max(max, one.generation), 0));
       moving.set(status.moving.length);
-      healthy.set(status.problem === null ? 1 : 0);
-      uptime.set(status.uptimeMs / 1000);
     },
   };
 }

@@ -13,18 +13,20 @@ import { jsonOf } from "../response/answers.ts";
 import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
 
 /** Both are for operators and their tools. Workers get what they need in heartbeat responses. */
-export function status({ service }: ControllerParts) {
+export function status({ service, atLeader }: ControllerParts) {
   return new Elysia({ name: "controller-status" })
     .get(
       "/status",
       ({ request }) => {
         // `data` is accepted so that the same request works on any node.
         strictQuery(request.url, ["data"]);
-        const { partitions, ...rest } = service.status();
-        const shown = partitions.map(({ epoch, ...partition }) => {
-          return { ...partition, epoch: epoch === null ? null : generationOf(epoch) };
+        return atLeader(request, () => {
+          const { partitions, ...rest } = service.status();
+          const shown = partitions.map(({ epoch, ...partition }) => {
+            return { ...partition, epoch: epoch === null ? null : generationOf(epoch) };
+          });
+          return jsonOf({ ...rest, partitions: shown });
         });
-        return jsonOf({ ...rest, partitions: shown });
       },
       { detail: STATUS_DOC },
     )
@@ -32,7 +34,7 @@ export function status({ service }: ControllerParts) {
       "/events",
       ({ request }) => {
         const after = readNumber(strictQuery(request.url, ["after"]).get("after"));
-        return jsonOf({ events: service.events(after) });
+        return atLeader(request, () => jsonOf({ events: service.events(after) }));
       },
       { detail: EVENTS_DOC },
     );
@@ -85,7 +87,7 @@ const EVENTS_DOC = describeRoute({
       example: { events: [EVENT_EXAMPLE] },
     },
   },
-  errors: ["invalid_request"],
+  errors: ["invalid_request", "controller_unavailable"],
 });
 
 const PARTITION_EXAMPLE = {
@@ -156,6 +158,10 @@ const STATUS_DOC = describeRoute({
           events: EVENTS_SCHEMA,
           problem: { type: "string", nullable: true },
           advice: { type: "string", nullable: true },
+          election: {
+            ...ANY_OBJECT,
+            description: "With CONTROLLER_STORE, the leading controller and the state of etcd.",
+          },
           upgraded: { description: "Whether every worker is upgraded." },
           upgradeWaitsFor: {
             items: { type: "string" },
@@ -166,5 +172,5 @@ const STATUS_DOC = describeRoute({
       example: STATUS_EXAMPLE,
     },
   },
-  errors: ["invalid_request"],
+  errors: ["invalid_request", "controller_unavailable"],
 });

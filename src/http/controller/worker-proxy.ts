@@ -4,7 +4,7 @@
  */
 import { Elysia } from "elysia";
 import { refusal } from "../../base/errors.ts";
-import { createProxy } from "../forwarding/proxy.ts";
+import { createProxy, PROXIED_HEADER } from "../forwarding/proxy.ts";
 import { INDETERMINATE, UNAVAILABLE } from "../openapi/kv-docs.ts";
 import { ANY_OBJECT, describeRoute, type ParameterDoc } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
@@ -20,11 +20,23 @@ const PROXIED_ROUTES = new Set([
   ...["replicate", "map"],
 ]);
 
+const LEADER = {
+  name: "The leading controller",
+  details: {},
+  unreachable: "leader_unreachable",
+} as const;
+
 /** Accepts the methods that a worker does. Bodies are streamed in both directions. */
 export function via({ service, forwardTimeoutMs }: ControllerParts) {
   const proxy = createProxy(forwardTimeoutMs);
   const pass = ({ request }: { request: Request }) => {
     const { worker, rest } = targetOf(request.url);
+    const { leads, leader } = service.election() ?? {};
+    if (leader && !leads && !request.headers.has(PROXIED_HEADER)) {
+      // Only the leading controller knows the workers' addresses.
+      const target = { ...LEADER, address: leader.address };
+      return proxy(request, target, `via/${worker}/${rest}`);
+    }
     const address = service.addressOf(worker);
     if (address === undefined || !PROXIED_ROUTES.has(/^[^/?]*/.exec(rest)?.[0] ?? "")) {
       throw refusal(
@@ -93,6 +105,7 @@ function docOf(summary: string, body?: typeof BODY) {
       "not_found",
       "method_not_allowed",
       "worker_unreachable",
+      "controller_unavailable",
       "out_of_memory",
       ...UNAVAILABLE,
       ...INDETERMINATE,

@@ -6,12 +6,12 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
 /** Lists all workers in slot order. */
-export function workers({ service }: ControllerParts) {
+export function workers({ service, atLeader }: ControllerParts) {
   return new Elysia({ name: "controller-workers" }).get(
     "/workers",
     ({ request }) => {
       strictQuery(request.url, []);
-      return jsonOf({ workers: service.workers() });
+      return atLeader(request, () => jsonOf({ workers: service.workers() }));
     },
     { detail: DOC },
   );
@@ -58,5 +58,5 @@ const DOC = describeRoute({
       example: { workers: [WORKER_EXAMPLE] },
     },
   },
-  errors: ["invalid_request"],
+  errors: ["invalid_request", "controller_unavailable"],
 });

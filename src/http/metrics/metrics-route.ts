@@ -22,7 +22,7 @@ export function metricsRoute({ service, metrics, connections, stalls }: HttpPart
 /** The metrics route of a controller. */
 export function controllerMetricsRoute({ service, metrics, stalls }: ControllerParts) {
   return exposition(metrics.contentType, 'kvnode_workers{status="up"} 4', () =>
-    metrics.render(service.status(), service.counters(), stalls?.()),
+    metrics.render(service, stalls?.()),
   );
 }
 

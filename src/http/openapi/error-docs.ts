@@ -184,6 +184,10 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     undefined,
     { worker: "w1", address: "http://worker1:8001" },
   ],
+  controller_unavailable: [
+    "The controllers are electing a leader; try again in a few seconds.",
+    "refused",
+  ],
   internal: ["An internal error occurred; see the node's log for details."],
 };
 

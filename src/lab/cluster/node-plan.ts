@@ -25,6 +25,9 @@ export interface NodePlan {
 const OWN: readonly SettingName[] = [
   ...(["ROLE", "NODE_ID", "HOST", "PORT", "ADDRESS", "FOLLOWERS"] as const),
   ...(["MEMBERS", "CONTROLLER", "WORKERS", "REDIS_PORT"] as const),
+  // A local cluster must not join the controllers of a real one.
+  ...(["CONTROLLER_STORE", "CONTROLLER_STORE_CA"] as const),
+  ...(["CONTROLLER_STORE_CERT", "CONTROLLER_STORE_KEY"] as const),
 ];
 
 /** Plans one node. `common` applies to all nodes, and its DATA_DIR is the cluster's directory. */

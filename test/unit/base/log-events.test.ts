@@ -1,19 +1,22 @@
 /** The log, the metrics and docs/events.md are all based on one list of events. */
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
-import type { ControllerStatus, NodeStatus } from "../../../src/api/status.ts";
+import { MemoryControllerStore } from "../../../src/api/controller-store.ts";
+import type { NodeStatus } from "../../../src/api/status.ts";
+import { systemClock } from "../../../src/base/clock.ts";
 import { countingLogger, silentLogger } from "../../../src/base/log.ts";
 import { CLUSTER_EVENTS, eventsOf, eventsTable } from "../../../src/base/log-events.ts";
+import { systemRandom } from "../../../src/base/random.ts";
+import { Controller } from "../../../src/controller/controller.ts";
+import { ControllerView } from "../../../src/controller/service.ts";
 import { createControllerMetrics } from "../../../src/http/controller/metrics.ts";
 import { createMetrics } from "../../../src/http/metrics/metrics.ts";
+import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 
 const SRC = resolve(import.meta.dir, "../../../src");
 const LISTS = { followers: [], members: [], possibleLoss: [] };
 const NUMBERS = { epoch: 1, promised: 1, watermark: 0, commitWatermark: 0, keys: 0 };
 const NODE = { ...LISTS, ...NUMBERS, writeQuorum: null } as unknown as NodeStatus;
-const IDLE = { workers: [], partitions: [], moving: [], problem: null };
-const CONTROLLER = { ...IDLE, mapVersion: 0, uptimeMs: 0 } as unknown as ControllerStatus;
-const NOTHING = { heartbeats: {}, events: {}, assignments: 0, commits: 0, failures: 0 };
 
 const lineOf = (event: string, count: number) => `kvnode_events_total{event="${event}"} ${count}`;
 
@@ -47,7 +50,11 @@ test.each([
 });
 
 test("a controller exposes a series for each event from the start, at 0", async () => {
-  const text = await createControllerMetrics().render(CONTROLLER, NOTHING);
+  const controller = new Controller({
+    ...{ settings: CONTROLLER_OPTIONS, clock: systemClock, random: systemRandom },
+    ...{ store: new MemoryControllerStore(), logger: silentLogger },
+  });
+  const text = await createControllerMetrics().render(new ControllerView(controller));
   for (const event of eventsOf("controller").keys()) expect(text).toContain(lineOf(event, 0));
   for (const type of Object.keys(CLUSTER_EVENTS)) {
     expect(text).toContain(`kvnode_cluster_events_total{type="${type}"} 0`);

@@ -29,7 +29,7 @@ describe("the plan of a local partitioned cluster", () => {
   test("gives the controller the list of workers, and the workers the controller's address", () => {
     const { controller, workers, settings, worker } = plan();
     expect(settings.workers).toEqual(workers.map(({ address }) => address));
-    expect(worker.controller).toBe(controller.address);
+    expect(worker.controllers.join()).toBe(controller.address);
     expect(workers[3]?.env).toMatchObject({ ROLE: "worker", CONTROLLER: controller.address });
   });
 

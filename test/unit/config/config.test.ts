@@ -339,7 +339,7 @@ describe("the settings", () => {
 
   test("describe every setting of the role once, in table order", () => {
     const { described } = readSettings({ env: { FOLLOWERS: FIVE, MAX_DELAY: "1" } });
-    const others = /^(CONTROLLER|WORKERS|REPLICAS|PARTITIONS|CHECK_INTERVAL|HEARTBEAT_.*|REBAL.*)$/;
+    const others = /^(CONTROLLER.*|WORKERS|REPLICAS|PARTITIONS|CHECK_.*|HEARTBEAT_.*|REBAL.*)$/;
     expect(Object.keys(described)).toEqual(settingNames().filter((name) => !others.test(name)));
     expect(described).toMatchObject({ MAX_DELAY: "1ms", DATA_DIR: "none: in memory" });
   });

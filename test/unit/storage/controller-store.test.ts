@@ -1,9 +1,8 @@
-/** The controller's storage: one suite for both stores, and the files that it refuses to open. */
+/** The controller's storage: the suite for all stores, and the files that it refuses to open. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { copyFileSync, existsSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
 import {
   type ControllerStore,
   MemoryControllerStore,
@@ -13,6 +12,7 @@ import { StorageError } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { testControllerStore } from "./controller-contract.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const databaseIn = (directory: string) => join(directory, "kvnode.db");
@@ -43,83 +43,27 @@ const worker = (id: string, slot: number): RecordChange => ({
   value: { slot, address: `http://${id}:5000` },
 });
 
-/** Each store, with a function that reopens it as the next process would. */
-const STORES: readonly [string, () => { store: ControllerStore; again: () => ControllerStore }][] =
-  [
-    [
-      "the file",
-      () => {
-        const directory = newDirectory();
-        const store = open(directory);
-        const again = () => {
-          store.close();
-          return open(directory);
-        };
-        return { store, again };
-      },
-    ],
-    [
-      "the in-memory store",
-      () => {
-        const store = new MemoryControllerStore();
-        return { store, again: () => store };
-      },
-    ],
-  ];
-
-const arbitraryChange: fc.Arbitrary<RecordChange> = fc.record({
-  kind: fc.constantFrom("cluster", "worker", "partition", "event"),
-  id: fc.constantFrom("1", "2", "3", "ü x"),
-  // JSON has no -0: it comes back as 0.
-  value: fc.option(
-    fc.jsonValue().map((value) => JSON.parse(JSON.stringify(value))),
-    { nil: undefined, freq: 3 },
-  ),
+describe("the in-memory store", () => {
+  testControllerStore(() => {
+    const store = new MemoryControllerStore();
+    return { commit: (changes) => store.commit(changes), reload: () => store.load() };
+  });
 });
 
-for (const [name, create] of STORES) {
-  describe(name, () => {
-    test("starts empty", () => {
-      const { store } = create();
-      expect(kept(store)).toEqual([]);
-      store.close();
-    });
-
-    test("keeps the newest record of each kind and ID, also after a restart", () => {
-      const commits = fc.array(fc.array(arbitraryChange, { maxLength: 5 }), { maxLength: 8 });
-      fc.assert(
-        fc.property(commits, (all) => {
-          const { store, again } = create();
-          const model = new Map<string, unknown>();
-          for (const changes of all) {
-            store.commit(changes);
-            for (const { kind, id, value } of changes) {
-              if (value === undefined) model.delete(`${kind} ${id}`);
-              else model.set(`${kind} ${id}`, JSON.parse(JSON.stringify(value)));
-            }
-          }
-          const next = again();
-          const expected = [...model].sort(([one], [other]) => (one < other ? -1 : 1));
-          expect(kept(next)).toEqual(expected);
-          next.close();
-        }),
-        { numRuns: 40 },
-      );
-    });
-
-    test("is not affected by later changes to the objects passed to it", () => {
-      const { store, again } = create();
-      const value = { members: [1] };
-      store.commit([{ kind: "partition", id: "0", value }]);
-      value.members.push(2);
-      const next = again();
-      expect(kept(next)).toEqual([["partition 0", { members: [1] }]]);
-      next.close();
-    });
-  });
-}
-
 describe("the file", () => {
+  testControllerStore(() => {
+    const directory = newDirectory();
+    const store = open(directory);
+    const reload = () => {
+      store.close();
+      const next = open(directory);
+      const records = next.load();
+      next.close();
+      return records;
+    };
+    return { commit: (changes) => store.commit(changes), reload };
+  });
+
   test("holds exactly what was committed after a crash", () => {
     const directory = newDirectory();
     const store = open(directory);

@@ -1,0 +1,64 @@
+/**
+ * The interface of a store that several controllers share, such as etcd. One controller at a time
+ * holds the leadership, and only its commits succeed. Every method rejects with a StorageError
+ * that says what to do.
+ */
+import type { ClusterIdentity } from "./assignment.ts";
+import type { RecordChange, StoredRecord } from "./controller-store.ts";
+import type { ControllerName } from "./status.ts";
+
+/** The controller that holds the leadership. */
+export interface LeaderRecord extends ControllerName {
+  /** Identifies the controller's process. */
+  readonly instance: string;
+  /** Counts the attempts of that process to lead, so that no two terms have the same record. */
+  readonly attempt: number;
+}
+
+export interface SharedStore {
+  /** The `host:port` of each server, for messages. */
+  readonly endpoints: readonly string[];
+  /** Reads the current leader and a summary of the stored data. The read is linearizable. */
+  observe(): Promise<Observation>;
+  close(): void;
+}
+
+export interface Observation {
+  readonly leader: LeaderRecord | undefined;
+  /** Undefined if the store is empty. */
+  readonly cluster: ClusterIdentity | undefined;
+  /** Rises with each commit. It is 0 if the store is empty. */
+  readonly version: number;
+  /**
+   * Takes the leadership, even from a current leader. Resolves to undefined if the store has
+   * changed since this observation.
+   */
+  acquire(leader: LeaderRecord, leaseMs: number): Promise<Leadership | undefined>;
+}
+
+export interface Leadership {
+  /** How long the leadership lasts after it was acquired or renewed. */
+  readonly leaseMs: number;
+  /** The store's version after the last commit that is known to have succeeded. */
+  readonly version: number;
+  /** Returns all records in no particular order. Call it once, before the first commit. */
+  load(): Promise<StoredRecord[]>;
+  /**
+   * Stores the changes atomically, if this is still the leader. Call it for one commit at a time.
+   * After a rejection the outcome is unknown, and this leadership must not be used again.
+   */
+  commit(changes: readonly RecordChange[]): Promise<void>;
+  /** Resolves to false if the lease has expired. */
+  renew(): Promise<boolean>;
+  /** Lets another controller lead without waiting for the lease to expire. */
+  release(): Promise<void>;
+}
+
+/** A controller's own data directory, which holds or once held a cluster. */
+export interface FormerStore {
+  /** The directory's path, for messages. */
+  readonly directory: string;
+  readonly records: readonly StoredRecord[];
+  /** Stores the changes durably. Throws StorageError. */
+  commit(changes: readonly RecordChange[]): void;
+}

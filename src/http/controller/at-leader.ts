@@ -1,0 +1,58 @@
+/**
+ * Lets a standby controller serve requests by forwarding them to the leader. The standby has
+ * authorized the request, and forwards it with a node's privileges, at most one hop.
+ */
+import type { ControllerService } from "../../api/controller-service.ts";
+import { FORWARDED_HEADER } from "../../api/forward-port.ts";
+import type { ControllerName } from "../../api/status.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import { requestTo } from "../../base/http-connection.ts";
+import { HttpPool } from "../../base/http-pool.ts";
+import { jsonText } from "../response/answers.ts";
+
+/**
+ * Responds with `here` if this controller leads, and otherwise with the leader's response. `body`
+ * is the request's body, if it has one.
+ */
+export type AtLeader = (
+  request: Request,
+  here: () => Response | Promise<Response>,
+  body?: string,
+) => Response | Promise<Response>;
+
+export function createAtLeader(service: ControllerService, timeoutMs: number): AtLeader {
+  if (service.election() === undefined) return (_, here) => here();
+  const pool = new HttpPool();
+  return async (request, here, body) => {
+    const { leads, leader = null } = service.election() ?? {};
+    if (leads || leader === null) return service.whenStored(here);
+    if (request.headers.has(FORWARDED_HEADER)) throw notLeading(service.nodeId, leader);
+    const { pathname, search } = new URL(request.url);
+    const forwarded = requestTo(leader.address, {
+      method: body === undefined ? "GET" : "POST",
+      path: pathname + search,
+      headers: [`${FORWARDED_HEADER}: ${service.nodeId}`],
+      ...(body !== undefined && { body }),
+    });
+    const exchange = await pool.exchange(leader.address, forwarded, timeoutMs);
+    if (exchange.kind === "answer") return jsonText(exchange.body, exchange.status);
+    const why = pool.refusalOf(leader.address)?.message;
+    throw new KvError({
+      code: "controller_unavailable",
+      message:
+        why === undefined
+          ? `The leading controller ${leader.id} at ${leader.address} did not respond; try ` +
+            "again when another has taken over, or correct its ADDRESS."
+          : `Cannot reach the leading controller: ${why}.`,
+      outcome: exchange.kind === "lost" && body !== undefined ? "indeterminate" : "refused",
+    });
+  };
+}
+
+function notLeading(nodeId: string, { id, address }: ControllerName): KvError {
+  return refusal(
+    "controller_unavailable",
+    `A request for the leading controller reached the standby ${nodeId}; try again, and check ` +
+      `that ${address} is the ADDRESS of ${id} alone.`,
+  );
+}

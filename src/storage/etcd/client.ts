@@ -1,0 +1,175 @@
+/**
+ * A client for the JSON gateway of etcd's v3 API. It uses one endpoint until that fails, and then
+ * the next. Messages name endpoints without a scheme, because a node with TLS shows every
+ * `http://` address as `https://`.
+ */
+import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
+import type { ConnectionOptions } from "node:tls";
+import { StorageError } from "../../api/storage.ts";
+import { connectTo } from "../../base/dial.ts";
+import { HttpConnection, requestTo } from "../../base/http-connection.ts";
+import { hostnameOf } from "../../base/loopback.ts";
+import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../base/tls-failure.ts";
+
+/** Longer than an election in etcd, and short enough to try two endpoints within one lease. */
+const TIMEOUT_MS = 2_000;
+
+export interface EtcdOptions {
+  /** Each is `http://host:port` or `https://host:port`. */
+  readonly endpoints: readonly string[];
+  /** The paths of PEM files. They are read for each connection, so renewal needs no restart. */
+  readonly caFile?: string | undefined;
+  readonly certFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+}
+
+export class EtcdClient {
+  readonly #options: EtcdOptions;
+  readonly #idle = new Map<string, HttpConnection>();
+  #current = 0;
+
+  constructor(options: EtcdOptions) {
+    this.#options = options;
+  }
+
+  /** Sends a request that is safe to repeat, to one endpoint after another until one answers. */
+  async call<T>(path: string, body: object): Promise<T> {
+    const { endpoints } = this.#options;
+    for (let tried = 1; ; tried++) {
+      try {
+        return await this.callOnce<T>(path, body);
+      } catch (error) {
+        if (tried === endpoints.length) throw error;
+      }
+    }
+  }
+
+  /** Sends a request at most once. After a rejection, it may or may not take effect. */
+  async callOnce<T>(path: string, body: object): Promise<T> {
+    const { endpoints } = this.#options;
+    const index = this.#current;
+    try {
+      return await this.callAt<T>(endpoints[index] as string, path, body);
+    } catch (error) {
+      if (this.#current === index) this.#current = (index + 1) % endpoints.length;
+      throw error;
+    }
+  }
+
+  /** Sends a request to this endpoint only. */
+  async callAt<T>(endpoint: string, path: string, body: object): Promise<T> {
+    const connection = await this.#connect(endpoint);
+    const text = JSON.stringify(body);
+    const request = requestTo(endpoint, { method: "POST", path, headers: [], body: text });
+    const startedMs = performance.now();
+    const exchange = await connection.exchange(request, TIMEOUT_MS);
+    this.#idle.get(endpoint)?.close();
+    this.#idle.set(endpoint, connection);
+    if (exchange.kind === "answer") return answerOf<T>(endpoint, exchange);
+    // Timers have a resolution of one millisecond.
+    const timedOut = performance.now() - startedMs > TIMEOUT_MS - 1;
+    throw failure(endpoint, timedOut ? NO_ANSWER : whyClosed(endpoint));
+  }
+
+  close(): void {
+    for (const connection of this.#idle.values()) connection.close();
+  }
+
+  async #connect(endpoint: string): Promise<HttpConnection> {
+    const idle = this.#idle.get(endpoint);
+    this.#idle.delete(endpoint);
+    if (idle?.usable) return idle;
+    try {
+      // Without its scheme, the URL keeps the port 443.
+      const address = endpoint.replace(/^https:/, "http:");
+      const socket = await connectTo(address, AbortSignal.timeout(TIMEOUT_MS), this.#tls(endpoint));
+      return new HttpConnection(socket.unref());
+    } catch (error) {
+      throw failure(endpoint, whyNotConnected(endpoint, error));
+    }
+  }
+
+  #tls(endpoint: string): ConnectionOptions | undefined {
+    if (!endpoint.startsWith("https:")) return undefined;
+    const { caFile, certFile, keyFile } = this.#options;
+    const name = hostnameOf(endpoint);
+    return {
+      ...{ ...TRUST_INTERMEDIATES, rejectUnauthorized: true },
+      ...(isIP(name) === 0 && { servername: name }),
+      ...(caFile && { ca: readFileSync(caFile) }),
+      ...(certFile && keyFile && { cert: readFileSync(certFile), key: readFileSync(keyFile) }),
+    };
+  }
+}
+
+const NO_ANSWER = "did not answer in time; check that a majority of its members are running";
+const CLIENT_CERTIFICATE =
+  "set CONTROLLER_STORE_CERT and CONTROLLER_STORE_KEY to a client certificate that it trusts";
+
+function failure(endpoint: string, what: string): StorageError {
+  return new StorageError(`etcd at ${hostOf(endpoint)} ${what}.`);
+}
+
+/** The endpoint's `host:port`. */
+export function hostOf(endpoint: string): string {
+  return endpoint.replace(/^https?:\/\//, "");
+}
+
+function whyNotConnected(endpoint: string, error: unknown): string {
+  const tls = tlsFailureOf(error);
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  if (tls === "plain" || (code === "ECONNRESET" && endpoint.startsWith("https:"))) {
+    return "did not complete a TLS handshake; if it has no TLS, write http in CONTROLLER_STORE";
+  }
+  if (tls === "client") return `rejects this controller; ${CLIENT_CERTIFICATE}`;
+  if (tls !== undefined) {
+    return `is not trusted, because ${whyUntrusted(tls, endpoint, "CONTROLLER_STORE_CA")}`;
+  }
+  if (syscall === "open" || /^ERR_(OSSL|BORINGSSL|SSL)/.test(String(code))) {
+    return (
+      `can't be used with these TLS files (${code}); check CONTROLLER_STORE_CA, ` +
+      "CONTROLLER_STORE_CERT and CONTROLLER_STORE_KEY"
+    );
+  }
+  return "is unreachable; start it, or correct CONTROLLER_STORE";
+}
+
+function whyClosed(endpoint: string): string {
+  return endpoint.startsWith("https:")
+    ? `closed the connection; if it is running, ${CLIENT_CERTIFICATE}`
+    : "closed the connection; if it uses TLS, write https instead of http in CONTROLLER_STORE";
+}
+
+/** A streaming call, such as the renewal of a lease, wraps its response in `result` or `error`. */
+interface Envelope {
+  readonly header?: object;
+  readonly result?: Envelope;
+  readonly error?: string | { readonly message?: string };
+  readonly code?: number;
+  readonly message?: string;
+}
+
+function answerOf<T>(endpoint: string, answer: { status: number; body: string }): T {
+  const parsed = parse(answer.body);
+  const result = parsed.result ?? parsed;
+  if (result.header !== undefined) return result as T;
+  const { error, code, message } = parsed;
+  const reason = typeof error === "object" ? error?.message : code && message;
+  if (typeof reason === "string") {
+    throw failure(endpoint, `refused a request (${reason}); check it with etcdctl endpoint status`);
+  }
+  throw failure(
+    endpoint,
+    `did not respond as etcd does (HTTP ${answer.status}); set CONTROLLER_STORE to the client ` +
+      "URLs of etcd 3.4 or newer",
+  );
+}
+
+function parse(text: string): Envelope {
+  try {
+    return (JSON.parse(text) as Envelope | null) ?? {};
+  } catch {
+    return {};
+  }
+}

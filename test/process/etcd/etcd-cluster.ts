@@ -1,0 +1,72 @@
+/** Real controllers and workers on a real etcd. */
+import { call } from "../../support/call.ts";
+import { freePort } from "../../support/free-port.ts";
+import { type GroupNode, waitUntilReady } from "../../support/kvnode-process.ts";
+import type { Env, processFleet } from "../../support/process-fleet.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+
+export const FAST = { HEARTBEAT_INTERVAL: "200ms", HEARTBEAT_TIMEOUT: "2s" };
+const FAST_CONTROLLER = { ...FAST, CHECK_INTERVAL: "100ms" };
+
+export function etcdCluster({ start, newDirectory }: ReturnType<typeof processFleet>) {
+  function startController(id: string, env: Env, timers: Env = FAST_CONTROLLER): GroupNode {
+    const place = { NODE_ID: id, PORT: String(freePort()), DATA_DIR: newDirectory() };
+    return start({ ROLE: "controller", PARTITIONS: "8", ...timers, ...place, ...env });
+  }
+
+  /** Resolves when all three are ready. */
+  async function startWorkers(controllers: readonly GroupNode[], env: Env = FAST) {
+    const CONTROLLER = controllers.map(({ url }) => url).join();
+    const workers = ["w1", "w2", "w3"].map((NODE_ID) => {
+      return start({ NODE_ID, PORT: String(freePort()), PARTITIONS: "8", CONTROLLER, ...env });
+    });
+    await untilSettled(controllers[0] as GroupNode);
+    await Promise.all(workers.map(waitUntilReady));
+    return workers as [GroupNode, GroupNode, GroupNode];
+  }
+
+  return { startController, startWorkers };
+}
+
+/** Waits until the node's response to a GET satisfies `holds`, and returns its body. */
+export async function untilShown(
+  node: GroupNode,
+  path: string,
+  holds: (body: Awaited<ReturnType<typeof call>>["body"]) => boolean,
+) {
+  const probe = async () => {
+    const { body } = await call("GET", `${node.url}${path}`);
+    return holds(body) && body;
+  };
+  return waitUntil(probe, { what: `${holds} at ${node.id}${path}`, intervalMs: 50 });
+}
+
+/** Waits until every partition has three members and nothing moves, and returns the status. */
+export function untilSettled(controller: GroupNode) {
+  return untilShown(controller, "/status", ({ partitions = [] }) => {
+    const isSettled = (each: { state: string; members: unknown[] }) =>
+      each.state === "ok" && each.members.length === 3;
+    return partitions.length > 0 && partitions.every(isSettled);
+  });
+}
+
+export function untilLeading(controller: GroupNode) {
+  return untilShown(controller, "/ready", ({ election }) => election?.leads === true);
+}
+
+export function untilLogged(node: GroupNode, text: string) {
+  return waitUntil(() => node.stdout().includes(text), { what: `${node.id} to log ${text}` });
+}
+
+/** Enough keys to reach each of the eight partitions. */
+const KEYS = Array.from({ length: 40 }, (_, index) => `key${index}`);
+
+/** Resolves when every key has been written, retrying as needed. */
+export async function writeEverywhere({ url }: GroupNode, value: string): Promise<void> {
+  const write = async (key: string) => (await call("PUT", `${url}/kv/${key}`, { value })).status;
+  await Promise.all(
+    KEYS.map((key) => {
+      return waitUntil(async () => (await write(key)) === 200, { what: key, intervalMs: 200 });
+    }),
+  );
+}
