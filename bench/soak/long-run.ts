@@ -235,7 +235,7 @@ export class LongRun {
   }
 }
 
-/** A day, unless a rebuild needs more: one that takes four times this age has to start again. */
+/** A day, or more for many keys, so that the stalls of a large node do not make it stale. */
 function tombstoneAgeMs({ dayMs, keys }: RunOptions): number {
   return Math.ceil(Math.max(dayMs, keys * AGE_MS_PER_KEY));
 }

@@ -470,6 +470,9 @@ export class Follower {
 /** Whether the page should have brought tombstones that the leader has purged. */
 function needsSnapshot(target: Target, { horizon = 0, upTo }: CatchUpPage): boolean {
   const has = Math.max(target.watermark.value, target.pagedTo, target.since);
-  const isStale = Math.min(horizon, upTo) > has && INJECTED_BUG !== "stale-caught-up";
+  // It may have received the purged range as new entries.
+  const isStale =
+    !target.watermark.wouldReach(has, Math.min(horizon, upTo)) &&
+    INJECTED_BUG !== "stale-caught-up";
   return isStale || (target instanceof OverlayState && target.hopeless);
 }

@@ -129,7 +129,11 @@ export class Progress {
   round = 0;
   /** See Acknowledgement; 0 until it has reported one as a synced follower on this connection. */
   storedCommit = 0;
-  /** The leader's newest sequence number when it began to send a snapshot. */
+  /** The leader's newest sequence number when the follower connected. */
+  #connectedAt = 0;
+  /**
+   * The same for the connection on which its snapshot began, which is no later than the snapshot.
+   */
   #snapshotAt = 0;
   #state: State = AWAY;
   /**
@@ -205,8 +209,11 @@ export class Progress {
     this.#pagedTo = usable ? pagedTo : 0;
     this.round = 0;
     this.storedCommit = 0;
+    if (!this.connected) {
+      this.#connectedAt = newest;
+    }
     if (!synced && this.#pagedTo === 0) {
-      this.#snapshotAt = newest;
+      this.#snapshotAt = this.#connectedAt;
     }
     // Acknowledgements may have been lost with the previous connection, so count from the start.
     this.#counted = 0;

@@ -157,6 +157,10 @@ describe("a member that returns", () => {
   test("and is stale finishes a rebuild that outlasts the tombstones' age", async () => {
     const { cluster, events, away, remove } = await replaceAllKeys({ tombstoneMaxAgeMs: 500 });
     const { core } = away.node.group.follower;
+    // This delete falls between the start of the snapshot and the leader's learning of it.
+    afterEachPage(away, () => {
+      if (core.stagedBytes === 0) void deleteAt(cluster.leader.service, "new39");
+    });
     await cluster.untilHolds(() => core.stagedBytes > 1_000_000);
     cluster.stall(1);
     await remove("new", 5);
