@@ -76,9 +76,8 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     first.kill("SIGTERM");
     expect((await first.finished).code).toBe(0);
     expect(first.stdout()).toContain("controller.deposed");
-    const { events } = await untilShown(second, "/status", ({ node, workers }) => {
-      return node === "c2" && workers[2].status === "draining";
-    });
+    const { events, workers } = await untilShown(second, "/status", ({ node }) => node === "c2");
+    expect(workers).toContainEqual(expect.objectContaining({ id: "w3", status: "draining" }));
     expect(JSON.stringify(events)).not.toContain("worker_down");
   }, 60_000);
 
