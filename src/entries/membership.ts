@@ -65,6 +65,11 @@ export function isVoter({ role }: GroupMember): boolean {
   return role === "voter" || role === "leaving";
 }
 
+/** Whether the member's removal is in progress. */
+export function isLeaving({ role }: GroupMember): boolean {
+  return role === "leaving" || role === "removing";
+}
+
 /** The slots of the voters. In a joint configuration, these are the new ones. */
 export function votersOf({ members }: Membership): number[] {
   return members.filter(isVoter).map(({ slot }) => slot);

@@ -153,9 +153,11 @@ export interface PositionsMessage extends OfEpoch {
   readonly positions: KnownPositions;
 }
 
-/** Asks a follower to campaign at once, because its leader is being removed. It has no answer. */
+/** Tells the followers who succeeds a leader that is being removed. It has no answer. */
 export interface CampaignMessage extends OfEpoch {
   readonly type: "campaign";
+  /** The slot of the follower that campaigns at once. The others wait for it. */
+  readonly successor: number;
 }
 
 /** Tells a member that the sender has moved to the address in its `hello`. It has no answer. */

@@ -25,7 +25,7 @@ export function serveGroupNode(
   return servePeerNode({
     ...options,
     // A forwarded request first waits for a leader, and then for its response.
-    requestMsMax: autoFailover ? replicationTimeoutMs + timeoutMs : replicationTimeoutMs,
+    requestMsMax: replicationTimeoutMs + timeoutMs,
     create: (parts) => {
       const node = new Node({
         ...parts,

@@ -226,7 +226,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   memory: inEpoch("memory", { limitBytes: COUNT, dataBytes: COUNT, replicaBytes: COUNT }),
   pause: inEpoch("pause", { neededBytes: COUNT }),
   positions: inEpoch("positions", { positions: KNOWN_POSITIONS }),
-  campaign: inEpoch("campaign", {}),
+  campaign: inEpoch("campaign", { successor: UINT32 }),
   announce: plain("announce", { group: UINT32, groupId: NAME, slot: UINT32, incarnation: NAME }),
 };
 

@@ -148,7 +148,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     leaderSlot: fc.option(uint32, { nil: undefined }),
     membership,
   }),
-  campaign: fc.record({ type: fc.constant("campaign"), ...scope }),
+  campaign: fc.record({ type: fc.constant("campaign"), ...scope, successor: uint32 }),
   announce: fc.record({
     type: fc.constant("announce"),
     ...{ group: uint32, groupId: name, slot: uint32, incarnation: name },

@@ -75,8 +75,7 @@ export class Acceptor {
         return;
       case "campaign":
         if (this.#state.follower.leadership?.link === link) {
-          // The leader's last entries may be in this turn's inbox.
-          this.#state.afterwards(() => this.#roles.succeed());
+          this.#roles.successorNamed(message.successor);
         }
         return;
       case "announce":

@@ -21,6 +21,8 @@ export interface Campaign {
   readonly electorates: readonly (readonly number[])[];
   /** Set if an operator started the election with `kvnode promote`, possibly forcing it. */
   readonly manual?: { readonly force: boolean } | undefined;
+  /** Set if the leader has named this node as its successor. Writes wait for this election. */
+  readonly successor?: boolean | undefined;
   /** Set if this node may create a new group with this write quorum when no member has state. */
   readonly bootstrap?: { readonly writeQuorum: number } | undefined;
   /** The members' new addresses, if they seem to have moved; see configuredMembers. */

@@ -209,7 +209,10 @@ export class LeaderRole {
     leader.handOver(() => {
       if (this.#state.leader === leader && !this.#stopped) {
         const { epoch } = leader;
-        this.#links?.peers[follower]?.send({ type: "campaign", group: options.group, epoch });
+        const successor = this.#links?.slotOf(follower) ?? 0;
+        for (const peer of this.#links?.peers ?? []) {
+          peer.send({ type: "campaign", group: options.group, epoch, successor });
+        }
         this.stepDown();
       }
     });

@@ -134,6 +134,9 @@ export class PreVote {
     if (campaign.automatic === true && !isEmpty) {
       return this.#decideAutomatic();
     }
+    if (campaign.successor === true && this.#dryRun().step === "vote") {
+      return { step: "vote" };
+    }
     if (this.#waitsForMore) {
       return undefined;
     }

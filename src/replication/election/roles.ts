@@ -35,6 +35,8 @@ export class Roles {
   readonly #candidateRole: CandidateRole;
   readonly #leaderRole: LeaderRole;
   #backOffUntilMs = 0;
+  /** Set from the naming of a successor until the leader's link closes or another node leads. */
+  #expectsSuccessor = false;
   #stopped = false;
 
   constructor(state: GroupState) {
@@ -123,13 +125,22 @@ export class Roles {
     );
   }
 
+  /** Called when the leader has named the slot of its successor, and is about to step down. */
+  successorNamed(slot: number): void {
+    this.#expectsSuccessor = true;
+    if (slot === this.#state.record.slot) {
+      // The leader's last entries may be in this turn's inbox.
+      this.#state.afterwards(() => this.#succeed());
+    }
+  }
+
   /** Campaigns at once because the leader has asked for it. If that fails, the leader resumes. */
-  succeed(): void {
+  #succeed(): void {
     const { record, roster, leader, blank } = this.#state;
     if (leader === undefined && !blank && !this.#stopped && !this.#leaderRole.retired) {
       const place = { members: roster.electors, slot: record.slot };
       const campaign = campaignAmong(this.#state, place, { manual: { force: false } });
-      this.#candidateRole.promote(campaign).catch(() => {});
+      this.#candidateRole.promote({ ...campaign, successor: true }).catch(() => {});
     }
   }
 
@@ -167,7 +178,10 @@ export class Roles {
 
   /** Called when the leader's link closes; see ElectionTimer.lost. */
   leaderLost(lastHeardMs: number): void {
-    this.#electionTimer?.lost(lastHeardMs);
+    // A rival could depose the successor right after its election, which would fail its writes.
+    if (this.#expectsSuccessor) this.#electionTimer?.reset();
+    else this.#electionTimer?.lost(lastHeardMs);
+    this.#expectsSuccessor = false;
     this.#electionTimer?.whenDue(() => this.#considerCampaign());
   }
 
@@ -205,6 +219,7 @@ export class Roles {
       this.#leaderRole.stepDown();
     }
     this.#electionTimer?.reset();
+    this.#expectsSuccessor = false;
     this.#candidateRole.yieldToRival();
     const { follower } = this.#state;
     if (follower.leadership !== undefined && follower.leadership.epoch < epoch) {

@@ -10,6 +10,7 @@ import type { Logger } from "../../base/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "../../base/loopback.ts";
 import { memberAt } from "../../entries/membership.ts";
 import { addressesIn } from "../election/pre-vote.ts";
+import { protocolOf } from "../links/builds.ts";
 import type { Link, Network } from "../links/network.ts";
 import type { StateMessage } from "../messages.ts";
 import type { Node } from "../node.ts";
@@ -81,6 +82,7 @@ export class MembershipCheck {
       message: (message) => {
         if (message.type === "refuse") link.close(message.reason);
         if (message.type === "hello") {
+          link.protocol = protocolOf(message) ?? link.protocol;
           peer.greeted = true;
           link.send(PRE_VOTE);
         }

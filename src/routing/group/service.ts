@@ -3,6 +3,7 @@ import type { LeaderForward } from "../../api/forward-port.ts";
 import type { KvService, ListPage } from "../../api/service.ts";
 import type { WatchOptions } from "../../api/watch.ts";
 import type { Clock } from "../../base/clock.ts";
+import { isLeaving } from "../../entries/membership.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import type { Node } from "../../replication/node.ts";
 import { cutOffError } from "../../replication/watching/contact.ts";
@@ -63,15 +64,17 @@ export function createForwardingService(
 
 /**
  * The service without automatic failover. Followers name their leader instead of forwarding writes,
- * except for a read-only member, whose clients may be unable to reach any other.
+ * except for a read-only member, whose clients may be unable to reach any other. All nodes forward
+ * and wait while a member is being removed, because a handover briefly leaves no leader to name.
  */
 export function createRedirectingService(
   node: Node,
   forwarding: KvService & { readonly here: KvService },
 ): KvService {
   const { group } = node;
+  const isRemoving = () => group.quorum?.membership?.members.some(isLeaving) === true;
   const forWrites = () =>
-    group.leader === undefined && group.roster.own?.role === "read-only"
+    isRemoving() || (group.leader === undefined && group.roster.own?.role === "read-only")
       ? forwarding
       : forwarding.here;
   return Object.assign(createGroupService(node), {

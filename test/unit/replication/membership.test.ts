@@ -116,6 +116,29 @@ describe("a group", () => {
     expect((await group.remove("leader")).changed).toBe(false);
   });
 
+  test("lets no other member campaign while the successor of its leader is slow", async () => {
+    const group = await Changing.start(5);
+    group.leader.node.groupChanged = () => group.stall(0);
+    const removal = group.leader.service.members.remove("leader");
+    await group.untilHolds(() => group.leader.node.group.leader === undefined);
+    await group.clock.advance(500);
+    expect(group.all.filter(({ node }) => node.group.role !== "follower")).toHaveLength(0);
+    group.resume(0);
+    group.leader.node.groupChanged = () => {};
+    await group.outcome(removal);
+    expect(group.leading.settings.nodeId).toBe("follower1");
+  });
+
+  test("hands over without waiting for a member that is down", async () => {
+    const group = await Changing.start(5);
+    group.follower(3).stop();
+    await group.clock.advance(1_000);
+    const removal = group.leader.service.members.remove("leader");
+    await group.clock.advance(200);
+    expect(group.leading).not.toBe(group.leader);
+    await group.outcome(removal);
+  });
+
   test("replaces a dead member, which cannot disturb it when it returns", async () => {
     const group = await Changing.start(3);
     group.stall(1);
