@@ -22,7 +22,7 @@ const REFUSALS = new Set(["unauthenticated", "forbidden"]);
 /** The expected access rules, written independently of the table in the source. */
 function admitted(call: string): readonly (Holder | undefined)[] {
   if (/^GET \/(health|ready)$/.test(call)) return [undefined, ...HOLDER_NAMES];
-  if (/^POST \/(heartbeat|hold|watch|transact)$|\/peer$/.test(call)) return [];
+  if (/^POST \/(heartbeat|presence|hold|watch|transact)$|\/peer$/.test(call)) return [];
   if (/^(POST|PATCH) \/(admin|config|restore|replicate|pull|via)/.test(call)) return ["admin"];
   if (/^(POST|DELETE) \/members/.test(call)) return ["admin"];
   const onKeys = / \/(kv|via\/leader|watch|batch|settle|get|set|put|read|write)\b/.test(call);
