@@ -10,6 +10,7 @@ export const SLOW_FILES = [
   // Fault injection and fuzzing against real processes.
   "test/process/torture/**",
   "test/process/linearizable.test.ts",
+  "test/process/members/{identity,killed-leaders}.test.ts",
   "test/process/etcd/**",
   "test/fuzz/fuzz.test.ts",
   // These start a simulator process for each injected bug.
@@ -19,7 +20,7 @@ export const SLOW_FILES = [
   "test/simulation/weeks.test.ts",
   // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
   "test/package/install.test.ts",
-  "test/process/recipe/recipe.test.ts",
+  "test/process/recipe/{recipe,resizing}.test.ts",
   "test/deploy/**",
   // Browser sweeps. The quick tier keeps the group page and the lab page.
   "test/browser/{changes,client,cluster-page,quorum-question,security,stories,teaching}.test.ts",

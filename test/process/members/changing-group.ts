@@ -1,0 +1,185 @@
+/** A group of real nodes on disk, whose members a test changes with `kvnode member`. */
+import { expect } from "bun:test";
+import { readFileSync } from "node:fs";
+import type { MemberList } from "../../../src/api/members.ts";
+import { type Answer, answerOf } from "../../support/call.ts";
+import type { Credentials } from "../../support/credentials.ts";
+import { freePort, freePorts } from "../../support/free-port.ts";
+import { type Finished, type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
+import { type Env, kill, type processFleet } from "../../support/process-fleet.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+
+/** With `automatic`, nodes have FAILOVER_TIMEOUT and MEMBERS. Otherwise the first has FOLLOWERS. */
+export type Failover = "automatic" | "manual";
+
+export interface GroupOptions {
+  readonly failover: Failover;
+  /** Enables TLS, tokens and the peer secret. */
+  readonly credentials?: Credentials | undefined;
+  /** Further settings of every node. */
+  readonly env?: Env;
+}
+
+export class ChangingGroup {
+  /** The newest process of each node that is expected to be a member, by name. */
+  readonly #members = new Map<string, GroupNode>();
+  readonly #fleet: ReturnType<typeof processFleet>;
+  readonly options: GroupOptions;
+  #named = 0;
+
+  constructor(fleet: ReturnType<typeof processFleet>, options: GroupOptions) {
+    this.#fleet = fleet;
+    this.options = options;
+  }
+
+  get members(): GroupNode[] {
+    return [...this.#members.values()];
+  }
+
+  /** The options of a TLS connection to a node, if the group uses TLS. */
+  get tls(): { readonly ca: string } | undefined {
+    const { credentials } = this.options;
+    return credentials && { ca: readFileSync(credentials.tls.TLS_CA, "utf8") };
+  }
+
+  /** Creates the group, and resolves when all of its nodes are up. */
+  async create(size: number): Promise<this> {
+    const ports = freePorts(size);
+    const urls = ports.map((port) => this.#urlOf(port));
+    const leads: Env = size > 1 ? { FOLLOWERS: urls.slice(1).join() } : {};
+    for (const [index, port] of ports.entries()) {
+      const isFirstLeader = index === 0 && this.options.failover === "manual";
+      this.expectMember(this.#startNew(port, isFirstLeader ? leads : this.#roleAmong(urls)));
+    }
+    await this.settled();
+    return this;
+  }
+
+  /** Starts an empty node that is not a member yet, and resolves when it listens. */
+  async startEmpty(): Promise<GroupNode> {
+    const port = freePort();
+    const urls = [...this.members.map(({ url }) => url), this.#urlOf(port)];
+    const node = this.#startNew(port, this.#roleAmong(urls));
+    await waitUntil(() => this.ask(node, "GET", "/health"), { what: `${node.id} to listen` });
+    return node;
+  }
+
+  /** Starts a process with this node's settings, except for `env`. */
+  start(node: Pick<GroupNode, "env">, env: Env = {}): GroupNode {
+    const started = this.#fleet.start({ ...node.env, ...env });
+    const replacement = { ...started, url: this.#urlOf(Number(started.env.PORT)) };
+    if (this.#members.has(started.id)) this.expectMember(replacement);
+    return replacement;
+  }
+
+  /** Kills the node and starts it on another port. Only its own MEMBERS gets the new address. */
+  async move(node: GroupNode, env: Env = {}): Promise<GroupNode> {
+    await kill(node);
+    const port = freePort();
+    const MEMBERS = node.env.MEMBERS?.replace(node.url, this.#urlOf(port));
+    return this.start(node, { PORT: String(port), ...(MEMBERS && { MEMBERS }), ...env });
+  }
+
+  expectMember(node: GroupNode): void {
+    this.#members.set(node.id, node);
+  }
+
+  expectGone(node: GroupNode): void {
+    this.#members.delete(node.id);
+  }
+
+  /** Starts an empty node and adds it. */
+  async add(...flags: string[]): Promise<GroupNode> {
+    const node = await this.startEmpty();
+    const { code, stderr } = await this.run(["member", "add", node.url, ...flags]);
+    expect(code, stderr).toBe(0);
+    this.expectMember(node);
+    return node;
+  }
+
+  /** Removes the node, which keeps running. */
+  async remove(node: GroupNode): Promise<void> {
+    this.expectGone(node);
+    const { code, stderr } = await this.run(["member", "remove", node.id]);
+    expect(code, stderr).toBe(0);
+  }
+
+  /** Runs a command, by default against the newest member. */
+  run(args: readonly string[], at = this.members.at(-1)): Promise<Finished> {
+    const { credentials } = this.options;
+    const access = credentials && {
+      KVNODE_CA: credentials.tls.TLS_CA,
+      KVNODE_TOKEN: credentials.tokens.admin,
+    };
+    return runKvnode(args, { env: { KVNODE_URL: at?.url ?? "", ...access } });
+  }
+
+  async ask(
+    { url }: { readonly url: string },
+    method: string,
+    path: string,
+    body?: object,
+  ): Promise<Answer> {
+    const { tls, options } = this;
+    const request = { method, headers: { ...options.credentials?.as("admin") } };
+    const content = body && { body: JSON.stringify(body) };
+    return answerOf(await fetch(`${url}${path}`, { ...request, ...content, ...(tls && { tls }) }));
+  }
+
+  /** Waits until one of these nodes leads. */
+  leader(among = this.members): Promise<GroupNode> {
+    const find = async () => {
+      for (const node of among) {
+        const status = await this.ask(node, "GET", "/status?data=false").catch(() => undefined);
+        if (status?.body.role === "leader") return node;
+      }
+      return undefined;
+    };
+    return waitUntil(find, { what: "a leader" });
+  }
+
+  /** Waits until the leader lists exactly the expected members, and all of them are ready. */
+  settled(): Promise<MemberList> {
+    const check = async () => {
+      const list: MemberList = (await this.ask(await this.leader(), "GET", "/members")).body;
+      const listed = list.members.map(({ name, address, state }) => `${name} ${address} ${state}`);
+      expect(listed.sort()).toEqual(this.members.map(({ id, url }) => `${id} ${url} up`).sort());
+      expect(list.changing).toBeNull();
+      for (const node of this.members) {
+        const { status, text } = await this.ask(node, "GET", "/ready");
+        expect(status, text).toBe(200);
+        expect((await this.ask(node, "GET", "/status?data=false")).body.upgraded).toBe(true);
+      }
+      return list;
+    };
+    return waitUntil(check, { what: "all members to be up", intervalMs: 50 });
+  }
+
+  /** Waits until all members have the same data, and returns the number of keys. */
+  async converged(): Promise<number> {
+    const check = async () => {
+      const answers = await Promise.all(this.members.map((at) => this.ask(at, "GET", "/digest")));
+      const digests = answers.map(({ status, body }) => `${status} ${body.keys} ${body.digest}`);
+      expect(digests).toEqual(digests.map(() => digests[0] as string));
+      return answers[0];
+    };
+    return (await waitUntil(check, { what: "equal replicas" })).body.keys;
+  }
+
+  #roleAmong(urls: readonly string[]): Env {
+    if (this.options.failover === "manual") return { ROLE: "follower" };
+    return { MEMBERS: urls.join(), FAILOVER_TIMEOUT: "2s" };
+  }
+
+  #startNew(port: number, role: Env): GroupNode {
+    const { credentials, env } = this.options;
+    this.#named += 1;
+    const place = { NODE_ID: `node${this.#named}`, PORT: String(port) };
+    const own = { REDIS_PORT: String(freePort()), DATA_DIR: this.#fleet.newDirectory() };
+    return this.start({ env: { ...place, ...own, ...role, ...credentials?.env, ...env } });
+  }
+
+  #urlOf(port: number): string {
+    return `${this.options.credentials ? "https" : "http"}://127.0.0.1:${port}`;
+  }
+}
