@@ -24,8 +24,9 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
   const command = new Command("npm run torture --")
     .description(
       "Injects faults into real six-node groups under load. It kills nodes (the leader in " +
-        "half of the rounds), pauses them, fills a disk, promotes followers and changes the " +
-        "write quorum. After each round it checks that no acknowledged write is lost, no " +
+        "half of the rounds), pauses them, fills a disk, promotes followers, changes the " +
+        "write quorum, and removes and adds members. " +
+        "After each round it checks that no acknowledged write is lost, no " +
         "refused write is visible, all replicas are equal, the history is linearizable, no " +
         "lock had two holders at once, and every counter matches its increments. If a check " +
         "fails, it exits with 1 and keeps the data directories and logs. With --partitioned, " +

@@ -26,6 +26,8 @@ export type ExtraFault =
   | "a follower is paused"
   | "the leader is paused and replaced"
   | "the quorum changes"
+  | "a member is being removed"
+  | "a member is being added"
   | "a disk is full";
 
 export type RoundPlan = { readonly extraFault: ExtraFault } & (
@@ -51,6 +53,7 @@ const FOLLOWER_ENDS: readonly FollowerEnd[] = [
 const EXTRA_FAULTS: readonly ExtraFault[] = [
   ...["nothing", "nothing", "a follower is paused", "the leader is paused and replaced"],
   ...["the quorum changes", "a disk is full"],
+  ...["a member is being removed", "a member is being added"],
 ] as const;
 
 /** Every second plan kills the leader. Each fault is drawn once before any is repeated. */

@@ -11,6 +11,7 @@ import type { FillableDisk } from "./fillable-disk.ts";
 import { LeaderSearch } from "./leader-search.ts";
 import type { Ledger } from "./ledger.ts";
 import { Load, randomSleep } from "./load.ts";
+import { MemberChange } from "./member-change.ts";
 import { type Member, type Members, WRITE_QUORUM } from "./members.ts";
 import { Operator } from "./operator.ts";
 import type { FollowerEnd, LeaderEnd, RoundPlan } from "./plan.ts";
@@ -49,6 +50,8 @@ export class Round {
   readonly #operator: Operator;
   /** The node that must be leader at the end, if that is known. */
   #expected: Member | undefined;
+  /** The member that is removed and added again in this round, if any. */
+  #changing: Member | undefined;
   /** Reverts the additional fault. */
   #undo: () => Promise<void> | void = () => {};
 
@@ -70,7 +73,7 @@ export class Round {
     try {
       await this.#load.progress(30, PROGRESS_MS_MAX);
       await this.#extraFault(await this.#leader());
-      await randomSleep(this.#fixture.random, 150);
+      if (this.#changing === undefined) await randomSleep(this.#fixture.random, 150);
       await this.#kill(await this.#leader());
       await this.#undo();
       leader = await this.#recover();
@@ -142,6 +145,10 @@ export class Round {
         };
         return;
       }
+      case "a member is being removed":
+      case "a member is being added":
+        await this.#changeMembers(leader);
+        return;
       case "a disk is full":
         if (fillable === undefined) return;
         members.logs.mayExit = fillable.member.id;
@@ -151,6 +158,26 @@ export class Round {
         if (await reportsStorageFailure(fillable.member)) tally.noticedFullDisks += 1;
         return;
     }
+  }
+
+  /** Starts a change that the kill interrupts. The group is back to six members afterwards. */
+  async #changeMembers(leader: Member): Promise<void> {
+    const { members, random, tally } = this.#fixture;
+    const adds = this.#plan.extraFault === "a member is being added";
+    // That plan needs one leader throughout.
+    const mayLead = this.#plan.end !== "crashes again during catch-up";
+    const member = mayLead && random.next() < 0.5 ? leader : this.#anyOf(this.#followers(leader));
+    const change = new MemberChange(members, member, this.#operator);
+    this.#changing = member;
+    if (adds) await change.remove();
+    await change.request();
+    this.#undo = async () => {
+      if (!adds) await change.remove();
+      await change.add();
+      this.#expected = undefined;
+      tally.replacedMembers += 1;
+    };
+    await randomSleep(random, 30);
   }
 
   /** Pauses the leader, promotes another node, and waits for the old leader to step down. */
@@ -240,9 +267,9 @@ export class Round {
 
   async #killFollower(leader: Member, end: FollowerEnd): Promise<void> {
     const { members, random, tally } = this.#fixture;
-    // A node with a full disk cannot catch up.
-    const full = end === "crashes again during catch-up" ? this.#full : undefined;
-    const victim = this.#anyOf(this.#followers(leader).filter((each) => each !== full));
+    // A node cannot catch up with a full disk, or while it is not a member.
+    const unfit = end === "crashes again during catch-up" ? [this.#full, this.#changing] : [];
+    const victim = this.#anyOf(this.#followers(leader).filter((each) => !unfit.includes(each)));
     switch (end) {
       case "returns":
         await victim.kill();

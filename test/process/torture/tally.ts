@@ -11,6 +11,7 @@ export class Tally extends Counts {
   deathsInCatchUp = 0;
   noticedFullDisks = 0;
   quorumChanges = 0;
+  replacedMembers = 0;
 
   override describe(): readonly string[] {
     return [
@@ -21,7 +22,7 @@ export class Tally extends Counts {
         `${this.refusedPromotions} refused; leaders deposed: ${this.deposed}`,
       `full disks: ${this.fullDisks}, reported by /ready: ${this.noticedFullDisks}, ` +
         `storage_failed responses: ${this.refusedByFullDisks}; quorum changes: ` +
-        `${this.quorumChanges}`,
+        `${this.quorumChanges}; members removed and added again: ${this.replacedMembers}`,
     ];
   }
 }

@@ -47,6 +47,15 @@ test("a group on disk survives a leader crash, a full outage and a promotion", a
   expect(tally.reads).toBeGreaterThan(100);
 });
 
+test("a group survives leaders that are killed while members change", async () => {
+  const { found, tally } = await runRounds(true, [
+    { ...REPLACED, extraFault: "a member is being removed" },
+    { ...RETURNS, extraFault: "a member is being added" },
+  ]);
+  expect(found).toEqual([]);
+  expect(tally.replacedMembers).toBe(2);
+});
+
 test("a group in memory survives its leader and a follower losing their data", async () => {
   const { found, tally } = await runRounds(false, [
     { victim: "leader", end: "crashes with a follower", extraFault: "nothing" },
@@ -71,7 +80,7 @@ test("every second round kills the leader, and the same seed gives the same plan
   expect(plans).toEqual(draw());
   expect(plans.filter(({ victim }) => victim === "leader")).toHaveLength(30);
   expect(new Set(plans.map(({ victim, end }) => `${victim} ${end}`)).size).toBe(11);
-  expect(new Set(plans.map(({ extraFault }) => extraFault)).size).toBe(5);
+  expect(new Set(plans.map(({ extraFault }) => extraFault)).size).toBe(7);
 });
 
 test("plans for memory mode omit the faults that it is not guaranteed to survive", () => {
