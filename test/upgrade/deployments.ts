@@ -28,10 +28,10 @@ type Planned = Omit<Place, "redisPort">;
 const dataIn = (kind: Kind) => (kind === "on disk" ? { DATA_DIR: newDirectory() } : {});
 
 /** A leader and two followers, each with its own settings. */
-export function groupOf(kind: Kind): Fleet {
+export function groupOf(kind: Kind, quorum: Place["env"] = { WRITE_QUORUM: "1" }): Fleet {
   const ports = freePorts(3).map(String);
   const [leader = "", ...followers] = ports;
-  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", WRITE_QUORUM: "1" };
+  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", ...quorum };
   const places: Planned[] = followers.map((port, index) => {
     const id = `follower${index + 1}`;
     const env = { ...common, ...dataIn(kind), ROLE: "follower", NODE_ID: id, PORT: port };

@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { startAutoFailover } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { changeMembers } from "./changing-members.ts";
 import {
   BUILD_MS,
   buildRelease,
@@ -85,5 +86,11 @@ test(
     }
     expect((await after.stop()).code).toBe(0);
   },
+  UPGRADE_MS,
+);
+
+test(
+  "a group of the first release changes its members only after the upgrade, and keeps its quorum",
+  () => changeMembers(groupOf("on disk", {}), old),
   UPGRADE_MS,
 );

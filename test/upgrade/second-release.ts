@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
+import { changeMembers } from "./changing-members.ts";
 import {
   BUILD_MS,
   buildRelease,
@@ -63,5 +64,11 @@ test(
       expect((await call("GET", `${leader.url}/config`)).body.writeQuorum).toBe(2);
     }
   },
+  UPGRADE_MS,
+);
+
+test(
+  "a group of the second release changes its members only after the upgrade, and keeps its quorum",
+  () => changeMembers(failoverGroupOf("on disk"), old),
   UPGRADE_MS,
 );
