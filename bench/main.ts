@@ -11,6 +11,7 @@ const BENCHMARKS: Record<string, () => Promise<Runnable<unknown>>> = {
   partitioned: async () => (await import("./partitioned/partitioned.ts")).partitioned,
   peers: async () => (await import("./peers/peers.ts")).peers,
   quorum: async () => (await import("./quorum/quorum.ts")).quorum,
+  remote: async () => (await import("./remote/remote.ts")).remote,
   soak: async () => (await import("./soak/soak.ts")).soak,
   watchers: async () => (await import("./watchers/watchers.ts")).watchers,
 };

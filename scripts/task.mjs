@@ -59,6 +59,7 @@ const TASKS = {
   "bench:growth": (args) => runMeasurement("growth", args),
   "bench:limit": (args) => runMeasurement("limit", args),
   "bench:peers": (args) => runMeasurement("peers", args),
+  "bench:remote": (args) => runMeasurement("remote", args),
   "bench:watchers": (args) => runMeasurement("watchers", args),
   "bench:backup": (args) => runMeasurement("backup", args),
   simulate: (args) => runInForeground(BUN, ["test/simulation/main.ts", ...args]),

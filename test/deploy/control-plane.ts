@@ -10,7 +10,7 @@ import { type Finished, type KvnodeProcess, startKvnode } from "../support/kvnod
 import { waitUntil } from "../support/wait-until.ts";
 
 const PROGRAMS = ["etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kubectl"];
-const CONTROLLERS = "statefulset,disruption,serviceaccount,persistentvolume-binder";
+const CONTROLLERS = "statefulset,disruption,serviceaccount,persistentvolume-binder,pvc-protection";
 
 /** Whether all required programs are on the PATH. */
 export const HAS_KUBERNETES = PROGRAMS.every((program) => Bun.which(program) !== null);
@@ -88,8 +88,31 @@ export class ControlPlane {
     });
   }
 
+  addMachine(name: string): Promise<void> {
+    return this.#create("nodes", {
+      metadata: { name, labels: { "kubernetes.io/hostname": name } },
+      status: { allocatable: { cpu: "8", memory: "16Gi", pods: "10" } },
+    });
+  }
+
+  addVolume(name: string): Promise<void> {
+    return this.#create("persistentvolumes", {
+      metadata: { name },
+      spec: {
+        capacity: { storage: "10Gi" },
+        accessModes: ["ReadWriteOnce"],
+        hostPath: { path: `/volumes/${name}` },
+      },
+    });
+  }
+
   kubectl(args: readonly string[], stdin = ""): Promise<Finished> {
     return startKvnode([...this.kubectlOptions, ...args], { command: ["kubectl"], stdin }).finished;
+  }
+
+  async #create(kind: string, resource: object): Promise<void> {
+    const response = await this.request("POST", `/api/v1/${kind}`, resource);
+    if (!response.ok) throw new Error(await response.text());
   }
 
   #writeCredentials(): void {

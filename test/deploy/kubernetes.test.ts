@@ -50,13 +50,6 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   }
 
-  function addMachine(name: string): Promise<unknown> {
-    return api("POST", "/api/v1/nodes", {
-      metadata: { name, labels: { "kubernetes.io/hostname": name } },
-      status: { allocatable: { cpu: "8", memory: "16Gi", pods: "10" } },
-    });
-  }
-
   /** Reports a pod's readiness, as a kubelet would. */
   function setReady(name: string, ready: boolean): Promise<unknown> {
     const conditions = [{ type: "Ready", status: ready ? "True" : "False" }];
@@ -91,17 +84,8 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
       ["enforce", "warn"].map((mode) => [`pod-security.kubernetes.io/${mode}`, "restricted"]),
     );
     await api("PATCH", "/api/v1/namespaces/default", { metadata: { labels } });
-    for (const name of NAMES) {
-      await api("POST", "/api/v1/persistentvolumes", {
-        metadata: { name },
-        spec: {
-          capacity: { storage: "10Gi" },
-          accessModes: ["ReadWriteOnce"],
-          hostPath: { path: `/volumes/${name}` },
-        },
-      });
-    }
-    for (const name of ["a", "b"]) await addMachine(name);
+    for (const name of NAMES) await plane.addVolume(name);
+    for (const name of ["a", "b"]) await plane.addMachine(name);
   });
   afterAll(() => plane.stop());
 
@@ -121,7 +105,7 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
     const isKeptApart = async () => JSON.stringify(await pods()).includes("match pod topology");
     await waitUntil(isKeptApart, { what: "a pod to be unschedulable", timeoutMs: 20_000 });
     await waitUntil(async () => (await machines()).length === 2, { what: "two pods to be placed" });
-    await addMachine("c");
+    await plane.addMachine("c");
     await waitUntil(async () => (await machines()).length === 3, {
       what: "the third pod to be placed",
       timeoutMs: 20_000,

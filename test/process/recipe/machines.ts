@@ -1,8 +1,8 @@
 /**
- * Emulates the machines from the deployment, upgrade and recovery docs on this host. Each one has
- * its own root directory and port. The documented commands run unchanged except for host names and
- * paths; only `ssh`, `sudo` and `systemctl` are emulated, the last by reading the unit from
- * `deploy/`.
+ * Emulates the machines from the deployment, upgrade, recovery and resizing docs on this host.
+ * Each one has its own root directory and port. The documented commands run unchanged except for
+ * host names and paths; only `ssh`, `sudo` and `systemctl` are emulated, the last by reading the
+ * unit from `deploy/`.
  */
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
@@ -11,7 +11,7 @@ import { freePorts } from "../../support/free-port.ts";
 import { KVNODE_COMMAND, type KvnodeProcess, startKvnode } from "../../support/kvnode-process.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
-const PAGES = ["deploy", "upgrade", "recovery"].map((name) => {
+const PAGES = ["deploy", "upgrade", "recovery", "resizing"].map((name) => {
   return readFileSync(join(ROOT, `docs/${name}.md`), "utf8");
 });
 const UNIT = "/etc/systemd/system/kvnode.service";
@@ -66,11 +66,12 @@ export class Machines {
     for (const line of lines) {
       const [command = ""] = line.split(/\s+#/);
       const [, there = here, words = ""] = /^(?:ssh (\w+) )?(?:sudo )?(.*)$/.exec(command) ?? [];
-      const [, action] = /^systemctl (start|stop|restart|enable --now) kvnode$/.exec(words) ?? [];
+      const [, action] =
+        /^systemctl (start|stop|restart|enable|disable)(?: --now)? kvnode$/.exec(words) ?? [];
       if (action === undefined) output += await this.#shell(words, there);
       else {
-        if (action === "stop" || action === "restart") await this.#end(there, "SIGTERM");
-        if (action !== "stop") this.#start(there);
+        if (action !== "start" && action !== "enable") await this.#end(there, "SIGTERM");
+        if (action !== "stop" && action !== "disable") this.#start(there);
       }
     }
     return output;
