@@ -1,0 +1,101 @@
+/** A member is identified by its data directory, wherever and with whatever settings it starts. */
+import { expect, test } from "bun:test";
+import { freePorts } from "../../support/free-port.ts";
+import type { GroupNode } from "../../support/kvnode-process.ts";
+import { kill, processFleet } from "../../support/process-fleet.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { ChangingGroup, type Failover } from "./changing-group.ts";
+
+const fleet = processFleet();
+const FAILOVERS = ["automatic", "manual"] as const;
+
+function groupOfThree(failover: Failover): Promise<ChangingGroup> {
+  return new ChangingGroup(fleet, { failover, env: { WRITE_QUORUM: "1" } }).create(3);
+}
+
+async function put(group: ChangingGroup, key: string): Promise<void> {
+  const { status, text } = await group.ask(await group.leader(), "PUT", `/kv/${key}`, { value: 1 });
+  expect(status, text).toBe(200);
+}
+
+async function votingFollowers(group: ChangingGroup): Promise<[GroupNode, GroupNode]> {
+  const { members } = await group.settled();
+  const names = members.filter(({ role }) => role === "voter").map(({ name }) => name);
+  return group.members.filter(({ id }) => names.includes(id)) as [GroupNode, GroupNode];
+}
+
+async function restartAll(group: ChangingGroup): Promise<void> {
+  await Promise.all(group.members.map(kill));
+  for (const node of group.members) group.start(node);
+  await group.settled();
+}
+
+test.each(FAILOVERS)("a member returns at another address (%s failover)", async (failover) => {
+  const group = await groupOfThree(failover);
+  await put(group, "before");
+  // The group has never changed, and the quorum needs the node that moves.
+  const [moving, down] = await votingFollowers(group);
+  await kill(down);
+  await group.move(moving);
+  await waitUntil(() => put(group, "needed").then(() => true), { what: "the quorum to return" });
+  group.start(down);
+  await group.settled();
+});
+
+test("an empty node at an added member's address is readmitted", async () => {
+  const group = await groupOfThree("manual");
+  const [first] = await votingFollowers(group);
+  const added = await group.add();
+  await group.remove(first);
+  await put(group, "before");
+  await kill(added);
+  group.start(added, { DATA_DIR: fleet.newDirectory() });
+  await group.settled();
+  expect(await group.converged()).toBe(1);
+});
+
+test.each(FAILOVERS)("stored members win over old settings (%s failover)", async (failover) => {
+  const group = await groupOfThree(failover);
+  const [first, second] = group.members as [GroupNode, GroupNode];
+  await group.add();
+  await group.add();
+  await put(group, "before");
+  await group.remove(second);
+  await kill(second);
+  await restartAll(group);
+
+  // The first node would create a group. It is down during its removal, so it is not told.
+  const stale = group.members.find(({ id }) => id === first.id) as GroupNode;
+  await group.run(["promote"]);
+  await kill(stale);
+  await group.remove(stale);
+  await group.settled();
+  const leader = await group.leader();
+  const epochOf = async () => (await group.ask(leader, "GET", "/status")).body.epoch;
+  const epoch = await epochOf();
+  for (const node of [first, second].map((each) => group.start(each))) {
+    const says = async () => (await group.ask(node, "GET", "/ready")).text.includes("was removed");
+    await waitUntil(says, { what: `${node.id} to say that it was removed` });
+    expect((await group.ask(node, "PUT", "/kv/refused", { value: 1 })).status).not.toBe(200);
+    expect((await group.run(["promote"], node)).stderr).toContain("was removed");
+  }
+  await put(group, "after");
+  expect([await epochOf(), await group.converged()]).toEqual([epoch, 2]);
+});
+
+test("MEMBERS moves all members of a group that has changed", async () => {
+  const group = await groupOfThree("automatic");
+  await group.add();
+  await group.remove(group.members[0] as GroupNode);
+  await put(group, "before");
+  await group.converged();
+  await Promise.all(group.members.map(kill));
+  const ports = freePorts(3).map(String);
+  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
+  for (const [index, node] of group.members.entries()) {
+    group.start(node, { MEMBERS, PORT: ports[index] as string });
+  }
+  await group.settled();
+  await put(group, "after");
+  expect(await group.converged()).toBe(2);
+});
