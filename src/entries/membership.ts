@@ -70,6 +70,11 @@ export function isLeaving({ role }: GroupMember): boolean {
   return role === "leaving" || role === "removing";
 }
 
+/** Whether it has one of the roles that a member is added with. */
+export function hasNeverVoted({ role }: GroupMember): boolean {
+  return role === "joining" || role === "read-only";
+}
+
 /** The slots of the voters. In a joint configuration, these are the new ones. */
 export function votersOf({ members }: Membership): number[] {
   return members.filter(isVoter).map(({ slot }) => slot);

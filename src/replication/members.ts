@@ -29,10 +29,10 @@ export function inPlace(addresses: readonly string[]): readonly Member[] {
 export function ownSlot(
   members: readonly Member[],
   slot: number,
-  addresses: { readonly address: string; readonly dialer: string },
+  own: { readonly address: string; readonly dialer: string; readonly stored?: number | undefined },
 ): number {
-  const { address, dialer } = addresses;
-  const place = members.find((member) => member.address === address)?.slot ?? -1;
+  const { address, dialer, stored = -1 } = own;
+  const place = members.find((member) => member.address === address)?.slot ?? stored;
   const dialed = members.find((member) => member.slot === slot)?.address ?? "";
   // Without ADDRESS, every node advertises the same loopback address.
   const isConfigured = address !== dialer && (!isLoopback(address) || isLoopback(dialed));

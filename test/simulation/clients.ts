@@ -12,7 +12,7 @@ import { deleteAt, putAt, type WriteAnswer } from "../support/writes.ts";
 import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
 import { isSame } from "./invariants/state-watch.ts";
-import { addressOf, type SimulatedProcess } from "./world/member.ts";
+import type { SimulatedProcess } from "./world/member.ts";
 import type { World } from "./world/world.ts";
 
 /** How long a client waits for a response. This is longer than any timeout in a node. */
@@ -196,7 +196,7 @@ export class Clients {
       return "unknown";
     }
     const { leader } = error.details;
-    const hinted = this.#world.members.findIndex(({ slot }) => addressOf(slot) === leader);
+    const hinted = this.#world.members.findIndex(({ address }) => address === leader);
     if (hinted >= 0) {
       this.#leaderGuesses[client] = hinted;
     }

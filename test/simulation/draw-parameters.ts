@@ -1,10 +1,12 @@
 /** Draws the parameters of a run, including whether it starts with a scripted schedule. */
 import { chance, createStream, pick } from "./draw.ts";
-import { drawFreely, type Parameters } from "./parameters.ts";
+import { drawFreely, type Parameters, withMemberChanges } from "./parameters.ts";
 import { SCHEDULES, type Schedule, type ScheduleName } from "./schedules/schedules.ts";
 
 /** The fraction of runs that start with a scripted schedule. */
 const SCHEDULED = 0.1;
+/** The fraction of the other runs in which the members change. */
+const CHANGING = 0.4;
 
 /** A well-behaved group, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
@@ -19,7 +21,7 @@ export function drawParameters(seed: number, requested?: ScheduleName): Paramete
   const drawn = drawFreely(seed);
   const random = createStream(seed, "which schedule");
   if (requested === undefined && !chance(random, SCHEDULED)) {
-    return drawn;
+    return chance(random, CHANGING) ? withMemberChanges(drawn, random) : drawn;
   }
   const schedule = requested ?? pick(random, Object.keys(SCHEDULES) as ScheduleName[]);
   const { needs }: Schedule = SCHEDULES[schedule];

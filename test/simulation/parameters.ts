@@ -3,6 +3,7 @@
  * rate of each fault. Rates are log-uniform and many are zero in any one run, because a few
  * frequent faults find more bugs than a little of everything.
  */
+import { defaultWriteQuorum } from "../../src/base/default-quorum.ts";
 import type { Random } from "../../src/base/random.ts";
 import { between, chance, createStream, logUniform, pick } from "./draw.ts";
 import { FAULTS, type FaultName } from "./faults/names.ts";
@@ -62,9 +63,20 @@ export interface LimitParameters {
   readonly catchUpBytes?: number | undefined;
 }
 
+/** For runs in which the members change; see members/member-operators.ts. */
+export interface MembershipParameters {
+  /** How many empty machines run besides the first members. */
+  readonly spares: number;
+  /** Whether the write quorum follows the number of voters. */
+  readonly defaultQuorum: boolean;
+}
+
 export interface Parameters {
   readonly seed: number;
+  /** How many members the group is created with. */
   readonly nodes: number;
+  /** Undefined if the members are fixed. */
+  readonly membership?: MembershipParameters | undefined;
   readonly writeQuorum: number;
   /** Whether nodes have disks. Without one, a node loses its data when it crashes. */
   readonly durable: boolean;
@@ -128,6 +140,25 @@ export function drawFreely(seed: number): Parameters {
     rates: drawRates(random, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
+  };
+}
+
+/** Turns a run into one whose members change. It starts smaller, because it may grow. */
+export function withMemberChanges(drawn: Parameters, random: Random): Parameters {
+  const nodes = pick(random, [1, 2, 3, 3, 3, 4, 4, 5]);
+  const defaultQuorum = chance(random, 0.5);
+  const writeQuorum = defaultQuorum
+    ? defaultWriteQuorum(nodes, drawn.failoverMs !== undefined)
+    : between(random, 0, nodes - 1);
+  // A change needs a working leader, which frequent faults leave no time for.
+  const calm = pick(random, [1, 0.3, 0.1]);
+  const rates = Object.entries(drawn.rates).map(([name, rate]) => {
+    return [name, /Member$|ReadOnly$/.test(name) ? rate : rate * calm];
+  });
+  return {
+    ...{ ...drawn, nodes, writeQuorum, oldProtocolNodes: 0, rates: Object.fromEntries(rates) },
+    faultsMs: logUniform(random, 2_000, 10_000),
+    membership: { spares: between(random, 1, 3), defaultQuorum },
   };
 }
 
@@ -201,10 +232,10 @@ function drawRates(random: Random, durable: boolean): Record<FaultName, number> 
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatParameters(parameters: Parameters): string[] {
-  const { network, clients, transactions, hotKeys, rates, limits, ...rest } = parameters;
+  const { network, clients, transactions, hotKeys, rates, limits, membership, ...rest } = parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
   return [
-    `run      ${fields(rest)}`,
+    `run      ${fields({ ...rest, ...membership })}`,
     `network  ${fields({ ...network })}`,
     `clients  ${fields({ ...clients })}`,
     `txns     ${fields({ ...transactions })}`,

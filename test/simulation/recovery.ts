@@ -38,13 +38,13 @@ export class Recovery {
     return this.#world.pollUntil(() => {
       const status = this.#world.member(0).process?.service.status();
       const synced = status?.followers.filter((each) => each.connected && each.synced) ?? [];
-      return status?.epoch !== 0 && synced.length === this.#world.members.length - 1;
+      return status?.epoch !== 0 && synced.length === this.#world.parameters.nodes - 1;
     }, timeoutMs);
   }
 
   /** Waits until a write succeeds, promoting a node if necessary. */
   untilWritable(): void {
-    const { clock, members } = this.#world;
+    const { clock } = this.#world;
     const startMs = clock.nowMs();
     // A group with automatic failover must recover without an operator.
     const heals = this.#world.parameters.failoverMs !== undefined;
@@ -64,7 +64,8 @@ export class Recovery {
         written = this.#ask(leader, "write", PROBE_KEY);
       } else if (leader === undefined && clock.nowMs() >= promoteAtMs && FEATURES.election) {
         promoteAtMs = clock.nowMs() + PROMOTE_EVERY_MS;
-        const candidate = members[next++ % members.length]?.process as SimulatedProcess;
+        const { processes } = this.#world;
+        const candidate = processes[next++ % processes.length] as SimulatedProcess;
         const refused = (error?: KvError) => {
           reason = error?.message ?? reason;
         };

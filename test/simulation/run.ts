@@ -14,6 +14,8 @@ import { Faults } from "./faults/faults.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import { FullMemory } from "./full-memory.ts";
 import { HotKeyClients } from "./hot-keys/clients.ts";
+import { watchCommittedQuorums } from "./members/committed-quorums.ts";
+import { concludeChanges } from "./members/conclusion.ts";
 import { formatParameters, type Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
@@ -49,8 +51,8 @@ const CHECK_EVERY_MS = 100;
 export function runSeed(options: RunOptions): RunResult {
   const { seed, keepsTrace = false, sabotage, schedule, change } = options;
   const drawn = drawParameters(seed, schedule);
-  const parameters: Parameters =
-    change === undefined ? drawn : { ...drawn, schedule: schedule ?? "none", ...change };
+  const plain = schedule === undefined ? { schedule: "none", membership: undefined } : {};
+  const parameters: Parameters = change === undefined ? drawn : { ...drawn, ...plain, ...change };
   const world = new World({ parameters, keepsTrace, sabotage });
   const clients = new Clients(world);
   const faults = new Faults(world);
@@ -89,6 +91,8 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
     const { play } = SCHEDULES[parameters.schedule as ScheduleName];
     new Stage(world, clients, transactions).play(play);
   }
+  // A schedule goes on until its bug has lost a write, so this check starts only now.
+  watchCommittedQuorums(world);
   clients.start();
   transactions.start();
   freshReads.start();
@@ -107,6 +111,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
     ANSWERS_MS,
   );
   recovery.untilWritable();
+  concludeChanges(world, { recovery, operators: faults.memberOperators });
   recovery.untilEqual();
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
@@ -116,8 +121,9 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   stopLooking();
   const unjudged = judge(world, world.keys, values);
   stopReviving();
+  const sites = world.members.filter(({ counts, retired }) => counts && !retired);
   restoreDisks({
-    ...{ world, seed: parameters.seed, sites: world.members, keyOf: (name) => name },
+    ...{ world, seed: parameters.seed, sites, keyOf: (name) => name },
     running: ({ process }) =>
       process && { ...process, group: process.node.group, upgraded: process.node.upgraded },
     nudge(random) {

@@ -341,7 +341,9 @@ export class Acceptor {
       return record.slot;
     }
     const members = membership?.members ?? inPlace(identity.members);
-    return ownSlot(members, slot, { address: options.address, dialer });
+    // A node that has moved finds its address nowhere, and is known only by the slot it has stored.
+    const stored = kept.epoch > 0 && options.pool.builds.upgraded ? record.slot : undefined;
+    return ownSlot(members, slot, { address: options.address, dialer, stored });
   }
 
   /** A removed node still knows the group's ID, and would otherwise depose the leader. */

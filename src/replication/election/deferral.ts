@@ -67,7 +67,9 @@ export class Deferral {
       this.end();
       return false;
     }
-    const best = better.reduce((one, other) => (advantageOf(other, one) ? other : one), first);
+    // Each member that is told campaigns at once, so changing between equals would create rivals.
+    const told = better.find(({ slot }) => slot === this.#preferred) ?? first;
+    const best = better.reduce((one, other) => (advantageOf(other, one) ? other : one), told);
     if (best.slot !== this.#preferred) {
       this.#preferred = best.slot;
       const reason = `${links.at(best.slot)?.address} has ${advantageOf(best, own)}`;

@@ -3,6 +3,7 @@
 import type { Assignment } from "../../api/assignment.ts";
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import { hasNeverVoted } from "../../entries/membership.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
@@ -84,8 +85,8 @@ export class LeaderRole {
     const { slot, incarnation, forcedEpoch } = state.record;
     this.#manual = manual;
     const assignment = state.assigned?.assignment;
-    const members = assignment?.members ?? state.roster.members;
-    // Former members had to vote but do not become followers, and for learners it is the reverse.
+    const members = assignment?.members ?? state.roster.members.filter((one) => !hasNeverVoted(one));
+    // Former members had to vote but do not become followers. The leader adds its learners itself.
     const others = members.filter((member) => member.slot !== slot);
     const isLinked = ({ slot, address }: Member) => voterLinks.at(slot)?.address === address;
     const areSame = others.length === voterLinks.peers.length && others.every(isLinked);

@@ -12,6 +12,7 @@ import { memberAt } from "../../entries/membership.ts";
 import { addressesIn } from "../election/pre-vote.ts";
 import { protocolOf } from "../links/builds.ts";
 import type { Link, Network } from "../links/network.ts";
+import { hasMoved } from "../membership/roster.ts";
 import type { StateMessage } from "../messages.ts";
 import type { Node } from "../node.ts";
 
@@ -82,7 +83,7 @@ export class MembershipCheck {
       message: (message) => {
         if (message.type === "refuse") link.close(message.reason);
         if (message.type === "hello") {
-          link.protocol = protocolOf(message) ?? link.protocol;
+          link.protocol = protocolOf(message);
           peer.greeted = true;
           link.send(PRE_VOTE);
         }
@@ -120,7 +121,9 @@ export class MembershipCheck {
 function namedNodes(node: Node): string[] {
   const { settings, group } = node;
   const { members = [], followers, role } = settings;
-  const stored = group.roster.members.map(({ address }) => address);
+  // The members that it has stored may all have been replaced while it was away.
+  const known = [...group.roster.members, ...group.roster.electors];
+  const stored = known.map(({ address }) => address);
   const own = ownAddresses(node);
   return [...new Set([...members, ...(role === "leader" ? followers : []), ...stored])].filter(
     (other) => !own.some((one) => isSamePlace(one, other)),
@@ -138,9 +141,7 @@ function announceMove(link: Link, reply: StateMessage, { group, settings }: Node
   const { membership } = reply.voteState.quorum;
   const expected = membership ? memberAt(membership, slot)?.address : reply.identity?.members[slot];
   if (!reply.upgraded || group.blank || identity === undefined || expected === undefined) return;
-  // Without ADDRESS, a node advertises a loopback address, which the others can't use.
-  const isUsable = !isLoopback(settings.address) || isLoopback(expected);
-  if (isUsable && !isSamePlace(expected, settings.address)) {
+  if (hasMoved(expected, settings.address)) {
     link.send({ type: "announce", group: 0, groupId: identity.groupId, slot, incarnation });
   }
 }

@@ -181,7 +181,9 @@ export class GroupLeader {
     if (changing !== undefined && !force) {
       throw memberIsChanging(changing);
     }
-    return this.#clients.changeQuorum(target, force);
+    const changed = this.#clients.changeQuorum(target, force);
+    this.memberChanges.relink();
+    return changed;
   }
 
   /** Returns the trace of the last traced write, and traces the next one. */
@@ -212,7 +214,7 @@ export class GroupLeader {
     if (this.#options.leaderClock.start(this.leadership.members.length)) {
       this.engine.storeClock();
     }
-    this.memberChanges.start();
+    this.memberChanges.relink();
     this.#joining.start();
     this.#options.links.peers.forEach((peer, index) => {
       if (peer.connected) {

@@ -71,7 +71,7 @@ export class Leader<Waiter> {
   #quorumSequence: number;
   /** The quorum assumed by a candidate that has not seen a change started by this leader. */
   #assumed: number;
-  /** Describes the arguments of the last `setVoters`. */
+  /** Describes the followers and their roles at the last `setVoters`. */
   #voters = "";
   #outgoing: OutgoingVoters | undefined;
 
@@ -159,7 +159,8 @@ export class Leader<Waiter> {
 
   /** Makes the followers with these indexes the voters, and all others learners. */
   setVoters(voters: readonly number[], outgoing: OutgoingVoters | undefined): void {
-    const description = JSON.stringify([voters, this.#quorum.membership?.revision, outgoing]);
+    const { revision } = this.#quorum.membership ?? {};
+    const description = JSON.stringify([voters, this.#followers.length, revision, outgoing]);
     if (description === this.#voters) {
       return;
     }
@@ -171,7 +172,8 @@ export class Leader<Waiter> {
     });
     const lanesOf = (indexes: readonly number[]) => indexes.map((at) => this.#progress(at).lane);
     const previous = outgoing && { ...outgoing, followers: lanesOf(outgoing.followers) };
-    this.#pending.setVoters(lanesOf(voters), this.#quorum.writes, previous);
+    const counted = INJECTED_BUG === "joining-counts" ? [...this.#followers.keys()] : voters;
+    this.#pending.setVoters(lanesOf(counted), this.#quorum.writes, previous);
   }
 
   /** Accepts a step of a membership change. The caller must call `setVoters` in the same turn. */
@@ -434,12 +436,9 @@ export class Leader<Waiter> {
 
   #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {
     const { membership } = this.#quorum;
-    // Only a forced change can meet a joint configuration, which it must be able to complete.
-    const outgoing = membership?.outgoing && {
-      ...membership.outgoing,
-      writeQuorum: Math.min(membership.outgoing.writeQuorum, quorum.writes),
-    };
-    const members = membership && { membership: { ...membership, outgoing, defaultQuorum: false } };
+    // Only a forced change can meet a joint configuration. It ends it, as the old voters may be gone.
+    const ended = membership?.outgoing && { outgoing: undefined, revision: membership.revision + 1 };
+    const members = membership && { membership: { ...membership, ...ended, defaultQuorum: false } };
     const entry = this.#acceptEntry({ ...quorum, ...members }, nowMs);
     // A quorum that is enough for a new write is also enough for the earlier pending ones.
     this.#pending.lower(quorum.writes);

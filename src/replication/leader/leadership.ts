@@ -67,7 +67,7 @@ export interface LeaderHost {
   /** Reports that a follower has synced or was lost. */
   changed(): void;
   readonly tombstoneLimits: TombstoneLimits;
-  readonly roster: { readonly members: readonly GroupMember[] };
+  readonly roster: { readonly members: readonly GroupMember[]; noteOwnMove(): void };
   /** The current disk error, if any. */
   readonly storageFailure: Error | undefined;
 }

@@ -265,12 +265,14 @@ export class Progress {
     if (this.#state.name === "catching up") {
       this.#takePaged(this.#state, ack.pagedTo);
     }
+    const countsEarly = this.learner && INJECTED_BUG === "joining-counts";
     if (!ack.synced) {
-      return undefined;
+      return countsEarly ? 0 : undefined;
     }
     this.#replica = "synced";
     this.storedCommit = Math.max(this.storedCommit, ack.storedCommit ?? 0);
-    if (this.lane < 0 || (this.learner && !this.outgoing && INJECTED_BUG !== "learner-counts")) {
+    const counts = !this.learner || this.outgoing || INJECTED_BUG === "learner-counts";
+    if (this.lane < 0 || !(counts || countsEarly)) {
       return undefined;
     }
     const counted = this.#counted;

@@ -37,12 +37,13 @@ export class QuorumChange {
   async ask(wanted: { target: number; force: boolean; deadlineMs: number }): Promise<void> {
     const { leader, links, clock, host, sender } = this.#parts;
     const { target, force, deadlineMs } = wanted;
-    if (target === leader.quorum.target && (isStable(leader.quorum) || !force)) {
+    const isJoint = leader.quorum.membership?.outgoing !== undefined;
+    if (target === leader.quorum.target && ((isStable(leader.quorum) && !isJoint) || !force)) {
       return;
     }
     const { writes } = leader.quorumTowards(target);
     const lower = writes > target;
-    if (lower && force) {
+    if ((lower || isJoint) && force) {
       host.possibleLoss(
         `The write quorum was forced down to ${target}: a node that becomes leader without ` +
           "having seen this change may miss acknowledged writes.",

@@ -29,6 +29,8 @@ export class MemberChanges {
   readonly #joining: Joining;
   /** Set while a step may be due after the next acknowledgement. */
   #active = false;
+  /** Whether the last entry had committed when the links were last updated. */
+  #linkedCommitted = false;
   /** The commit watermark at the last tick. A learner that has reached it has caught up. */
   #recentCommit = 0;
 
@@ -40,7 +42,8 @@ export class MemberChanges {
   /** Whether the last entry has committed, and no change is about to complete. */
   get settled(): boolean {
     const { leader } = this.#parts;
-    return leader.quorumCommitted && !isAlmostDone(this.#current.membership);
+    const isSettled = leader.quorumCommitted && !isAlmostDone(this.#current.membership);
+    return isSettled || INJECTED_BUG === "two-changes";
   }
 
   /** The member that is being added or removed, if any. */
@@ -76,15 +79,16 @@ export class MemberChanges {
     if (isVoter(member)) this.#checkRemoval(member);
     const role = isVoter(member) ? "leaving" : "removing";
     const leaving = withChanged(this.#current, [{ ...member, role }]);
-    if (INJECTED_BUG === "two-changes" && role === "leaving") {
+    const isOwn = member.slot === this.#parts.leadership.slot;
+    if (INJECTED_BUG === "two-changes" && role === "leaving" && !isOwn) {
       this.#beginJoint(leaving, { ...member, role });
     } else {
       this.#propose(leaving);
     }
   }
 
-  /** Call this before the leader announces itself, so that no learner is taken for a voter. */
-  start(): void {
+  /** Call this before the leader announces itself, and after a change of the quorum. */
+  relink(): void {
     if (!this.#parts.leader.assigned) this.#link();
   }
 
@@ -151,6 +155,7 @@ export class MemberChanges {
     if (!links.builds.upgraded || !leader.quorumCommitted || !isStable(leader.quorum)) {
       return;
     }
+    if (!this.#linkedCommitted) this.#link();
     const current = this.#current;
     const { changing } = this;
     if (isAlmostDone(current.membership)) {
@@ -220,11 +225,12 @@ export class MemberChanges {
   /** Stores the addresses that have changed. Names are refreshed with every other entry. */
   #recordMoves(current: Configuration): void {
     if (this.#active) return;
-    const moved = this.#parts.host.roster.members.filter(
+    const { roster } = this.#parts.host;
+    roster.noteOwnMove();
+    const moved = roster.members.filter(
       ({ slot, address }) => memberAt(current.membership, slot)?.address !== address,
     );
     if (moved.length > 0) this.#propose(withChanged(current, moved));
-    else this.#link();
   }
 
   #propose({ membership, ...quorum }: Configuration): number {
@@ -246,7 +252,7 @@ export class MemberChanges {
 
   #link(): void {
     const { leader, host } = this.#parts;
-    const { members } = host.roster;
-    linkMembers(this.#parts, this.#joining, { members, dropsOthers: leader.quorumCommitted });
+    this.#linkedCommitted = leader.quorumCommitted;
+    linkMembers(this.#parts, this.#joining, host.roster.members);
   }
 }

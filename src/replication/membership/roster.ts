@@ -4,7 +4,7 @@
  */
 import type { GroupRecord, KnownPositions } from "../../api/group-record.ts";
 import type { Logger } from "../../base/log.ts";
-import { isSamePlace } from "../../base/loopback.ts";
+import { isLoopback, isSamePlace } from "../../base/loopback.ts";
 import {
   type GroupMember,
   isRemoved,
@@ -37,6 +37,13 @@ interface Move {
   /** The move is forgotten once the membership no longer has this address. */
   readonly from: string;
   readonly to: string;
+}
+
+/** Whether a node that advertises `address` is no longer where the others expect it. */
+export function hasMoved(expected: string, address: string): boolean {
+  // Without ADDRESS, a node advertises a loopback address, which the others can't use.
+  const isUsable = !isLoopback(address) || isLoopback(expected);
+  return isUsable && !isSamePlace(expected, address);
 }
 
 export class Roster {
@@ -182,6 +189,17 @@ export class Roster {
     ) {
       this.#moves.set(slot, { from: member.address, to: address });
       options.logger.info("member.moved", { from: member.address, address });
+    }
+  }
+
+  /** A leader announces its address to nobody, so it must notice that it has moved. */
+  noteOwnMove(): void {
+    const { address: to, logger } = this.#state.options;
+    const { own, members, recorded } = this;
+    const isTaken = members.some(({ address }) => address === to);
+    if (own && recorded && !isTaken && hasMoved(own.address, to)) {
+      this.#moves.set(own.slot, { from: memberAt(recorded, own.slot)?.address ?? "", to });
+      logger.info("member.moved", { from: own.address, address: to });
     }
   }
 

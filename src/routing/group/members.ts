@@ -84,8 +84,10 @@ export class GroupMembers implements MemberService {
     const changed = member.role !== "leaving" && member.role !== "removing";
     if (changed) leader.memberChanges.remove(member);
     // This node may hand over in the meantime, and then sees the removal as a follower.
+    // Until the last entry has committed, the next leader may still need the member's vote.
     const isGone = () =>
-      group.roster.members.every(({ slot }) => slot !== member.slot) ||
+      (group.roster.members.every(({ slot }) => slot !== member.slot) &&
+        group.leader?.memberChanges.settled !== false) ||
       (member.slot === group.record.slot && group.roster.removed);
     if (!(await this.#until(isGone, settings.replicationTimeoutMs + REMOVAL_MS))) {
       throw refusals.unconfirmed(group.leader === leader ? "quorum_timeout" : "leader_changed");

@@ -2,6 +2,8 @@
 import type { Random } from "../../../src/base/random.ts";
 import { stepWallClock, switchOff } from "../downtime/outage.ts";
 import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
+import { Interruptions } from "../members/interruptions.ts";
+import { MemberOperators } from "../members/member-operators.ts";
 import { isKnownRollback } from "../rollback/known-rollback.ts";
 import { type Route, routesBetween } from "../world/cuts.ts";
 import type { Death, Member } from "../world/member.ts";
@@ -9,7 +11,7 @@ import type { World } from "../world/world.ts";
 import { halves, narrowed, off, oneWay, pairs } from "./cut-patterns.ts";
 import { FAULTS, type FaultName } from "./names.ts";
 import { Operators } from "./operators.ts";
-import { Scenarios } from "./scenarios.ts";
+import { type ScenarioParts, Scenarios } from "./scenarios.ts";
 import { TargetedFaults } from "./targeted.ts";
 import { Victims } from "./victims.ts";
 
@@ -19,11 +21,13 @@ const REVIVE_EVERY_MS = 50;
 export class Faults {
   /** The members that are not restarted although the faults have healed. */
   readonly keptDown = new Set<Member>();
+  readonly memberOperators: MemberOperators;
   readonly #world: World;
   readonly #random: Random;
   readonly #victims: Victims;
   readonly #operators: Operators;
   readonly #scenarios: Scenarios;
+  readonly #interruptions: Interruptions;
   /** Functions that end the faults that are still active. */
   readonly #ends = new Set<() => void>();
   readonly #actions: Record<FaultName, () => void>;
@@ -35,13 +39,16 @@ export class Faults {
     this.#random = createStream(world.parameters.seed, "misfortunes");
     this.#victims = new Victims(world, this.#random);
     this.#operators = new Operators(world, this.#random, this.#victims);
-    this.#scenarios = new Scenarios({
+    const parts: ScenarioParts = {
       ...{ world, random: this.#random, victims: this.#victims, operators: this.#operators },
       die: (member, death) => this.#die(member, death),
       wipe: (member) => this.#wipe(member),
       cut: (routes, what, forMs) => this.#cut(routes, what, forMs),
       lasting: (forMs, end) => this.#lasting(forMs, end),
-    });
+    };
+    this.#scenarios = new Scenarios(parts);
+    this.memberOperators = new MemberOperators(parts);
+    this.#interruptions = new Interruptions(parts, this.memberOperators);
     this.#actions = this.#createActions();
   }
 
@@ -56,6 +63,9 @@ export class Faults {
       if (this.#world.parameters.rates[name] > 0) {
         this.#later(name);
       }
+    }
+    if (this.#world.parameters.membership !== undefined) {
+      this.#ends.add(this.memberOperators.start()).add(this.#interruptions.start());
     }
     const targeting = new TargetedFaults(this.#world, {
       victims: this.#victims,
@@ -139,6 +149,11 @@ export class Faults {
         for (const member of switchOff(this.#world, random)) this.#startLater(member);
       },
       wrongWallClock: () => stepWallClock(this.#world, random),
+      addMember: () => this.memberOperators.add({ readOnly: false }),
+      addReadOnly: () => this.memberOperators.add({ readOnly: true }),
+      removeMember: () => this.memberOperators.remove(),
+      replaceMember: () => this.memberOperators.replace(),
+      moveMember: () => this.memberOperators.move(),
     };
   }
 

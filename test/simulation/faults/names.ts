@@ -60,6 +60,12 @@ export const FAULTS = {
   wrongWallClock: { needs: [], perSecond: 0.5 },
   /** A disk is copied, and later restored if the other nodes know that it has confirmed more. */
   rollback: { needs: ["durable"], perSecond: 2 },
+  /** See members/member-operators.ts. These do nothing in a run whose members are fixed. */
+  addMember: { needs: [], perSecond: 4 },
+  addReadOnly: { needs: [], perSecond: 1 },
+  removeMember: { needs: [], perSecond: 4 },
+  replaceMember: { needs: [], perSecond: 3 },
+  moveMember: { needs: ["durable"], perSecond: 1 },
 } as const satisfies Record<string, FaultKind>;
 
 export type FaultName = keyof typeof FAULTS;

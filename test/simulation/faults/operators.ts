@@ -33,47 +33,49 @@ export class Operators {
 
   /** Never forces the election, because a forced election is allowed to lose data. */
   promote(process: SimulatedProcess, done: (error?: KvError) => void = () => {}): void {
-    this.#do(process, "promote", (service) => service.promote({ force: false }), done);
+    this.request(process, "promote", (service) => service.promote({ force: false }), done);
   }
 
   /** Changes the quorum at a node that believes it is the leader. */
   changeQuorum(): void {
-    const process = this.#anyLeader();
-    const writeQuorum = between(this.#random, 0, this.#world.members.length - 1);
+    const process = this.anyLeader();
     if (process !== undefined) {
-      this.askForQuorum(process, writeQuorum);
+      const voters = process.node.group.roster.voterAddresses.length;
+      this.askForQuorum(process, between(this.#random, 0, voters - 1));
     }
   }
 
   /** Does nothing if too many nodes are empty for this quorum. */
   askForQuorum(process: SimulatedProcess, writeQuorum: number): void {
     if (this.#victims.allowsQuorum(writeQuorum)) {
-      this.#do(process, `set quorum to ${writeQuorum}`, (service) =>
+      this.request(process, `set quorum to ${writeQuorum}`, (service) =>
         service.configure({ writeQuorum }),
       );
     }
   }
 
   changeDelay(): void {
-    const process = this.#anyLeader();
+    const process = this.anyLeader();
     const maxDelayMs = this.#random.next() < 0.3 ? 0 : logUniform(this.#random, 0.1, 50);
     const minDelayMs = maxDelayMs * this.#random.next();
     if (process !== undefined) {
       const change = { minDelayMs, maxDelayMs };
-      this.#do(process, `set delay to ${maxDelayMs.toFixed(1)} ms`, (service) => {
+      this.request(process, `set delay to ${maxDelayMs.toFixed(1)} ms`, (service) => {
         return service.configure(change);
       });
     }
   }
 
-  #anyLeader(): SimulatedProcess | undefined {
+  /** A node that believes it is the leader. */
+  anyLeader(): SimulatedProcess | undefined {
     const leaders = this.#world.processes.filter(
       ({ service }) => service.status().role === "leader",
     );
     return leaders.length === 0 ? undefined : pick(this.#random, leaders);
   }
 
-  #do(
+  /** Sends a request to this node. `done` is not called if the node dies first. */
+  request(
     process: SimulatedProcess,
     what: string,
     act: (service: ReturnType<World["serviceOf"]>) => Promise<unknown>,

@@ -144,13 +144,20 @@ export class Scenarios {
     if (missed === undefined || found === undefined) {
       return;
     }
+    // An empty node that is not a member would rightly be admitted in place of the missed one.
+    const isGuarded = world.parameters.membership !== undefined;
+    if (isGuarded && found.blank) {
+      return;
+    }
+    const aliased = isGuarded ? [missed, found].filter(({ blank }) => !blank) : [];
+    for (const member of aliased) member.aliases += 1;
     const redial = () => {
       const pair = [missed.slot, found.slot];
       network.breakLinks((from, to) => pair.includes(from) || pair.includes(to), 0);
     };
     const corrects = [network.names.misroute(missed.address, found.address)];
     if (chance(random, 0.7)) {
-      const elsewhere = chance(random, 0.3) ? missed.address : NOWHERE;
+      const elsewhere = chance(random, 0.3) && !(isGuarded && missed.blank) ? missed.address : NOWHERE;
       corrects.push(network.names.misroute(found.address, elsewhere));
     }
     trace.log(`the hostname of node${missed.slot} resolves to node${found.slot}`);
@@ -172,6 +179,7 @@ export class Scenarios {
     }
     lasting(forMs, () => {
       wrong = false;
+      for (const member of aliased) member.aliases -= 1;
       for (const correct of corrects) {
         correct();
       }

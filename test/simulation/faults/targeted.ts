@@ -24,6 +24,8 @@ const TRIGGERS: Readonly<Record<string, number>> = {
   fetched: 0.2,
   incarnationRecorded: 0.2,
   recordIncarnation: 0.1,
+  campaign: 0.5,
+  announce: 0.2,
   compared: 0.1,
   state: 0.05,
   lead: 0.05,

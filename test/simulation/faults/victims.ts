@@ -1,8 +1,10 @@
 /**
  * Chooses the nodes that a fault may hit. The guarantees cover up to W nodes without data at a
  * time, including those that were never synced, so faults never exceed that. W is the lowest write
- * quorum that was ever requested.
+ * quorum that was ever requested. Spare and read-only machines do not count, and a removed one
+ * counts until the others have heard of its removal.
  */
+import { defaultWriteQuorum } from "../../../src/base/default-quorum.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { chance, pick } from "../draw.ts";
 import { FEATURES } from "../features.ts";
@@ -24,8 +26,7 @@ export class Victims {
 
   /** Records that this quorum will be requested. Returns false if too many nodes are empty. */
   allowsQuorum(writeQuorum: number): boolean {
-    const { members } = this.#world;
-    if (writeQuorum === members.length - 1 && members.some(({ disk }) => disk?.outdated)) {
+    if (writeQuorum >= this.#world.votersMin - 1 && this.#hasOutdatedDisk) {
       return false;
     }
     this.#world.quorumMax = Math.max(this.#world.quorumMax, writeQuorum);
@@ -37,6 +38,17 @@ export class Victims {
     }
     this.#world.quorumMin = writeQuorum;
     return true;
+  }
+
+  /** Like `allowsQuorum`, for a change of members that may leave this many voters. */
+  allowsVoters(voters: number, isDefault: boolean): boolean {
+    const world = this.#world;
+    const byDefault = defaultWriteQuorum(voters, world.parameters.failoverMs !== undefined);
+    if (world.quorumMax >= voters - 1 && this.#hasOutdatedDisk) {
+      return false;
+    }
+    world.votersMin = Math.min(world.votersMin, voters);
+    return !isDefault || this.allowsQuorum(byDefault);
   }
 
   /** Records that this node has just voted. */
@@ -64,12 +76,18 @@ export class Victims {
 
   /** Whether this node may lose all its data now. */
   mayLoseData(member: Member): boolean {
+    // Empty, it would not be recognized, or would take the place of the node whose name it has.
+    if (member.moving || member.aliases > 0) return false;
     const others = this.#blank().filter((blank) => blank !== member);
-    return this.#mayStop(member.slot) && others.length < this.#world.quorumMin;
+    return this.#mayStop(member.slot) && (!member.counts || others.length < this.#world.quorumMin);
   }
 
   anyThatMayLoseData(): Member | undefined {
     return this.#pick((member) => this.mayLoseData(member));
+  }
+
+  get #hasOutdatedDisk(): boolean {
+    return this.#world.members.some(({ disk }) => disk?.outdated);
   }
 
   get #hasDisk(): boolean {
@@ -82,7 +100,7 @@ export class Victims {
   }
 
   #blank(): Member[] {
-    return this.#world.members.filter(({ blank }) => blank);
+    return this.#world.members.filter(({ blank, counts }) => blank && counts);
   }
 
   #pick(may: (member: Member) => boolean): Member | undefined {

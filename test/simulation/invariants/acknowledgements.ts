@@ -20,8 +20,8 @@ export interface AcknowledgedWrite extends Pick<LoggedOperation, "invokedAtMs"> 
 }
 
 export class Acknowledgements {
-  /** Called when a client receives an acknowledgement. */
-  readonly listeners: ((write: AcknowledgedWrite) => void)[] = [];
+  /** Called when a client receives an acknowledgement, with the nodes that hold the write. */
+  readonly listeners: ((write: AcknowledgedWrite, holders: readonly number[]) => void)[] = [];
   readonly #options: AcknowledgementsOptions;
   /** The process that acknowledged writes in each epoch. */
   readonly #leaders = new Map<number, string>();
@@ -53,7 +53,7 @@ export class Acknowledgements {
       broken("held", `${what}, ${claim}, is held only by nodes ${holders.join(", ")}`, key);
     }
     for (const listener of this.listeners) {
-      listener({ entry, invokedAtMs: operation.invokedAtMs });
+      listener({ entry, invokedAtMs: operation.invokedAtMs }, holders);
     }
   }
 

@@ -22,7 +22,8 @@ export class Bounds {
   readonly #ignored = new Set<string>();
 
   constructor(parameters: Parameters, broken: (rule: Rule, message: string) => void) {
-    const { linkQueueBytes, clients, nodes } = parameters;
+    const { linkQueueBytes, clients, membership } = parameters;
+    const nodes = parameters.nodes + (membership?.spares ?? 0);
     // One turn, one catch-up page and some handshakes may exceed the limit.
     const entryBytes = 3 * clients.valueLength + 200;
     const turnBytes = 4 * entryBytes * (clients.keys + clients.count) + 4_000 * nodes;

@@ -3,6 +3,7 @@
  * deferring to a better one. It looks only at the reply that completes a pre-vote, because that is
  * the one reply that the candidate certainly took into account.
  */
+import { memberAt } from "../../../src/entries/membership.ts";
 import { electionInProgress } from "../../../src/replication/election/refusals.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { SimulatedProcess } from "../world/member.ts";
@@ -42,7 +43,10 @@ export class Candidates {
     const other = message.voteState;
     const lag = other.watermark - Math.max(watermark, replica.newest);
     const isAhead = other.synced > epoch || (other.synced === epoch && lag > FAR_BEHIND);
-    if (isInPreVote && isAhead && message.identity?.groupId === record.identity?.groupId) {
+    // A member that is being added or removed would not campaign.
+    const { membership } = other.quorum;
+    const mayLead = !membership || memberAt(membership, other.provenance?.slot ?? -1)?.role === "voter";
+    if (isInPreVote && isAhead && mayLead && message.identity?.groupId === record.identity?.groupId) {
       this.#lagging = process;
     }
   }

@@ -31,6 +31,7 @@ export const RULES = {
   watch: "a watch delivers only committed writes, and ends with the state of the store",
   equal: "all replicas converge after the faults heal",
   progress: "writes succeed after the faults heal",
+  members: "every change of members completes, all members agree, and removed nodes know it",
   calm: "a node that reconnects does not depose a leader that has its quorum",
   prefers: "an election prefers an up-to-date node to one that lags far behind",
   slow: "leadership leaves a slow disk for a much faster one, and otherwise stays",

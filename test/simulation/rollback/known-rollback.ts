@@ -10,11 +10,12 @@ import type { World } from "../world/world.ts";
  */
 export function isKnownRollback(world: World, member: Member, copy: Disk): boolean {
   const record = copy.recordOf(0);
-  if (record === undefined || world.quorumMax >= world.members.length - 1) return false;
+  if (record === undefined || world.quorumMax >= world.votersMin - 1) return false;
+  if (!member.counts || record.slot !== (member.disk?.recordOf(0) ?? record).slot) return false;
   const copied = { synced: record.synced, sequence: Math.max(record.watermark, copy.newest(0)) };
   return world.members.every((other) => {
     const known = other.disk?.recordOf(0)?.positions?.members ?? [];
-    const position = known.find(({ slot }) => slot === member.slot);
-    return other === member || (position !== undefined && compareProgress(position, copied) > 0);
+    const position = known.find(({ slot }) => slot === record.slot);
+    return other === member || !other.counts || (position !== undefined && compareProgress(position, copied) > 0);
   });
 }

@@ -19,8 +19,14 @@ export function laggardFirst(stage: Stage): void {
   stage.cut([4], [0]);
   writeFor(stage, 4_000);
   let fetched = 0;
-  world.listeners.push((message) => {
+  let hasWinner = false;
+  const preferred = new Set<number>();
+  world.listeners.push((message, from, to) => {
+    // A rival whose timer expires at the same moment may depose the winner and fetch its state.
+    hasWinner ||= message.type === "lead" && from !== 0;
+    if (hasWinner) return;
     fetched += message.type === "fetched" ? message.entries.length : 0;
+    if (message.type === "preVote" && message.defers === true) preferred.add(to);
   });
   for (const winner of [1, 2, 3]) {
     // It never catches up, so a winner that waited for it would accept no write.
@@ -30,6 +36,8 @@ export function laggardFirst(stage: Stage): void {
   const leads = () => world.leader?.service.readiness().ready === true;
   if (!world.runUntil(leads, 2_500) || stage.leads(4) || fetched > 0) {
     world.broken("prefers", `the failover waited for node4, or fetched ${fetched} entries`);
+  } else if (preferred.size > 1) {
+    world.broken("prefers", `node4 asked ${preferred.size} equally good nodes to campaign`);
   }
 }
 

@@ -6,6 +6,7 @@ import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
 import * as elections from "./elections.ts";
 import * as gray from "./gray-failures.ts";
+import * as members from "./members.ts";
 import * as outages from "./outages.ts";
 import * as replicas from "./replicas.ts";
 import type { Stage } from "./stage.ts";
@@ -34,6 +35,7 @@ const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
 const AUTOMATIC = { ...THREE, failoverMs: 2_000 };
 const FIVE_AUTOMATIC = { ...AUTOMATIC, nodes: 5, writeQuorum: 2 };
 const NO_TOMBSTONES = { ...THREE, limits: { tombstoneMaxBytes: 0 } };
+const CHANGING = { ...THREE, membership: { spares: 1, defaultQuorum: false } };
 
 export const SCHEDULES = {
   "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: elections.ownVoteOnly },
@@ -161,6 +163,25 @@ export const SCHEDULES = {
   "dies-inheriting": { finds: undefined, needs: THREE, play: elections.crashWhileMerging },
   "only-report": { finds: "one-report", needs: ASYNCHRONOUS, play: outages.onlyReport },
   "missed-outage": { finds: "stale-report", needs: ASYNCHRONOUS, play: outages.missedOutage },
+  "replaced-at-once": { finds: "two-changes", needs: CHANGING, play: members.replacedAtOnce },
+  "learner-confirms": {
+    finds: "joining-counts",
+    needs: { ...CHANGING, clients: LARGE_VALUES },
+    play: members.learnerConfirms,
+  },
+  "joint-unheard": { finds: "joint-skipped", needs: CHANGING, play: members.jointUnheard },
+  "holder-leaves": {
+    finds: "joint-left-early",
+    needs: { ...CHANGING, ...SLOW_REPLICATION },
+    play: members.holderLeaves,
+  },
+  "removed-campaigns": {
+    finds: "removed-gets-votes",
+    needs: CHANGING,
+    play: members.removedCampaigns,
+  },
+  "read-in-joint": { finds: "read-by-one-half", needs: CHANGING, play: members.readInJoint },
+  "slot-given-twice": { finds: undefined, needs: { ...CHANGING, membership: { spares: 2, defaultQuorum: false } }, play: members.slotGivenTwice },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

@@ -2,6 +2,8 @@
  * The operations of a scripted schedule on a group. The group has already formed, and its only
  * faults are those that the schedule injects. See play-stage.ts for steps that time out.
  */
+import type { MemberService } from "../../../src/api/members.ts";
+import type { Membership } from "../../../src/entries/membership.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Clients } from "../clients.ts";
 import { createStream } from "../draw.ts";
@@ -118,6 +120,33 @@ export class Stage extends PlayStage<World> {
     const { process } = this.world.member(slot);
     if (process !== undefined) {
       this.#operators.askForQuorum(process, writeQuorum);
+    }
+  }
+
+  /** Asks the leader in `slot` to add the spare machine `added` as a voter. */
+  addMember(slot: number, added: number): void {
+    this.#changeMembers(slot, `add node${added}`, (members) =>
+      members.add(addressOf(added), { readOnly: false }),
+    );
+  }
+
+  /** For a group with an explicit quorum, which the removal does not change. */
+  removeMember(slot: number, removed: number): void {
+    this.world.votersMin -= 1;
+    this.#changeMembers(slot, `remove node${removed}`, (members) =>
+      members.remove(addressOf(removed)),
+    );
+  }
+
+  /** The members according to this node, or undefined if they have never changed. */
+  membershipAt(slot: number): Membership | undefined {
+    return this.world.member(slot).process?.node.group.roster.recorded;
+  }
+
+  #changeMembers(slot: number, what: string, act: (members: MemberService) => Promise<unknown>) {
+    const { process } = this.world.member(slot);
+    if (process !== undefined) {
+      this.#operators.request(process, what, () => act(process.service.members));
     }
   }
 

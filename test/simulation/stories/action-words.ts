@@ -47,6 +47,10 @@ function wordsOfNodeAction(action: NodeAction, cast: Cast): ActionWords {
       };
     case "promote":
       return { text: `The operator tries to promote ${who}.`, sign: `promote ${who}` };
+    case "add":
+      return { text: `The operator asks to add ${who} to the group.`, sign: `add ${who}` };
+    case "remove":
+      return { text: `The operator asks to remove ${who} from the group.`, sign: `remove ${who}` };
     case "force":
       return {
         text:

@@ -14,6 +14,8 @@ export type NodeAction =
         | "start"
         | "forget"
         | "promote"
+        | "add"
+        | "remove"
         | "full-disk"
         | "drain"
         | "fill"

@@ -90,7 +90,8 @@ function formed(parameters: Parameters) {
 }
 
 function recordingOf(world: World, events: readonly RecordedEvent[]): Omit<Recording, "values"> {
-  const { nodes, writeQuorum } = world.parameters;
+  const { writeQuorum } = world.parameters;
+  const nodes = world.members.length;
   const cast = { noun: "node" } as const;
   return { cast, nodes, writeQuorum, events, rule: world.violation?.rule };
 }

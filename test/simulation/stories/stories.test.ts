@@ -10,7 +10,10 @@ import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";
 /** These bugs only disturb or delay a group, and lose no write, so they have no story. */
 const DISTURBING = ["stands-unasked", "laggard-leads"];
 /** A story's diagram shows neither clocks nor TTLs. */
-const UNTOLD = [...DISTURBING, "one-report", "stale-report"];
+const TIMED = ["one-report", "stale-report"];
+/** One story about changing the members stands for these as well. */
+const SIMILAR = ["joining-counts", "joint-skipped", "joint-left-early", "removed-gets-votes", "read-by-one-half"];
+const UNTOLD = [...DISTURBING, ...TIMED, ...SIMILAR];
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;

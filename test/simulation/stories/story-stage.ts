@@ -73,6 +73,16 @@ export class StoryStage extends Stage {
     super.changeQuorum(slot, writeQuorum);
   }
 
+  override addMember(slot: number, added: number): void {
+    this.#recorder.did({ does: "add", node: added });
+    super.addMember(slot, added);
+  }
+
+  override removeMember(slot: number, removed: number): void {
+    this.#recorder.did({ does: "remove", node: removed });
+    super.removeMember(slot, removed);
+  }
+
   override fillDisk(slot: number): void {
     this.#recorder.did({ does: "full-disk", node: slot });
     super.fillDisk(slot);

@@ -161,6 +161,19 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
     slip: "Node 1 still counts the vote that node 2 cast before it lost its data.",
     takeaway: "A candidate discards a vote once it learns that the voter has lost its data.",
   },
+  "replaced-at-once": {
+    title: "Two membership changes at once",
+    about:
+      "The operator replaces node 2 with node 3 while the network splits. If the removal starts " +
+      "before the addition is complete, the leader's quorum no longer overlaps with that of " +
+      "the nodes that have heard of neither change.",
+    slip:
+      "Node 0 starts the second change before nodes 1 and 2 have confirmed the first, so it " +
+      "stops waiting for them.",
+    takeaway:
+      "Members change one at a time, and each change needs a quorum of both the old and the " +
+      "new voters.",
+  },
   "decided-too-early": {
     title: "A precondition sees an uncommitted write",
     about:

@@ -2,6 +2,8 @@
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { generationOf } from "../../../src/entries/epoch.ts";
+import { votersOf } from "../../../src/entries/membership.ts";
+import { QUORUM_KEY, quorumOf } from "../../../src/entries/quorum-entry.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Tone } from "../../../src/ui/stories/story.ts";
 import { nameOf } from "../invariants/operation-log.ts";
@@ -43,10 +45,13 @@ export function wordsOf(message: PeerMessage | DecisionMessage, cast: Cast): Wor
     case "decision":
       return wordsOfDecision(message.assignment, cast);
     case "entries":
-      return carrying("entries", listed(message.entries), ({ from, to, what, s }) => {
-        const carried = what.replaceAll(/(\w+) deleted/g, "the deletion of $1");
-        return `${from} ${s("send")} ${carried} to ${to}.`;
-      });
+      return (
+        wordsOfJoint(message.entries) ??
+        carrying("entries", listed(message.entries), ({ from, to, what, s }) => {
+          const carried = what.replaceAll(/(\w+) deleted/g, "the deletion of $1");
+          return `${from} ${s("send")} ${carried} to ${to}.`;
+        })
+      );
     case "page":
       return carrying("page", listed(message.page.entries), ({ from, to, what, s }) => {
         return `${from} ${s("send")} catch-up data to ${to}: ${what}.`;
@@ -71,6 +76,19 @@ export function wordsOf(message: PeerMessage | DecisionMessage, cast: Cast): Wor
     default:
       return wordsOfElection(message, cast);
   }
+}
+
+/** Describes the entry that changes the voters, if it is among these. */
+function wordsOfJoint(entries: readonly Entry[]): Words | undefined {
+  const { membership } = quorumOf(entries.find(({ key }) => key === QUORUM_KEY), 0);
+  if (membership?.outgoing === undefined) {
+    return undefined;
+  }
+  const [before, after] = [membership.outgoing.slots, votersOf(membership)];
+  return say(`voters ${after.join(",")}`, ({ from, to, s }) => {
+    const change = `from {${before.join(", ")}} to {${after.join(", ")}}`;
+    return `${from} ${s("tell")} ${to} that the voters change ${change}.`;
+  });
 }
 
 /** Describes a partition's new assignment. */

@@ -11,7 +11,7 @@ import type { Random } from "../../../src/base/random.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { between, chance, createStream, untilNextMs } from "../draw.ts";
-import { addressOf, type SimulatedProcess } from "../world/member.ts";
+import type { SimulatedProcess } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
 import { ExpiringKeys } from "./expiring-keys.ts";
@@ -200,7 +200,7 @@ export class TransactionClients {
     } else {
       const { error } = end;
       const { leader, value } = error.details;
-      const hinted = this.#world.members.findIndex(({ slot }) => addressOf(slot) === leader);
+      const hinted = this.#world.members.findIndex(({ address }) => address === leader);
       this.#guessLeader(request.client, hinted);
       if (error.code === "key_reused" || error.code === "settled_void") {
         this.#world.broken("once", `request #${request.id} failed with ${error.code}`);

@@ -1,9 +1,10 @@
 /**
  * One member of the simulated group: its address, its optional disk, and its current process. The
  * process is the real node with simulated dependencies, so the node's code is unaware of the
- * simulation.
+ * simulation. `slot` numbers the machine, and differs from the node's slot once members change.
  */
 import { createEngine } from "../../../src/engine/engine.ts";
+import { MembershipCheck } from "../../../src/replication/follower/membership-check.ts";
 import { Node, type NodeSettings } from "../../../src/replication/node.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
@@ -44,6 +45,7 @@ export interface Surroundings {
   readonly candidates: Candidates;
   /** See World. */
   readonly skippedMs: number;
+  readonly hasLostFounder: boolean;
   stepped(process: SimulatedProcess): void;
   died(member: Member): void;
   logged(event: string): void;
@@ -53,7 +55,7 @@ export interface Surroundings {
 
 export class Member {
   readonly slot: number;
-  readonly address: string;
+  address: string;
   readonly #world: Surroundings;
   #disk: Disk | undefined;
   #process: SimulatedProcess | undefined;
@@ -62,11 +64,22 @@ export class Member {
   diskLostAtMs = Number.NEGATIVE_INFINITY;
   /** How far this machine's wall clock is from the true time. */
   wallErrorMs = 0;
+  /** Whether some node may rely on its data or its votes. */
+  counts: boolean;
+  /** Whether it was ever erased after a removal. */
+  recycled = false;
+  /** Set once it is switched off for good. */
+  retired = false;
+  /** Set while only its data directory says who it is, because the group has its old address. */
+  moving = false;
+  /** How many names of other nodes resolve to it. */
+  aliases = 0;
 
   constructor(world: Surroundings, slot: number) {
     this.#world = world;
     this.slot = slot;
     this.address = addressOf(slot);
+    this.counts = slot < world.parameters.nodes;
     this.#disk = world.parameters.durable ? new Disk() : undefined;
   }
 
@@ -87,6 +100,7 @@ export class Member {
 
   /** Starts a process, which recovers from the disk if there is one. */
   start(): void {
+    if (this.retired) return;
     const world = this.#world;
     const startNumber = this.#starts++;
     const name = `node${this.slot}.${startNumber}`;
@@ -103,24 +117,27 @@ export class Member {
       wallAheadMs: () => world.skippedMs + this.wallErrorMs,
     });
     const started = { ...host, name, clock, ...placeholder() } as SimulatedProcess;
+    const network = world.network.endpoint(started);
+    const logger = createTraceLogger(world.trace, name, (event) => world.logged(event));
     const node = new Node({
       createEngine(leader) {
         world.proposals.observe(leader);
         return createEngine(leader);
       },
-      settings: settingsOf(world, this.slot),
-      ...{ clock, random },
-      network: world.network.endpoint(started),
+      settings: settingsOf(world, this),
+      ...{ clock, random, network, logger },
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
       createFile: this.#disk?.createFile,
-      logger: createTraceLogger(world.trace, name, (event) => world.logged(event)),
     });
     Object.assign(started, { node, service: groupServiceOf(node) });
     started.received = (message) => world.candidates.received(started, message);
     this.#process = started;
     world.trace.log(`${name} starts`);
     world.network.listen(this.address, started, node.accept);
-    gate.run(() => node.start());
+    gate.run(() => {
+      node.start();
+      if (world.parameters.membership) new MembershipCheck({ node, network, clock, logger }).start();
+    });
   }
 
   /** Kills the process immediately. */
@@ -174,16 +191,20 @@ function placeholder() {
   return { machineUp: true, diedAtMs: Number.POSITIVE_INFINITY, unanswered: new Set<() => void>() };
 }
 
-function settingsOf({ parameters }: Surroundings, slot: number): NodeSettings {
+function settingsOf(world: Surroundings, { slot, address }: Member): NodeSettings {
+  const { parameters } = world;
+  // With outdated FOLLOWERS, an empty ROLE=leader would create a second group from erased nodes.
+  const bootstraps = slot === 0 && !world.hasLostFounder;
   const others = Array.from({ length: parameters.nodes - 1 }, (_, index) => addressOf(index + 1));
   const { writeQuorum, minDelayMs, maxDelayMs, replicationTimeoutMs } = parameters;
   const { linkQueueBytes, pendingBytes, failoverMs } = parameters;
   return {
     nodeId: `node${slot}`,
-    address: addressOf(slot),
+    address,
     cluster: "simulation",
-    role: slot === 0 ? "leader" : "follower",
-    followers: slot === 0 ? others : [],
+    role: bootstraps ? "leader" : "follower",
+    followers: bootstraps ? others : [],
+    defaultQuorum: parameters.membership?.defaultQuorum,
     ...{ writeQuorum, minDelayMs, maxDelayMs, replicationTimeoutMs, linkQueueBytes, pendingBytes },
     ...parameters.limits,
     thriftAfterTurns: 0,

@@ -43,6 +43,7 @@ export interface WorldOptions {
 export class World extends SimulatedWorld {
   readonly parameters: Parameters;
   readonly network: FaultyNetwork;
+  /** Every machine, including the spare ones and those that were removed from the group. */
   readonly members: readonly Member[];
   /** The clients' keys and PROBE_KEY. */
   readonly keys: readonly string[];
@@ -58,6 +59,8 @@ export class World extends SimulatedWorld {
   quorumMin: number;
   /** The highest one. */
   quorumMax: number;
+  /** The fewest voters that the group may ever have had. */
+  votersMin: number;
   /** Downtime that only the wall clocks have seen, so that hours of it cost no steps. */
   skippedMs = 0;
   /** The names of the events that any node has logged. */
@@ -66,7 +69,9 @@ export class World extends SimulatedWorld {
 
   constructor({ parameters, keepsTrace, sabotage = {} }: WorldOptions) {
     super(keepsTrace);
-    const { seed, nodes } = parameters;
+    const { seed } = parameters;
+    const nodes = parameters.nodes + (parameters.membership?.spares ?? 0);
+    this.votersMin = parameters.nodes;
     this.parameters = parameters;
     this.quorumMin = parameters.writeQuorum;
     this.quorumMax = parameters.writeQuorum;
@@ -115,6 +120,11 @@ export class World extends SimulatedWorld {
     return member;
   }
 
+  /** Whether a machine that the group was created with no longer matters to it. */
+  get hasLostFounder(): boolean {
+    return this.members.slice(0, this.parameters.nodes).some(({ recycled }) => recycled);
+  }
+
   /** The service that clients of this process call, including any sabotage. */
   serviceOf(process: SimulatedProcess): ClientService {
     return this.#sabotage.service?.(process.service, process.slot) ?? process.service;
@@ -123,7 +133,9 @@ export class World extends SimulatedWorld {
   stepped(process: SimulatedProcess): void {
     this.steps += 1;
     const { node, service, slot } = process;
-    const { disk } = this.member(slot);
+    const member = this.member(slot);
+    const { disk } = member;
+    member.counts ||= !node.group.blank && node.group.roster.own?.role !== "read-only";
     if (node.group.rolledBack && disk?.isCopy !== true) {
       this.broken("rollback", `${process.name} believes that it was rolled back`);
     }

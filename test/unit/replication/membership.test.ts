@@ -179,6 +179,30 @@ describe("a group", () => {
     expect((await kvErrorOf(() => group.remove("follower1"))).message).toContain("kvnode quorum 1");
   });
 
+  test("confirms a removal only when the next leader can do without the member", async () => {
+    const group = await Changing.start(4);
+    Object.assign(group.leader.node.lab, { minDelayMs: 100, maxDelayMs: 100 });
+    await group.remove("follower3");
+    group.follower(2).stop();
+    group.leader.stop();
+    await group.untilLed();
+    expect(group.list().members).toHaveLength(3);
+  });
+
+  test("leaves a joint configuration by force if its old voters are gone", async () => {
+    const group = await Changing.start(1, { failoverMs: undefined });
+    const added = group.startNew("n2");
+    Object.assign(group.leader.node.lab, { minDelayMs: 100, maxDelayMs: 100 });
+    await group.outcome(group.leader.service.members.add("http://n2", { readOnly: false }));
+    await group.untilHolds(() => added.node.group.roster.recorded?.outgoing !== undefined);
+    group.leader.stop();
+    await group.outcome(added.service.promote({ force: true }));
+    await group.outcome(added.service.configure({ writeQuorum: 0 }, { force: true }));
+    await group.remove("http://leader");
+    await group.outcome(putAt(added.service, "a", "1"));
+    expect(group.roles()).toBe("n2:leader");
+  });
+
   test("makes more changes under one leader than it can have followers", async () => {
     const group = await Changing.start(1);
     await group.add("n0");

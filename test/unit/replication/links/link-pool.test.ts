@@ -456,7 +456,7 @@ describe("a worker that answers at another worker's address", () => {
         ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
         ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },
         ...{ clock: { read: () => 0 }, committed() {}, foundForeignData() {} },
-        roster: { members: [] },
+        roster: { members: [], noteOwnMove() {} },
         tombstoneLimits: new TombstoneLimits({
           memory: { dataLimitBytes: 0 },
           replicaCount: () => 1,

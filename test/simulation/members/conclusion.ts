@@ -1,0 +1,68 @@
+/**
+ * The liveness check of membership changes. After the faults heal, every change that was started
+ * must complete, all members must agree, and removed nodes must know that they were.
+ */
+import { isRemoved, type Membership } from "../../../src/entries/membership.ts";
+import type { Recovery } from "../recovery.ts";
+import type { SimulatedProcess } from "../world/member.ts";
+import type { World } from "../world/world.ts";
+import { type MemberOperators, machineAt } from "./member-operators.ts";
+
+const AGREEMENT_MS = 60_000;
+
+/** Also switches off the machines that are not members, so that the final checks skip them. */
+export function concludeChanges(
+  world: World,
+  { recovery, operators }: { readonly recovery: Recovery; readonly operators: MemberOperators },
+): void {
+  if (world.parameters.membership === undefined) return;
+  let problem: string | undefined;
+  const agree = world.pollUntil(() => {
+    // A leader that is being removed hands over.
+    if (world.leader === undefined) recovery.untilWritable();
+    problem = operators.busy ? "a request has no response" : disagreementIn(world);
+    return problem === undefined;
+  }, AGREEMENT_MS);
+  if (!agree) {
+    world.broken("members", `after ${AGREEMENT_MS} ms, ${problem}`);
+    return;
+  }
+  const members = world.leader?.node.group.roster.members ?? [];
+  for (const machine of world.members) {
+    const member = members.find(({ address }) => machineAt(address) === machine.slot);
+    machine.counts = member?.role === "voter";
+    machine.retired = member === undefined;
+    if (machine.retired) machine.kill("process");
+  }
+  recovery.untilWritable();
+}
+
+function disagreementIn({ leader, processes }: World): string | undefined {
+  const group = leader?.node.group;
+  const membership = group?.roster.unmoved;
+  if (group?.leader === undefined || membership === undefined) return "there is no leader";
+  const { changing, settled } = group.leader.memberChanges;
+  if (changing !== undefined || !settled) {
+    return `${leader?.name} has not completed ${JSON.stringify(membership)}`;
+  }
+  return processes.map((process) => errorOf(process, membership)).find(Boolean);
+}
+
+/** Describes what this node has wrong about the membership, if anything. */
+function errorOf({ name, slot, node }: SimulatedProcess, membership: Membership) {
+  const { roster, record, blank } = node.group;
+  const machines = membership.members.map(({ address }) => machineAt(address));
+  if (machines.includes(slot)) {
+    const agrees = !blank && Bun.deepEquals(roster.unmoved, membership) && !roster.removed;
+    return agrees ? undefined : `${name} has the members ${JSON.stringify(roster.unmoved)}`;
+  }
+  if (blank) return undefined;
+  if (!isRemoved(membership, record.slot)) {
+    return `${name} has data and the slot ${record.slot}, but is no member and was not removed`;
+  }
+  // It can only ask the nodes that it knows.
+  const knowsMember = roster.members.some(({ address }) =>
+    membership.members.some((member) => member.address === address),
+  );
+  return roster.removed || !knowsMember ? undefined : `${name} does not know that it was removed`;
+}

@@ -1,0 +1,156 @@
+/**
+ * Simulated operators, who add, remove, replace and move members during faults. They do not wait
+ * for each other, and they leave a removed node running until they need its machine again.
+ */
+import { type GroupMember, isVoter } from "../../../src/entries/membership.ts";
+import { chance, logUniform, pick } from "../draw.ts";
+import type { ScenarioParts } from "../faults/scenarios.ts";
+import type { Member, SimulatedProcess } from "../world/member.ts";
+
+const REVIEW_EVERY_MS = 100;
+
+interface Request {
+  readonly process: SimulatedProcess;
+  /** By how many the number of voters may change. */
+  readonly voters: -1 | 0 | 1;
+}
+
+export class MemberOperators {
+  readonly #parts: ScenarioParts;
+  readonly #requests = new Set<Request>();
+  #working = false;
+  #moves = 0;
+
+  constructor(parts: ScenarioParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether a request may still start a change. */
+  get busy(): boolean {
+    return this.#pending.length > 0;
+  }
+
+  /** Until this is called, and after the returned function is, the operators do nothing. */
+  start(): () => void {
+    this.#working = true;
+    const cancel = this.#parts.world.clock.every(REVIEW_EVERY_MS, () => this.#reviewMoves());
+    return () => {
+      this.#working = false;
+      cancel();
+    };
+  }
+
+  /** Adds a machine that some leader does not list. Usually it is erased first, if that is safe. */
+  add({ readOnly }: { readonly readOnly: boolean }, added?: () => void): void {
+    const { world, random } = this.#parts;
+    const process = this.#leader();
+    const outside = world.members.filter((member) => process && !lists(process, member));
+    if (process === undefined || outside.length === 0) return;
+    const member = pick(random, outside);
+    if (chance(random, 0.9)) this.#recycle(member);
+    const { address } = member;
+    const what = `add ${address}${readOnly ? " as read-only" : ""}`;
+    const act = () => process.service.members.add(address, { readOnly });
+    this.#request({ process, voters: readOnly ? 0 : 1 }, { what, act, succeeded: added });
+  }
+
+  /** Removes any member: the leader, a follower that is up or down, or one that does not vote. */
+  remove(process = this.#leader()): void {
+    if (process === undefined || !this.#working) return;
+    const member: GroupMember = pick(this.#parts.random, process.node.group.roster.members);
+    const what = `remove ${member.address}`;
+    const act = () => process.service.members.remove(member.address);
+    this.#request({ process, voters: member.role === "read-only" ? 0 : -1 }, { what, act });
+  }
+
+  replace(): void {
+    const { world, random } = this.#parts;
+    this.add({ readOnly: false }, () => {
+      world.clock.after(logUniform(random, 1, 500), () => this.remove());
+    });
+  }
+
+  /** Restarts a node with its disk at a new address. Two that move at once may not find each other. */
+  move(): void {
+    const { world, random, die } = this.#parts;
+    const member = pick(random, world.members);
+    const mayMove = member.disk !== undefined && !member.blank && member.process !== undefined;
+    if (!this.#working || !mayMove || world.members.some(({ moving }) => moving)) return;
+    die(member, "process");
+    member.moving = true;
+    member.address = `http://node${member.slot}-${++this.#moves}`;
+    world.trace.log(`node${member.slot} moves to ${member.address}`);
+  }
+
+  get #pending(): Request[] {
+    return [...this.#requests].filter(({ process }) => process.gate.alive);
+  }
+
+  #leader(): SimulatedProcess | undefined {
+    return this.#working ? this.#parts.operators.anyLeader() : undefined;
+  }
+
+  #request(
+    request: Request,
+    call: { what: string; act(): Promise<unknown>; succeeded?: (() => void) | undefined },
+  ): void {
+    if (!this.#isCovered(request)) return;
+    this.#requests.add(request);
+    this.#parts.operators.request(request.process, call.what, call.act, (error) => {
+      this.#requests.delete(request);
+      if (error === undefined) call.succeeded?.();
+    });
+  }
+
+  /** Whether the faults so far are covered at any size that the pending requests may lead to. */
+  #isCovered(request: Request): boolean {
+    const { world, victims } = this.#parts;
+    const { members, unmoved } = request.process.node.group.roster;
+    const others = [...this.#pending, request];
+    const count = (voters: number) => others.filter((other) => other.voters === voters).length;
+    const fewest = members.filter(({ role }) => role === "voter").length - count(-1);
+    const most = members.filter((one) => isVoter(one) || one.role === "joining").length + count(1);
+    return [Math.min(most, world.members.length), Math.max(1, fewest)].every((voters) =>
+      victims.allowsVoters(voters, unmoved?.defaultQuorum === true),
+    );
+  }
+
+  /** Erases a removed node, unless another node may still count on it. */
+  #recycle(member: Member): void {
+    const { world, wipe } = this.#parts;
+    const isForgotten = this.#allOthers(member, (process) => !lists(process, member));
+    // An empty ROLE=leader may be looking for empty nodes to create a group with.
+    const mayBootstrap = member.slot > 0 && world.member(0).blank && !world.member(0).recycled;
+    if (!isForgotten || mayBootstrap || member.aliases > 0) return;
+    const isClean = member.blank && !member.counts;
+    Object.assign(member, { counts: false, moving: false, recycled: true });
+    if (!isClean) wipe(member);
+  }
+
+  #reviewMoves(): void {
+    for (const member of this.#parts.world.members.filter(({ moving }) => moving)) {
+      const isStored = ({ node }: SimulatedProcess) =>
+        node.group.roster.unmoved?.members.some(({ address }) => address === member.address) === true;
+      member.moving = !(member.process && isStored(member.process) && this.#allOthers(member, isStored));
+    }
+  }
+
+  /** Whether this holds for every other node that has data and believes that it is a member. */
+  #allOthers(member: Member, holds: (process: SimulatedProcess) => boolean): boolean {
+    return this.#parts.world.members.every((other) => {
+      const { process, blank, disk } = other;
+      if (other === member || (blank && !disk?.isCopy)) return true;
+      return process !== undefined && (process.node.group.roster.removed || holds(process));
+    });
+  }
+}
+
+/** Whether this node has the machine among its members, at this address or an earlier one. */
+function lists({ node }: SimulatedProcess, { slot }: Member): boolean {
+  return node.group.roster.members.some(({ address }) => machineAt(address) === slot);
+}
+
+/** The number of the machine that has or had this address. */
+export function machineAt(address: string): number {
+  return Number(/node(\d+)/.exec(address)?.[1]);
+}
