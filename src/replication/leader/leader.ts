@@ -436,7 +436,8 @@ export class Leader<Waiter> {
 
   #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {
     const { membership } = this.#quorum;
-    // Only a forced change can meet a joint configuration. It ends it, as the old voters may be gone.
+    // Only a forced change can meet a joint configuration. It ends it, as the old voters may be
+    // gone.
     const ended = membership?.outgoing && { outgoing: undefined, revision: membership.revision + 1 };
     const members = membership && { membership: { ...membership, ...ended, defaultQuorum: false } };
     const entry = this.#acceptEntry({ ...quorum, ...members }, nowMs);

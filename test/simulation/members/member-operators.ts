@@ -70,7 +70,9 @@ export class MemberOperators {
     });
   }
 
-  /** Restarts a node with its disk at a new address. Two that move at once may not find each other. */
+  /**
+   * Restarts a node with its disk at a new address. Two that move at once may not find each other.
+   */
   move(): void {
     const { world, random, die } = this.#parts;
     const member = pick(random, world.members);
