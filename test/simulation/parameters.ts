@@ -232,7 +232,8 @@ function drawRates(random: Random, durable: boolean): Record<FaultName, number> 
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatParameters(parameters: Parameters): string[] {
-  const { network, clients, transactions, hotKeys, rates, limits, membership, ...rest } = parameters;
+  const { network, clients, transactions, hotKeys, rates, limits, membership, ...rest } =
+    parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
   return [
     `run      ${fields({ ...rest, ...membership })}`,

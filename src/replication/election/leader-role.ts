@@ -85,7 +85,8 @@ export class LeaderRole {
     const { slot, incarnation, forcedEpoch } = state.record;
     this.#manual = manual;
     const assignment = state.assigned?.assignment;
-    const members = assignment?.members ?? state.roster.members.filter((one) => !hasNeverVoted(one));
+    const members =
+      assignment?.members ?? state.roster.members.filter((one) => !hasNeverVoted(one));
     // Former members had to vote but do not become followers. The leader adds its learners itself.
     const others = members.filter((member) => member.slot !== slot);
     const isLinked = ({ slot, address }: Member) => voterLinks.at(slot)?.address === address;

@@ -438,7 +438,10 @@ export class Leader<Waiter> {
     const { membership } = this.#quorum;
     // Only a forced change can meet a joint configuration. It ends it, as the old voters may be
     // gone.
-    const ended = membership?.outgoing && { outgoing: undefined, revision: membership.revision + 1 };
+    const ended = membership?.outgoing && {
+      outgoing: undefined,
+      revision: membership.revision + 1,
+    };
     const members = membership && { membership: { ...membership, ...ended, defaultQuorum: false } };
     const entry = this.#acceptEntry({ ...quorum, ...members }, nowMs);
     // A quorum that is enough for a new write is also enough for the earlier pending ones.

@@ -157,7 +157,8 @@ export class Scenarios {
     };
     const corrects = [network.names.misroute(missed.address, found.address)];
     if (chance(random, 0.7)) {
-      const elsewhere = chance(random, 0.3) && !(isGuarded && missed.blank) ? missed.address : NOWHERE;
+      const elsewhere =
+        chance(random, 0.3) && !(isGuarded && missed.blank) ? missed.address : NOWHERE;
       corrects.push(network.names.misroute(found.address, elsewhere));
     }
     trace.log(`the hostname of node${missed.slot} resolves to node${found.slot}`);

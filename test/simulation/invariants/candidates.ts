@@ -45,8 +45,14 @@ export class Candidates {
     const isAhead = other.synced > epoch || (other.synced === epoch && lag > FAR_BEHIND);
     // A member that is being added or removed would not campaign.
     const { membership } = other.quorum;
-    const mayLead = !membership || memberAt(membership, other.provenance?.slot ?? -1)?.role === "voter";
-    if (isInPreVote && isAhead && mayLead && message.identity?.groupId === record.identity?.groupId) {
+    const mayLead =
+      !membership || memberAt(membership, other.provenance?.slot ?? -1)?.role === "voter";
+    if (
+      isInPreVote &&
+      isAhead &&
+      mayLead &&
+      message.identity?.groupId === record.identity?.groupId
+    ) {
       this.#lagging = process;
     }
   }

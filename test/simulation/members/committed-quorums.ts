@@ -36,7 +36,8 @@ export function watchCommittedQuorums(world: World): void {
     const { leader, roster } = group;
     if (leader === undefined) return;
     const { epoch, replica, quorum } = leader;
-    if (!leaders.has(epoch)) leaders.set(epoch, { all: [], committed: () => leader.commitWatermark });
+    if (!leaders.has(epoch))
+      leaders.set(epoch, { all: [], committed: () => leader.commitWatermark });
     const sequence = replica.get(QUORUM_KEY)?.sequence ?? 0;
     const all = leaders.get(epoch)?.all ?? [];
     if (all.at(-1)?.sequence !== sequence && roster.unmoved !== undefined) {

@@ -67,7 +67,9 @@ export class Interruptions {
     const far = slots.filter((slot) => !near.includes(slot));
     cut(routesBetween(near, far), "split during a change", logUniform(random, 500, 5_000));
     if (chance(random, 0.5)) this.#operators.remove(process);
-    const rivals = world.processes.filter(({ slot, node }) => far.includes(slot) && !node.group.blank);
+    const rivals = world.processes.filter(
+      ({ slot, node }) => far.includes(slot) && !node.group.blank,
+    );
     if (rivals.length > 0) operators.promote(pick(random, rivals));
   }
 }

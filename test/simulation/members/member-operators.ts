@@ -132,8 +132,13 @@ export class MemberOperators {
   #reviewMoves(): void {
     for (const member of this.#parts.world.members.filter(({ moving }) => moving)) {
       const isStored = ({ node }: SimulatedProcess) =>
-        node.group.roster.unmoved?.members.some(({ address }) => address === member.address) === true;
-      member.moving = !(member.process && isStored(member.process) && this.#allOthers(member, isStored));
+        node.group.roster.unmoved?.members.some(({ address }) => address === member.address) ===
+        true;
+      member.moving = !(
+        member.process &&
+        isStored(member.process) &&
+        this.#allOthers(member, isStored)
+      );
     }
   }
 

@@ -16,6 +16,10 @@ export function isKnownRollback(world: World, member: Member, copy: Disk): boole
   return world.members.every((other) => {
     const known = other.disk?.recordOf(0)?.positions?.members ?? [];
     const position = known.find(({ slot }) => slot === record.slot);
-    return other === member || !other.counts || (position !== undefined && compareProgress(position, copied) > 0);
+    return (
+      other === member ||
+      !other.counts ||
+      (position !== undefined && compareProgress(position, copied) > 0)
+    );
   });
 }

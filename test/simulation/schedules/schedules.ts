@@ -181,7 +181,11 @@ export const SCHEDULES = {
     play: members.removedCampaigns,
   },
   "read-in-joint": { finds: "read-by-one-half", needs: CHANGING, play: members.readInJoint },
-  "slot-given-twice": { finds: undefined, needs: { ...CHANGING, membership: { spares: 2, defaultQuorum: false } }, play: members.slotGivenTwice },
+  "slot-given-twice": {
+    finds: undefined,
+    needs: { ...CHANGING, membership: { spares: 2, defaultQuorum: false } },
+    play: members.slotGivenTwice,
+  },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

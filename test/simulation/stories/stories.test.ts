@@ -12,7 +12,13 @@ const DISTURBING = ["stands-unasked", "laggard-leads"];
 /** A story's diagram shows neither clocks nor TTLs. */
 const TIMED = ["one-report", "stale-report"];
 /** One story about changing the members stands for these as well. */
-const SIMILAR = ["joining-counts", "joint-skipped", "joint-left-early", "removed-gets-votes", "read-by-one-half"];
+const SIMILAR = [
+  "joining-counts",
+  "joint-skipped",
+  "joint-left-early",
+  "removed-gets-votes",
+  "read-by-one-half",
+];
 const UNTOLD = [...DISTURBING, ...TIMED, ...SIMILAR];
 
 /** Readers do not finish longer stories. */

@@ -80,7 +80,10 @@ export function wordsOf(message: PeerMessage | DecisionMessage, cast: Cast): Wor
 
 /** Describes the entry that changes the voters, if it is among these. */
 function wordsOfJoint(entries: readonly Entry[]): Words | undefined {
-  const { membership } = quorumOf(entries.find(({ key }) => key === QUORUM_KEY), 0);
+  const { membership } = quorumOf(
+    entries.find(({ key }) => key === QUORUM_KEY),
+    0,
+  );
   if (membership?.outgoing === undefined) {
     return undefined;
   }

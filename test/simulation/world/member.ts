@@ -136,7 +136,8 @@ export class Member {
     world.network.listen(this.address, started, node.accept);
     gate.run(() => {
       node.start();
-      if (world.parameters.membership) new MembershipCheck({ node, network, clock, logger }).start();
+      if (world.parameters.membership)
+        new MembershipCheck({ node, network, clock, logger }).start();
     });
   }
 
