@@ -4,6 +4,7 @@ import { endProcesses } from "../../support/kvnode-process.ts";
 import { isIsolated, runIsolated, whyNoNamespaces } from "./network/namespaces.ts";
 import { tortureNetwork } from "./network/torture.ts";
 import { readOptions, type TortureOptions, UsageError } from "./options.ts";
+import { tortureClusterNetwork } from "./partitioned/network/torture.ts";
 import { torturePartitioned } from "./partitioned/torture.ts";
 import { torture, type Verdict } from "./torture.ts";
 
@@ -17,7 +18,8 @@ async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2));
   if (options === undefined) return 0;
   if (options.network && !isIsolated()) {
-    const problem = whyNoNamespaces();
+    const lacksEtcd = options.etcd && Bun.which("etcd") === null;
+    const problem = lacksEtcd ? "etcd is not installed" : whyNoNamespaces();
     if (problem === undefined) return await runIsolated();
     print(`SKIPPED network faults: ${problem}`);
     return 0;
@@ -30,8 +32,7 @@ async function main(): Promise<number> {
   process.once("SIGINT", () => stop.abort());
   process.once("SIGTERM", () => stop.abort());
   const events = { round: progress.show, skipped: (what: string) => note(`SKIPPED ${what}`) };
-  const run = options.network ? tortureNetwork : options.partitioned ? torturePartitioned : torture;
-  const verdict = await run(options, events, stop.signal);
+  const verdict = await tortureFor(options)(options, events, stop.signal);
   progress.stop();
   await endProcesses();
   print(describe(verdict, options, (performance.now() - startedAtMs) / 1000));
@@ -39,8 +40,13 @@ async function main(): Promise<number> {
   return verdict.tally.rounds < options.rounds ? EXIT_INTERRUPTED : 0;
 }
 
+function tortureFor({ network, partitioned }: TortureOptions): typeof torture {
+  if (partitioned) return network ? tortureClusterNetwork : torturePartitioned;
+  return network ? tortureNetwork : torture;
+}
+
 function describeTarget({ network, partitioned, mode }: TortureOptions): string {
-  if (network) return "network";
+  if (network) return partitioned ? "partitioned, network" : "network";
   return partitioned ? "partitioned" : `mode ${mode}`;
 }
 

@@ -12,6 +12,8 @@ export interface TortureOptions {
   readonly partitioned: boolean;
   /** Injects network faults instead of killing nodes. */
   readonly network: boolean;
+  /** With `partitioned` and `network`, runs two controllers on etcd. */
+  readonly etcd?: boolean;
   /** With `network`, uses automatic failover instead of manual promotion. */
   readonly failoverTimeout?: string;
 }
@@ -56,11 +58,14 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
     .addOption(
       new Option("--network", "inject network faults, with each node in its own network namespace")
         .default(false)
-        .conflicts(["partitioned", "mode"]),
+        .conflicts("mode"),
     )
-    .option(
-      "--failover-timeout <duration>",
-      "with --network, use automatic failover with this FAILOVER_TIMEOUT instead of promotion",
+    .option("--etcd", "with --partitioned --network, run two controllers on etcd", false)
+    .addOption(
+      new Option(
+        "--failover-timeout <duration>",
+        "with --network, use automatic failover with this FAILOVER_TIMEOUT instead of promotion",
+      ).conflicts("partitioned"),
     );
   try {
     command.parse([...args], { from: "user" });
@@ -74,6 +79,11 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
   const options = command.opts<TortureOptions>();
   if (options.failoverTimeout !== undefined && !options.network) {
     throw new UsageError("--failover-timeout requires --network (see npm run torture -- --help)");
+  }
+  if (options.etcd && !(options.partitioned && options.network)) {
+    throw new UsageError(
+      "--etcd requires --partitioned and --network (see npm run torture -- --help)",
+    );
   }
   return options;
 }

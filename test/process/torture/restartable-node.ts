@@ -14,6 +14,8 @@ export interface RestartableNodeOptions {
   readonly env: Readonly<Record<string, string>>;
   /** An optional command prefix, such as `ip netns exec node1`. */
   readonly through?: readonly string[];
+  /** The program to run instead of `kvnode serve`. */
+  readonly command?: readonly string[];
   /** Called whenever the process exits. `wanted` is true if the test killed or stopped it. */
   readonly ended: (id: string, end: Finished, wanted: boolean) => void;
 }
@@ -52,8 +54,8 @@ export class RestartableNode {
 
   start(): void {
     if (this.#process !== undefined) return;
-    const { env, through = [] } = this.#options;
-    const process = startKvnode(["serve"], { env, command: [...through, ...KVNODE_COMMAND] });
+    const { env, through = [], command = [...KVNODE_COMMAND, "serve"] } = this.#options;
+    const process = startKvnode([], { env, command: [...through, ...command] });
     this.#process = process;
     this.#wanted = false;
     void process.finished.then((end) => {

@@ -26,14 +26,13 @@ export type NetworkPlan =
   | { readonly isolated: undefined; readonly disturbance: Disturbance };
 
 const ISOLATED: readonly Isolated[] = ["the leader", "half of the nodes", "a follower"];
-const LOSSES: readonly Loss[] = [
-  ...[
-    "all packets are dropped",
-    "incoming packets are dropped",
-    "outgoing packets are dropped",
-    "large packets are dropped",
-  ],
-] as const;
+/** Every kind of loss. */
+export const LOSSES: readonly Loss[] = [
+  "all packets are dropped",
+  "incoming packets are dropped",
+  "outgoing packets are dropped",
+  "large packets are dropped",
+];
 const DISTURBANCES: readonly Disturbance[] = [
   ...["connections are reset", "packets are lost", "a follower flaps", "the leader flaps"],
   ...["a follower gets another address", "the leader gets another address"],

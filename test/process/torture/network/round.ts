@@ -12,6 +12,7 @@ import { Load, randomSleep } from "../load.ts";
 import type { Member, Members } from "../members.ts";
 import { Operator } from "../operator.ts";
 import { Programs } from "../programs.ts";
+import { cutBetween, lossAmong } from "./link-faults.ts";
 import type { Disturbance, Loss, NetworkPlan } from "./plan.ts";
 import { findInaccuracies } from "./report-checks.ts";
 import type { NetworkTally } from "./tally.ts";
@@ -21,7 +22,6 @@ const PROGRESS_MS_MAX = 20_000;
 const RECOVERY_MS_MAX = 30_000;
 /** How many times links break in a round with an intermittent fault. */
 const BREAKS = 5;
-const LOSS_PERCENT = 15;
 
 export interface NetworkFixture {
   readonly members: Members;
@@ -158,7 +158,7 @@ export class NetworkRound {
           () => network.acceptAll(),
         );
       case "packets are lost":
-        network.set(allLinks(members).map((loss) => ({ ...loss, loses: LOSS_PERCENT })));
+        network.set(lossAmong(numbersOf(members.all)));
         return this.#load.progress(30, PROGRESS_MS_MAX);
       case "a follower flaps":
       case "the leader flaps": {
@@ -211,21 +211,12 @@ export class NetworkRound {
   }
 }
 
-function allLinks({ all }: Members): readonly { from: number; to: number }[] {
-  return all.flatMap(({ number: from }) => {
-    return all.filter(({ number }) => number !== from).map(({ number: to }) => ({ from, to }));
-  });
-}
-
 /** Returns the link faults that isolate these nodes from the others. */
 function faultsBetween(members: Members, aside: readonly Member[], loss: Loss): readonly Fault[] {
-  const isAside = (number: number) => aside.some((each) => each.number === number);
-  const loses = loss === "large packets are dropped" ? "large" : "all";
-  return allLinks(members)
-    .filter(({ from, to }) => {
-      if (isAside(from) === isAside(to)) return false;
-      if (loss === "incoming packets are dropped") return isAside(to);
-      return loss !== "outgoing packets are dropped" || isAside(from);
-    })
-    .map((between) => ({ ...between, loses }));
+  const others = members.all.filter((each) => !aside.includes(each));
+  return cutBetween(numbersOf(aside), numbersOf(others), loss);
+}
+
+function numbersOf(members: readonly Member[]): readonly number[] {
+  return members.map(({ number }) => number);
 }

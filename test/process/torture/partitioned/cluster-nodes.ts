@@ -5,12 +5,18 @@
 import { join } from "node:path";
 import type { ControllerStatus } from "../../../../src/api/status.ts";
 import { freePorts } from "../../../support/free-port.ts";
+import { waitUntil } from "../../../support/wait-until.ts";
+import type { Place } from "../members.ts";
 import { NodeLogs } from "../node-logs.ts";
 import { RestartableNode } from "../restartable-node.ts";
 import { Gate } from "./gate.ts";
 
 /** The number of workers that the controller expects, not counting the extra one. */
 export const WORKERS = 4;
+/** The number of nodes, including the controller and the extra worker. */
+export const NODES = WORKERS + 2;
+/** The same with a second controller and etcd. */
+export const NODES_WITH_ETCD = NODES + 2;
 
 export interface Settings {
   readonly partitions: number;
@@ -30,12 +36,17 @@ export interface ClusterNodesOptions {
   readonly settings: Settings;
   /** Data directories outside `directory`, by node ID. */
   readonly elsewhere?: ReadonlyMap<string, string>;
+  /**
+   * Where the nodes run, in the order of `all`. By default they run on loopback, and each worker
+   * reaches the controller through a gate. With NODES_WITH_ETCD places, two controllers share etcd.
+   */
+  readonly places?: readonly Place[];
 }
 
 /** The fields of the controller's /status that the torture test uses. */
 export type ClusterStatus = Pick<
   ControllerStatus,
-  "mapVersion" | "workers" | "partitions" | "moving"
+  "mapVersion" | "workers" | "partitions" | "moving" | "election"
 >;
 
 export interface ClusterEvent {
@@ -50,51 +61,58 @@ export class ClusterNodes {
   /** The workers that the controller expects. */
   readonly regular: readonly RestartableNode[];
   readonly fifth: RestartableNode;
+  /** The second controller and etcd, or neither. */
+  readonly withEtcd: readonly [] | readonly [controller: RestartableNode, etcd: RestartableNode];
   readonly logs: NodeLogs;
   readonly settings: Settings;
   /** Each worker's proxy to the controller. */
   readonly #gates = new Map<RestartableNode, Gate>();
 
-  constructor({ directory, settings, elsewhere }: ClusterNodesOptions) {
+  constructor({ directory, settings, elsewhere, places }: ClusterNodesOptions) {
     this.logs = new NodeLogs(directory);
     this.settings = settings;
-    const [controllerPort = 0, ...others] = freePorts(1 + 2 * (WORKERS + 1));
-    const ports = others.slice(0, WORKERS + 1);
-    const gates = others.slice(WORKERS + 1).map((port) => new Gate(port, controllerPort));
-    const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", ...HEARTBEATS };
-    const node = (id: string, env: Readonly<Record<string, string>>) =>
-      new RestartableNode({
-        env: {
-          NODE_ID: id,
-          ...common,
-          ...env,
-        },
-        ended: (...end) => this.logs.ended(...end),
-      });
-    const dataOf = (id: string) => elsewhere?.get(id) ?? join(directory, id);
-    this.controller = node("controller", {
-      ROLE: "controller",
-      DATA_DIR: dataOf("controller"),
-      PORT: String(controllerPort),
-      WORKERS: ports
-        .slice(0, WORKERS)
-        .map((port) => `127.0.0.1:${port}`)
-        .join(","),
+    const ports = places === undefined ? freePorts(NODES + WORKERS + 1) : [];
+    const gates = ports.slice(NODES).map((port) => new Gate(port, ports[0] as number));
+    const all = places ?? ports.slice(0, NODES).map(onLoopback);
+    const workerPlaces = all.slice(1, NODES);
+    const [secondPlace, etcdPlace] = all.slice(NODES);
+    const common = {
+      LOG_FORMAT: "json",
+      ...HEARTBEATS,
+      // The controller's values apply. Different ones on a worker would only cause a warning.
       PARTITIONS: String(settings.partitions),
       REPLICAS: String(settings.replicas),
       WRITE_QUORUM: String(settings.writeQuorum),
-      CHECK_INTERVAL: "100ms",
-    });
-    const workers = ports.map((port, index) =>
-      node(`worker${index + 1}`, {
+    };
+    const node = (id: string, place: Place, env: Readonly<Record<string, string>>) =>
+      new RestartableNode({
+        env: { NODE_ID: id, ...common, ...place.env, ...env },
+        through: place.through ?? [],
+        ended: (...end) => this.logs.ended(...end),
+      });
+    const dataOf = (id: string) => elsewhere?.get(id) ?? join(directory, id);
+    const controller = (id: string, place: Place) =>
+      node(id, place, {
+        ROLE: "controller",
+        ...(etcdPlace
+          ? { CONTROLLER_STORE: `http://${etcdPlace.host}` }
+          : { DATA_DIR: dataOf(id) }),
+        WORKERS: workerPlaces
+          .slice(0, WORKERS)
+          .map(({ host }) => host)
+          .join(","),
+        CHECK_INTERVAL: "100ms",
+      });
+    this.controller = controller("controller", all[0] as Place);
+    this.withEtcd =
+      secondPlace && etcdPlace
+        ? [controller("controller2", secondPlace), etcdAt(etcdPlace, dataOf("etcd"), this.logs)]
+        : [];
+    const workers = workerPlaces.map((place, index) =>
+      node(`worker${index + 1}`, place, {
         ROLE: "worker",
         ...(settings.durable ? { DATA_DIR: dataOf(`worker${index + 1}`) } : {}),
-        PORT: String(port),
-        CONTROLLER: gates[index]?.url ?? "",
-        // The controller's values apply. Different ones here would only cause a warning.
-        PARTITIONS: String(settings.partitions),
-        REPLICAS: String(settings.replicas),
-        WRITE_QUORUM: String(settings.writeQuorum),
+        CONTROLLER: gates[index]?.url ?? this.controllers.map(({ url }) => url).join(","),
         ...settings.env,
       }),
     );
@@ -106,7 +124,21 @@ export class ClusterNodes {
   }
 
   get all(): readonly RestartableNode[] {
-    return [this.controller, ...this.workers];
+    return [this.controller, ...this.workers, ...this.withEtcd];
+  }
+
+  get controllers(): readonly RestartableNode[] {
+    return [this.controller, ...this.withEtcd.slice(0, 1)];
+  }
+
+  /** Waits for an election if there is one. */
+  leadingController(): Promise<RestartableNode> {
+    const leader = async () => {
+      if (this.withEtcd.length === 0) return this.controller;
+      const id = (await this.status())?.election?.leader?.id;
+      return this.controllers.find((each) => each.id === id);
+    };
+    return waitUntil(leader, { what: "a leading controller" });
   }
 
   get workers(): readonly RestartableNode[] {
@@ -155,8 +187,28 @@ export class ClusterNodes {
     // Kill the workers, because handovers would only waste time when all of them stop.
     await Promise.all(this.workers.map((worker) => worker.kill()));
     await this.controller.stop();
+    for (const node of this.withEtcd) await node.kill();
     for (const gate of this.#gates.values()) gate.end();
   }
 }
 
 const HEARTBEATS = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "1s" };
+
+/** A single member. Its default peer port is free, because it has its own network namespace. */
+function etcdAt(place: Place, directory: string, logs: NodeLogs): RestartableNode {
+  return new RestartableNode({
+    env: { NODE_ID: "etcd", ...place.env },
+    through: place.through ?? [],
+    command: [
+      "etcd",
+      `--data-dir=${directory}`,
+      `--listen-client-urls=http://0.0.0.0:${place.env.PORT}`,
+      `--advertise-client-urls=http://${place.host}`,
+    ],
+    ended: (...end) => logs.ended(...end),
+  });
+}
+
+function onLoopback(port: number): Place {
+  return { env: { HOST: "127.0.0.1", PORT: String(port) }, host: `127.0.0.1:${port}` };
+}

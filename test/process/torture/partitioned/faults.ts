@@ -2,17 +2,22 @@
  * The faults for a cluster. Each function injects its fault and returns a function that ends it.
  */
 import type { RestartableNode } from "../restartable-node.ts";
-import type { Fault } from "./plan.ts";
+import { describePlan, type Fault, isHarmless, type RoundPlan } from "./plan.ts";
+import type { End, Injection, Schedule } from "./round.ts";
 import type { RoundContext } from "./round-context.ts";
-
-type End = () => Promise<void> | void;
 
 const STOPPED_MS = 3_000;
 const HEARTBEAT_TIMEOUT_MS = 1_000;
 /** Long enough for the controller to detect a failure. */
 const DETECTION_MS = 2_000;
 
-export const FAULTS: Record<Fault, (context: RoundContext) => Promise<End>> = {
+/** Returns the schedule that carries out this plan. */
+export function scheduleOf(plan: RoundPlan): Schedule {
+  const faults = plan.map((fault) => FAULTS[fault]);
+  return { description: describePlan(plan), harmless: isHarmless(plan), faults };
+}
+
+const FAULTS: Record<Fault, Injection> = {
   async "a worker is killed and returns at once"(context) {
     const victim = context.victim();
     await context.kill(victim);

@@ -8,8 +8,6 @@ import { Load } from "../load.ts";
 import { Programs } from "../programs.ts";
 import { AnyWorker } from "./any-worker.ts";
 import { check } from "./checks.ts";
-import { FAULTS } from "./faults.ts";
-import { isHarmless, type RoundPlan } from "./plan.ts";
 import { PlannedChanges } from "./planned-changes.ts";
 import { type Fixture, PROGRESS_MS_MAX, RoundContext } from "./round-context.ts";
 
@@ -19,6 +17,21 @@ const KEYS = 24;
  */
 const CLIENT_MS_MAX = 5_000;
 
+/** Ends a fault. */
+export type End = () => Promise<void> | void;
+
+/** Injects a fault. */
+export type Injection = (context: RoundContext) => Promise<End>;
+
+/** What happens in a round. */
+export interface Schedule {
+  readonly description: string;
+  /** No request may fail. */
+  readonly harmless: boolean;
+  /** The faults in the order in which they start. They end in reverse order. */
+  readonly faults: readonly Injection[];
+}
+
 export interface RoundResult {
   /** A message for each violation. */
   readonly violations: readonly string[];
@@ -27,14 +40,14 @@ export interface RoundResult {
 
 export class Round {
   readonly #fixture: Fixture;
-  readonly #plan: RoundPlan;
+  readonly #schedule: Schedule;
   readonly #context: RoundContext;
   readonly #programs: Programs;
 
-  constructor(fixture: Fixture, plan: RoundPlan, label: string) {
+  constructor(fixture: Fixture, schedule: Schedule, label: string) {
     const { nodes, ledger, tally, random, acknowledgers, present } = fixture;
     this.#fixture = fixture;
-    this.#plan = plan;
+    this.#schedule = schedule;
     const planned = new PlannedChanges(nodes, tally);
     const route = new AnyWorker({
       random,
@@ -49,7 +62,8 @@ export class Round {
     const load = new Load({ label, route, random, ledger, tally, ...bounds });
     const urls = nodes.regular.map(({ url }) => url);
     this.#programs = new Programs({ label, urls, random, ledger, tally });
-    this.#context = new RoundContext({ fixture, load, route, planned, alone: plan.length === 1 });
+    const alone = schedule.faults.length === 1;
+    this.#context = new RoundContext({ fixture, load, route, planned, alone });
   }
 
   async run(): Promise<RoundResult> {
@@ -59,10 +73,10 @@ export class Round {
     let over = false;
     try {
       await load.progress(30, PROGRESS_MS_MAX);
-      if (isHarmless(this.#plan)) await this.#context.expectNoFailures();
+      if (this.#schedule.harmless) await this.#context.expectNoFailures();
       const ends = [];
-      for (const fault of this.#plan) {
-        ends.push(await FAULTS[fault](this.#context));
+      for (const inject of this.#schedule.faults) {
+        ends.push(await inject(this.#context));
         await this.#context.moment(150);
       }
       for (const end of ends.reverse()) await end();

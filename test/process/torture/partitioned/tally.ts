@@ -26,8 +26,11 @@ export class ClusterTally extends Counts {
   disturbedRounds = 0;
 
   override describe(): readonly string[] {
+    return [...super.describe(), ...this.describeFaults()];
+  }
+
+  protected describeFaults(): readonly string[] {
     return [
-      ...super.describe(),
       `kill -9: ${this.workerKills} workers (primaries of ${this.primaryKills} partitions), ` +
         `${this.controllerKills} controllers; power cuts: ${this.powerCuts}`,
       `SIGSTOP: ${this.stops} primaries, ${this.controllerStops} controllers; cut off from ` +

@@ -8,9 +8,11 @@ import { FillableDisk } from "../fillable-disk.ts";
 import type { TortureOptions } from "../options.ts";
 import type { TortureEvents, Verdict } from "../torture.ts";
 import type { Settings } from "./cluster-nodes.ts";
-import { describePlan, drawPlans } from "./plan.ts";
+import { scheduleOf } from "./faults.ts";
+import { drawPlans } from "./plan.ts";
+import type { Schedule } from "./round.ts";
 import { ClusterTally } from "./tally.ts";
-import { TorturedCluster } from "./tortured-cluster.ts";
+import { TorturedCluster, type TorturedClusterOptions } from "./tortured-cluster.ts";
 
 const ROUNDS_PER_CLUSTER_MAX = 20;
 /** The minimum number of clusters, given enough rounds. */
@@ -19,18 +21,46 @@ const CLUSTERS_MIN = 4;
 const SEED_STEP = 1_000_003;
 
 /** Runs until a round fails, all rounds are complete, or `stop` is aborted. */
-export async function torturePartitioned(
-  { rounds, seed }: TortureOptions,
+export function torturePartitioned(
+  options: TortureOptions,
   events: TortureEvents,
   stop: AbortSignal,
 ): Promise<Verdict> {
-  const tally = new ClusterTally();
+  const { seed } = options;
   const probe = FillableDisk.mount();
   const fillable = typeof probe !== "string";
   if (fillable) probe.unmount();
   else events.skipped(`full disks: cannot mount a small file system (${probe})`);
   const drawDurable = drawPlans(createSeededRandom(seed), { fillable, durable: true });
   const drawInMemory = drawPlans(createSeededRandom(seed + 1), { fillable: false, durable: false });
+  return tortureClusters(options, {
+    events,
+    stop,
+    tally: new ClusterTally(),
+    draw: ({ durable }) => scheduleOf(durable ? drawDurable() : drawInMemory()),
+    equip: ({ durable }) => {
+      const disk = fillable && durable ? FillableDisk.mount() : undefined;
+      return { disk: typeof disk === "string" ? undefined : disk };
+    },
+  });
+}
+
+/** What distinguishes one kind of run from another. */
+export interface ClusterRun {
+  readonly events: TortureEvents;
+  readonly stop: AbortSignal;
+  readonly tally: ClusterTally;
+  /** Returns the next round for a cluster with these settings. */
+  readonly draw: (settings: Settings) => Schedule;
+  /** Provides what a new cluster with these settings runs on. */
+  readonly equip: (settings: Settings) => Pick<TorturedClusterOptions, "disk" | "places">;
+}
+
+/** Runs the rounds on clusters with varying settings. */
+export async function tortureClusters(
+  { rounds, seed }: TortureOptions,
+  { events, stop, tally, draw, equip }: ClusterRun,
+): Promise<Verdict> {
   const perCluster = Math.min(ROUNDS_PER_CLUSTER_MAX, Math.ceil(rounds / CLUSTERS_MIN));
   const shouldContinue = () => tally.rounds < rounds && !stop.aborted;
 
@@ -41,10 +71,10 @@ export async function torturePartitioned(
     try {
       await cluster.start();
       for (let left = perCluster; left > 0 && shouldContinue(); left--) {
-        const plan = cluster.nodes.settings.durable ? drawDurable() : drawInMemory();
-        description = `${cluster.description}: ${describePlan(plan)}`;
+        const schedule = draw(cluster.nodes.settings);
+        description = `${cluster.description}: ${schedule.description}`;
         events.round(tally.rounds, description);
-        const violations = await cluster.round(plan);
+        const violations = await cluster.round(schedule);
         if (violations.length > 0) return report(violations);
         tally.rounds += 1;
       }
@@ -60,10 +90,8 @@ export async function torturePartitioned(
     const root = number % 3 === 2 ? tmpdir() : FAST_ROOT;
     const directory = mkdtempSync(join(root, "kvnode-torture-"));
     const settings = settingsOf(number);
-    const disk = fillable && settings.durable ? FillableDisk.mount() : undefined;
     const random = createSeededRandom((seed + (number + 1) * SEED_STEP) | 0);
-    const small = typeof disk === "string" ? undefined : disk;
-    const cluster = new TorturedCluster({ directory, random, tally, disk: small, settings });
+    const cluster = new TorturedCluster({ directory, random, tally, settings, ...equip(settings) });
     const violations = await runRounds(cluster);
     // Ctrl-C may have stopped the nodes too, which is not a violation.
     const found = violations.length > 0 && !stop.aborted;

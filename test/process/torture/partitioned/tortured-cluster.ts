@@ -6,11 +6,11 @@ import { waitUntil } from "../../../support/wait-until.ts";
 import { writeBallast } from "../ballast.ts";
 import type { FillableDisk } from "../fillable-disk.ts";
 import { Ledger } from "../ledger.ts";
+import type { Place } from "../members.ts";
 import { Acknowledgers } from "./acknowledgers.ts";
 import { ClusterNodes, type Settings } from "./cluster-nodes.ts";
 import { misplaced } from "./placement.ts";
-import { describePlan, type RoundPlan } from "./plan.ts";
-import { Round } from "./round.ts";
+import { Round, type Schedule } from "./round.ts";
 import type { Fixture } from "./round-context.ts";
 import type { ClusterTally } from "./tally.ts";
 
@@ -26,6 +26,8 @@ export interface TorturedClusterOptions {
   /** One worker's fillable disk, if there is one. It is unmounted at the end. */
   readonly disk: FillableDisk | undefined;
   readonly settings: Settings;
+  /** See ClusterNodesOptions. */
+  readonly places?: readonly Place[];
 }
 
 export class TorturedCluster {
@@ -33,10 +35,10 @@ export class TorturedCluster {
   readonly #fixture: Fixture;
   #rounds = 0;
 
-  constructor({ directory, random, tally, disk, settings }: TorturedClusterOptions) {
+  constructor({ directory, random, tally, disk, ...cluster }: TorturedClusterOptions) {
     this.#directory = directory;
     const elsewhere = new Map(disk === undefined ? [] : [[SMALL_DISK_AT, disk.directory]]);
-    const nodes = new ClusterNodes({ directory, settings, elsewhere });
+    const nodes = new ClusterNodes({ directory, elsewhere, ...cluster });
     const worker = nodes.worker(SMALL_DISK_AT);
     this.#fixture = {
       nodes,
@@ -62,32 +64,34 @@ export class TorturedCluster {
   }
 
   async start(): Promise<void> {
-    const { nodes, ledger } = this.#fixture;
+    const { nodes, ledger, generations } = this.#fixture;
     const { replicas, partitions } = nodes.settings;
-    nodes.controller.start();
-    for (const worker of nodes.regular) worker.start();
+    for (const node of [...nodes.withEtcd, nodes.controller, ...nodes.regular]) node.start();
     const up = nodes.regular.map(({ id }) => id);
     let last: string | undefined = "the controller does not respond";
     const placed = async () => {
       const status = await nodes.status();
       if (status !== undefined) last = misplaced(status, { up, replicas, partitions });
-      return last === undefined;
+      return last === undefined ? status : undefined;
     };
     const what = "all replicas to be placed";
-    await waitUntil(placed, { what, timeoutMs: START_MS_MAX }).catch((error: Error) => {
-      throw new Error(`${error.message} (${last})`);
-    });
+    const status = await waitUntil(placed, { what, timeoutMs: START_MS_MAX }).catch(
+      (error: Error) => {
+        throw new Error(`${error.message} (${last})`);
+      },
+    );
+    for (const view of status.partitions) generations.set(view.partition, view.generation);
     const [first] = nodes.regular;
     if (nodes.settings.ballast && first !== undefined) await writeBallast(first, ledger, "ballast");
   }
 
-  /** Runs one round of this plan and returns the violations. */
-  async round(plan: RoundPlan): Promise<readonly string[]> {
+  /** Runs one round of this schedule and returns the violations. */
+  async round(schedule: Schedule): Promise<readonly string[]> {
     this.#rounds += 1;
     const label = `round${this.#rounds}`;
-    const { violations, history } = await new Round(this.#fixture, plan, label).run();
+    const { violations, history } = await new Round(this.#fixture, schedule, label).run();
     if (violations.length > 0) {
-      const description = [`round ${this.#rounds}: ${describePlan(plan)}`, ...violations].join(
+      const description = [`round ${this.#rounds}: ${schedule.description}`, ...violations].join(
         "\n",
       );
       writeFileSync(join(this.#directory, "wrong.txt"), `${description}\n`);
@@ -102,7 +106,7 @@ export class TorturedCluster {
     const { all } = this.#fixture.nodes;
     const statuses = all.map(async (node) => {
       const answer = await node.ask("GET", "/status").catch(() => undefined);
-      return [node.id, (await answer?.json()) ?? null] as const;
+      return [node.id, (await answer?.json().catch(() => null)) ?? null] as const;
     });
     return JSON.stringify(Object.fromEntries(await Promise.all(statuses)), null, 1);
   }
