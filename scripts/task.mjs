@@ -39,6 +39,7 @@ const TASKS = {
     printTotals([
       await runTests(["./test/compose/compose.ts"]),
       await runTests(["./test/compose/partitioned.ts"]),
+      await runTests(["./test/compose/etcd.ts"]),
       await runTests(["./test/compose/machines.ts"]),
     ]),
   async "test:upgrade"() {

@@ -1,23 +1,25 @@
 #!/bin/sh
-# Replaces the outdated pods of the StatefulSet one at a time. It evicts them, so the disruption
-# budget applies: a ready pod is only stopped while the other two are ready.
+# Replaces the outdated pods of a StatefulSet one at a time. It evicts them, so the disruption
+# budget applies: a ready pod is only stopped while the others are ready.
 #
 # Usage: rollout.sh [KUBECTL OPTION...]      for example: rollout.sh --namespace storage
+# STATEFULSET is its name, which is also the `app` label of its pods (kvnode).
 # TIMEOUT is the number of seconds after which it gives up (600). It is safe to run it again.
 set -eu
 
+name=${STATEFULSET:-kvnode}
 deadline=$(($(date +%s) + ${TIMEOUT:-600}))
 pod_fields='{.metadata.name} {.metadata.uid} {.metadata.labels.controller-revision-hash}'
 pod_fields="$pod_fields"' {.status.conditions[?(@.type=="Ready")].status}'
 
 while :; do
-  state=$(kubectl "$@" get statefulset kvnode -o jsonpath='{.metadata.namespace} {.spec.replicas} {.metadata.generation} {.status.observedGeneration} {.status.updateRevision}')
+  state=$(kubectl "$@" get statefulset "$name" -o jsonpath='{.metadata.namespace} {.spec.replicas} {.metadata.generation} {.status.observedGeneration} {.status.updateRevision}')
   read -r namespace replicas generation observed revision <<EOF
 $state
 EOF
   # Until the controller has seen the latest change, `revision` is the previous one.
   if [ "$generation" = "$observed" ]; then
-    pods=$(kubectl "$@" get pods -l app=kvnode -o jsonpath="{range .items[*]}$pod_fields{\"\\n\"}{end}")
+    pods=$(kubectl "$@" get pods -l "app=$name" -o jsonpath="{range .items[*]}$pod_fields{\"\\n\"}{end}")
     finished=0
     while read -r pod uid pod_revision ready; do
       [ -n "$pod" ] || continue
@@ -46,7 +48,7 @@ EOF
     fi
   fi
   if [ "$(date +%s)" -ge "$deadline" ]; then
-    echo "rollout.sh: timed out; find the pod that is not ready with 'kubectl get pods -l app=kvnode', fix it, and run this again." >&2
+    echo "rollout.sh: timed out; find the pod that is not ready with 'kubectl get pods -l app=$name', fix it, and run this again." >&2
     exit 1
   fi
   sleep 1

@@ -1,0 +1,30 @@
+/** Shows that every partition of a cluster accepts writes. */
+import { partitionOf } from "../../src/api/placement.ts";
+import { call } from "./call.ts";
+import { waitUntil } from "./wait-until.ts";
+
+export interface EveryPartition {
+  readonly partitions: number;
+  readonly value: string;
+  /** Failed writes are retried for this long. */
+  readonly timeoutMs: number;
+}
+
+/** Writes one key in each partition through this worker, and returns the keys. */
+export async function writeEveryPartition(
+  url: string,
+  { partitions, value, timeoutMs }: EveryPartition,
+): Promise<readonly string[]> {
+  const keys = new Map<number, string>();
+  for (let index = 0; keys.size < partitions; index++) {
+    keys.set(partitionOf(`key${index}`, partitions), `key${index}`);
+  }
+  await Promise.all(
+    [...keys].map(([partition, key]) => {
+      const written = async () => (await call("PUT", `${url}/kv/${key}`, { value })).status === 200;
+      const what = `partition ${partition} to accept a write`;
+      return waitUntil(written, { what, timeoutMs, intervalMs: 100 });
+    }),
+  );
+  return [...keys.values()];
+}
