@@ -12,7 +12,7 @@ import type { Cut, Disturbance } from "./plan.ts";
 const DETECTION_MS = 4_000;
 /** How many times links break in a round with an intermittent fault. */
 const BREAKS = 5;
-/** Some breaks are shorter than HEARTBEAT_TIMEOUT, and some are longer. */
+/** TCP's backoff prolongs each break, so a long one can outlast HEARTBEAT_TIMEOUT. */
 const BREAK_MS_MAX = 1_600;
 
 interface Sides {

@@ -24,8 +24,8 @@ async function expectFailover(plan: string, etcd: boolean): Promise<void> {
     command: [process.execPath, MAIN],
     env: { KVNODE_BINARY: process.env.KVNODE_BINARY ?? "", TMPDIR: newDirectory() },
   }).finished;
-  expect(stderr).toContain(plan);
   expect(stdout).toContain(" 0 violations");
+  expect(stderr).toContain(plan);
   expect(stdout).toMatch(/network splits: 1;.* generations: [1-9]/);
   expect(code).toBe(0);
 }

@@ -44,6 +44,10 @@ export function tortureClusterNetwork(
     };
     return { description: describeClusterNetworkPlan(plan), harmless: false, faults: [inject] };
   };
-  const equip = () => ({ disk: undefined, places: network.places });
+  // Nodes drop a silent link after three seconds, and etcd grants no lease of under two.
+  const places = network.places.map((place) => {
+    return { ...place, env: { ...place.env, HEARTBEAT_TIMEOUT: "3s" } };
+  });
+  const equip = () => ({ disk: undefined, places });
   return tortureClusters(options, { events, stop, tally, draw, equip });
 }
