@@ -163,9 +163,16 @@ function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): string 
       "FOLLOWERS; only a node with an empty DATA_DIR can join."
     );
   }
+  const isReachable = !isLoopback(address) || isLoopback(leader);
+  if (node.group.rolledBack && isReachable && !members.some((one) => isSamePlace(one, address))) {
+    return (
+      `${verdict}: it holds an outdated copy of a member's data. Start it at that member's ` +
+      "address, or start it with an empty DATA_DIR and add it with kvnode member add."
+    );
+  }
   const own = ownAddresses(node);
   if (members.some((member) => own.some((one) => isSamePlace(one, member)))) return undefined;
-  if (isLoopback(address) && !isLoopback(leader)) {
+  if (!isReachable) {
     return `${verdict}. To join it, first set ADDRESS to the URL at which they can reach it.`;
   }
   const command = `kvnode member add ${address} --node ${leader}`;

@@ -70,7 +70,9 @@ export function readinessOf(node: Node): Readiness {
     return { ready: false, reason: journal.failure.message, error: "storage_failed" };
   }
   if (group.roster.removed) return { ready: false, reason: REMOVED, error: "recovering" };
-  if (group.rolledBack) return { ready: false, reason: ROLLED_BACK, error: "recovering" };
+  if (group.rolledBack) {
+    return { ready: false, reason: node.notMember ?? ROLLED_BACK, error: "recovering" };
+  }
   const { tooSlow } = node;
   if (tooSlow !== undefined) return { ready: false, reason: tooSlow, error: "overloaded" };
   if (group.leader !== undefined) {

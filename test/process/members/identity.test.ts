@@ -1,5 +1,6 @@
 /** A member is identified by its data directory, wherever and with whatever settings it starts. */
 import { expect, test } from "bun:test";
+import { cpSync } from "node:fs";
 import { freePorts } from "../../support/free-port.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { kill, processFleet } from "../../support/process-fleet.ts";
@@ -30,7 +31,7 @@ async function restartAll(group: ChangingGroup): Promise<void> {
   await group.settled();
 }
 
-test.each(FAILOVERS)("a member returns at another address (%s failover)", async (failover) => {
+test.each(FAILOVERS)("members return at other addresses (%s failover)", async (failover) => {
   const group = await groupOfThree(failover);
   await put(group, "before");
   // The group has never changed, and the quorum needs the node that moves.
@@ -40,18 +41,47 @@ test.each(FAILOVERS)("a member returns at another address (%s failover)", async 
   await waitUntil(() => put(group, "needed").then(() => true), { what: "the quorum to return" });
   group.start(down);
   await group.settled();
+
+  const readOnly = await group.add("--read-only");
+  await group.move(readOnly);
+  await group.move(await group.leader());
+  await group.settled();
+  await put(group, "moved");
+
+  // The other nodes' settings still have the first addresses.
+  await restartAll(group);
+  expect(await group.converged()).toBe(3);
 });
 
-test("an empty node at an added member's address is readmitted", async () => {
+test("an empty node at an added member's address is readmitted, and a copy is not", async () => {
   const group = await groupOfThree("manual");
-  const [first] = await votingFollowers(group);
+  const [first, second] = await votingFollowers(group);
   const added = await group.add();
   await group.remove(first);
   await put(group, "before");
   await kill(added);
-  group.start(added, { DATA_DIR: fleet.newDirectory() });
+  const emptied = group.start(added, { DATA_DIR: fleet.newDirectory() });
   await group.settled();
   expect(await group.converged()).toBe(1);
+
+  await Promise.all([kill(emptied), kill(second)]);
+  const DATA_DIR = fleet.newDirectory();
+  cpSync(emptied.env.DATA_DIR as string, DATA_DIR, { recursive: true });
+  group.start(second);
+  const original = group.start(emptied);
+  await group.settled();
+  const leader = await group.leader();
+  expect((await group.run(["quorum", "2"], leader)).code).toBe(0);
+  await kill(group.members.find(({ id }) => id === second.id) as GroupNode);
+  const [PORT = "", REDIS_PORT = ""] = freePorts(2).map(String);
+  const copy = group.start(original, { NODE_ID: "copy", DATA_DIR, PORT, REDIS_PORT });
+  const isReported = async () =>
+    (await group.ask(copy, "GET", "/ready")).text.includes("outdated copy");
+  await waitUntil(isReported, { what: "the copy to say why it is not used" });
+  const refused = await group.ask(leader, "PUT", "/kv/twice", { value: 1 });
+  expect(refused.body.error).toBe("not_enough_replicas");
+  group.start(second);
+  await group.settled();
 });
 
 test.each(FAILOVERS)("stored members win over old settings (%s failover)", async (failover) => {
