@@ -162,7 +162,9 @@ export class Follower {
    * leader's state. Without forced elections that is true of all committed entries.
    */
   ledBy(epoch: number, keeps = Number.POSITIVE_INFINITY): void {
-    if (this.#incoming?.epoch !== epoch) {
+    // The leader keeps tombstones for a snapshot only from the connection that brings its pages.
+    const hasNotBegun = this.rebuilding && !this.blank && this.#incoming?.pagedTo === 0;
+    if (this.#incoming?.epoch !== epoch || hasNotBegun) {
       if (this.rebuilding) {
         this.#changes.clearStaged();
       }

@@ -20,6 +20,13 @@ import { Recorder } from "./recorder.ts";
 import { StoryStage } from "./story-stage.ts";
 
 const SEED = 2;
+/**
+ * With SEED, these schedules' messages arrive further apart, which makes their stories too long.
+ */
+const SEEDS: Partial<Record<ScheduleName, number>> = {
+  "promise-under-way": 6,
+  "unnoted-memory": 6,
+};
 const FORMING_MS = 30_000;
 const ANSWER_MS = 10_000;
 
@@ -36,7 +43,9 @@ export interface Recording {
 }
 
 export function record(schedule: ScheduleName): Recording {
-  const { world, play, recovery, transactions, recorder } = formed(drawParameters(SEED, schedule));
+  const { world, play, recovery, transactions, recorder } = formed(
+    drawParameters(SEEDS[schedule] ?? SEED, schedule),
+  );
   play(SCHEDULES[schedule].play);
   let values: ReadonlyMap<string, string | undefined> = new Map();
   if (world.violation === undefined) {

@@ -170,6 +170,25 @@ describe("a member that returns", () => {
     expect(events.filter((event) => event === "follower.stale")).toHaveLength(1);
   });
 
+  test("and is stale begins anew at once if its link closes before the first page", async () => {
+    const { cluster, away, remove } = await replaceAllKeys({ tombstoneMaxAgeMs: 500 });
+    const { core } = away.node.group.follower;
+    let pages = 0;
+    let restartedAfter = 0;
+    afterEachPage(away, () => {
+      pages += 1;
+      if (pages === 1) cluster.stall(1);
+      if (core.rebuilding && core.stagedBytes === 0) restartedAfter = pages;
+    });
+    await cluster.untilHolds(() => pages > 0);
+    await cluster.clock.advance(20_000);
+    await remove("new", 1);
+    cluster.cut(1);
+    cluster.resume(1);
+    await cluster.untilEqual();
+    expect(restartedAfter).toBeLessThan(4);
+  });
+
   test("to a new leader does not hold the missed writes twice", async () => {
     const { cluster, events, away, put } = await startGroup({});
     away.stop();
