@@ -1,16 +1,16 @@
 /** A counter that is incremented over HTTP. Each increment is retried until it is acknowledged. */
 import { type Client, KvnodeError } from "../../src/client/connect.ts";
 import { COUNTER_KEY } from "./keys.ts";
-import type { Traffic } from "./traffic.ts";
+import type { WorkloadHost } from "./workload-host.ts";
 
 export class Counter {
   /** The number of acknowledged increments. */
   count = 0;
-  readonly #traffic: Traffic;
+  readonly #traffic: WorkloadHost;
   /** The sum of the values that they returned. */
   #sum = 0;
 
-  constructor(traffic: Traffic) {
+  constructor(traffic: WorkloadHost) {
     this.#traffic = traffic;
   }
 

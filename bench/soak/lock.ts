@@ -1,7 +1,7 @@
 /** A lock that several clients compete for over HTTP. Some holders never release it. */
 import { KvnodeError } from "../../src/client/connect.ts";
 import { LOCK_KEY } from "./keys.ts";
-import type { Traffic } from "./traffic.ts";
+import type { WorkloadHost } from "./workload-host.ts";
 
 const TTL_HOURS = 6;
 const HELD_HOURS = 1;
@@ -12,11 +12,11 @@ const ONCE = { idempotencyKey: null } as const;
 export class Lock {
   /** How often it was acquired. */
   count = 0;
-  readonly #traffic: Traffic;
+  readonly #traffic: WorkloadHost;
   /** The last client that acquired it in time, until that client begins to release it. */
   #holder: { readonly version: string | null; readonly untilMs: number } | undefined;
 
-  constructor(traffic: Traffic) {
+  constructor(traffic: WorkloadHost) {
     this.#traffic = traffic;
   }
 

@@ -7,7 +7,7 @@ import { Redis } from "ioredis";
 import type { Target } from "../load/load-spec.ts";
 import { valueFor } from "../load/workload.ts";
 import { SESSION_PREFIX } from "./keys.ts";
-import type { Traffic } from "./traffic.ts";
+import type { WorkloadHost } from "./workload-host.ts";
 
 export const COHORT = 20;
 const VALUE_BYTES = 100;
@@ -27,7 +27,7 @@ type Command = readonly [name: string, ...args: (string | number)[]];
 export class Sessions {
   /** The number of sessions that were acknowledged. */
   started = 0;
-  readonly #traffic: Traffic;
+  readonly #traffic: WorkloadHost;
   readonly #clients: readonly Redis[];
   /**
    * By cohort, the time until which its sessions must exist. A cohort is removed once they must not
@@ -36,7 +36,7 @@ export class Sessions {
   readonly #liveUntilMs = new Map<number, number>();
   #next = 0;
 
-  constructor(traffic: Traffic, targets: readonly Target[]) {
+  constructor(traffic: WorkloadHost, targets: readonly Target[]) {
     this.#traffic = traffic;
     this.#clients = targets.map(({ hostname: host, port }) =>
       new Redis({

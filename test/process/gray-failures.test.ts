@@ -39,7 +39,12 @@ function start(env: Env): GroupNode {
 }
 
 function startWithSlowDisk(env: Env): GroupNode {
-  const command = [process.execPath, join(import.meta.dir, "../support/slow-disk-main.ts")];
+  const command = [
+    process.execPath,
+    "--preload",
+    join(import.meta.dir, "../support/slow-disk.ts"),
+    join(import.meta.dir, "../../src/main.ts"),
+  ];
   const url = `http://127.0.0.1:${env.PORT}`;
   return { ...startKvnode(["serve"], { command, env }), id: env.NODE_ID ?? "", url, env };
 }

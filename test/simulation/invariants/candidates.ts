@@ -6,7 +6,7 @@
 import { memberAt } from "../../../src/entries/membership.ts";
 import { electionInProgress } from "../../../src/replication/election/refusals.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
-import type { SimulatedProcess } from "../world/member.ts";
+import type { Node } from "../../../src/replication/node.ts";
 import type { Rule } from "./violation.ts";
 
 /** A lag that is large by any measure that the nodes may use. */
@@ -14,12 +14,18 @@ const FAR_BEHIND = 30;
 
 const VOTING = electionInProgress().message;
 
+interface Watched {
+  readonly name: string;
+  readonly slot: number;
+  readonly node: Node;
+}
+
 export class Candidates {
   readonly #broken: (rule: Rule, message: string) => void;
   /** The slots of the nodes that have deferred since they last were not candidates. */
   readonly #deferred = new Set<number>();
   /** Set during a step in which a lagging candidate handles the reply of a member that is ahead. */
-  #lagging: SimulatedProcess | undefined;
+  #lagging: Watched | undefined;
 
   constructor(broken: (rule: Rule, message: string) => void) {
     this.#broken = broken;
@@ -32,7 +38,7 @@ export class Candidates {
   }
 
   /** Called right before the process handles the message. */
-  received(process: SimulatedProcess, message: PeerMessage): void {
+  received(process: Watched, message: PeerMessage): void {
     if (message.type !== "state" || process.node.settings.failoverMs === undefined) {
       return;
     }
@@ -57,7 +63,7 @@ export class Candidates {
     }
   }
 
-  stepped(process: SimulatedProcess): void {
+  stepped(process: Watched): void {
     const { slot, name, node } = process;
     const lags = this.#lagging === process;
     this.#lagging = undefined;

@@ -1,5 +1,5 @@
 /**
- * Runs kvnode from its sources with a disk that can be slowed down. While the file that SLOW_FILE
+ * Preload this to run kvnode with a disk that can be slowed down. While the file that SLOW_FILE
  * names exists, every synced write and every fsync blocks for the number of milliseconds in it.
  */
 import { existsSync, readFileSync } from "node:fs";
@@ -14,4 +14,3 @@ const failure = interceptSystemCalls({
   },
 });
 if (typeof failure === "string") throw new Error(`the disk can't be slowed down: ${failure}`);
-await import("../../src/main.ts");
