@@ -12,6 +12,7 @@ import { runChecks } from "./checks.mjs";
 import { BUN, installMissing } from "./install.mjs";
 import { runInForeground, secondsSince } from "./steps.mjs";
 import { printTotals, runTests, runTier } from "./tests.mjs";
+import { LONG_FILES, SOLO_FILES } from "./tiers.mjs";
 
 const EXECUTABLE = join("dist", "kvnode");
 const BUILD_INPUTS = ["src", "scripts", "package.json", "package-lock.json"];
@@ -27,6 +28,7 @@ const TASKS = {
   "renew:scalar": (args) => runInForeground(BUN, ["scripts/renew-scalar.ts", ...args]),
   test: (args) => test("quick", args),
   "test:all": (args) => test("all", args),
+  "test:long": () => test("all", LONG_FILES),
   async check() {
     return printTotals([await runChecks()]);
   },
@@ -103,7 +105,9 @@ async function test(tier, args) {
   // Process tests run the executable, which starts three times faster than the sources.
   const env = { KVNODE_BINARY: EXECUTABLE, TEST_TIER: tier };
   if (args.length > 0) return printTotals([await runTests(args, env)]);
-  return printTotals([await runChecks(), runAudit(), await runTier(tier, env)]);
+  const parts = [await runChecks(), runAudit(), await runTier(tier, env)];
+  if (tier === "all") parts.push(await runTests(["--only-failures", ...SOLO_FILES], env));
+  return printTotals(parts);
 }
 
 /** Resolves to the exit code of the build, or 0 if the executable is up to date. */

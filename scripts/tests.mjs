@@ -4,7 +4,7 @@ import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { BUN } from "./install.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
-import { SLOW_FILES } from "./tiers.mjs";
+import { LONG_FILES, SLOW_FILES, SOLO_FILES } from "./tiers.mjs";
 
 /** Tests of real processes spend much of their time waiting, so workers outnumber cores. */
 const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, 2 * availableParallelism()));
@@ -17,7 +17,7 @@ const SLOWEST_SHOWN = 5;
  * @param {Record<string, string>} env
  */
 export function runTier(tier, env) {
-  const excluded = tier === "all" ? [] : SLOW_FILES;
+  const excluded = [...SOLO_FILES, ...LONG_FILES, ...(tier === "all" ? [] : SLOW_FILES)];
   const args = [
     "--only-failures",
     `--parallel=${WORKERS}`,

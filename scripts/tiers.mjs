@@ -1,5 +1,6 @@
 /**
- * The two test tiers. `npm test` runs the quick tier; `npm run test:all` runs everything.
+ * The test tiers. `npm test` runs the quick tier, `npm run test:all` adds the slow tests, and `npm
+ * run test:long` runs the few that would not fit into its time.
  *
  * A test file is in the quick tier unless it is listed here. To move a single test, or to give it
  * more iterations in the full suite, see test/support/tier.ts.
@@ -26,4 +27,14 @@ export const SLOW_FILES = [
   "test/browser/{changes,client,cluster-page,quorum-question,security,stories,teaching}.test.ts",
   // The benchmark harness.
   "test/bench/**",
+];
+
+/** The files of `npm run test:all` that run after the others, because they need both cores. */
+export const SOLO_FILES = ["test/bench/soak-weeks.test.ts"];
+
+/** The files of `npm run test:long`, which runs them one at a time. */
+export const LONG_FILES = [
+  "test/deploy/partitioned.test.ts",
+  "test/deploy/scaling.test.ts",
+  "test/process/torture/partitioned/network/torture.test.ts",
 ];

@@ -25,6 +25,16 @@ jobs:
       - run: npm run build
       - run: dist/kvnode --version
 
+  long:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: source .ci/install-tools.sh && npm run test:long
+
   compose:
     runs-on: ubuntu-latest
     timeout-minutes: 20

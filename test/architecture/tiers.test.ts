@@ -5,9 +5,9 @@ import { join } from "node:path";
 const ROOT = join(import.meta.dir, "../..");
 
 test("every entry in scripts/tiers.mjs matches a test file", async () => {
-  const { SLOW_FILES }: { SLOW_FILES: string[] } = await import(join(ROOT, "scripts/tiers.mjs"));
+  const tiers: Record<string, string[]> = await import(join(ROOT, "scripts/tiers.mjs"));
   const files = [...new Bun.Glob("test/**/*.test.ts").scanSync(ROOT)];
-  const unused = SLOW_FILES.flatMap((pattern) => Bun.$.braces(pattern)).filter(
+  const unused = Object.values(tiers).flat().flatMap((pattern) => Bun.$.braces(pattern)).filter(
     (pattern) => !files.some((file) => new Bun.Glob(pattern).match(file)),
   );
   expect(unused).toEqual([]);

@@ -31,7 +31,7 @@ const LIST: MemberList = {
 const ADDED: MemberChange = { ...LIST, changed: true, address: LEARNER.address };
 const REMOVED: MemberChange = { ...ADDED, members: [LEADER], changing: null };
 
-const nullable = (type: string, description: string) => ({ type: [type, "null"], description });
+const nullable = (type: string, description: string) => ({ type, nullable: true, description });
 
 const MEMBER = schemaOf(LEARNER, Object.keys(LEARNER), {
   name: nullable("string", "Its NODE_ID, if known."),
