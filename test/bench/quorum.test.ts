@@ -1,5 +1,5 @@
 /** Runs `npm run bench` as a user does: a real process that starts real nodes. */
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -15,12 +15,19 @@ let directories = 0;
 
 afterAll(() => rm(scratch, { recursive: true, force: true }));
 
+// A benchmark that a failed test left running would slow down all later tests.
+const started: Bun.Subprocess[] = [];
+afterEach(() => {
+  for (const child of started.splice(0)) child.kill("SIGTERM");
+});
+
 function startBench(args: readonly string[]) {
   const out = join(scratch, String(directories++));
   const child = Bun.spawn(
     [process.execPath, "bench/main.ts", "quorum", "--seed", "1", "--out", out, ...args],
     { cwd: ROOT, stdout: "pipe", stderr: "pipe" },
   );
+  started.push(child);
   let stderr = "";
   const stdout = new Response(child.stdout).text();
   const heard = (async () => {

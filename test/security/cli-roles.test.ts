@@ -58,12 +58,15 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   ...{ get: "app/a", put: "app/p 1", delete: "app/p", add: "app/n 1", batch: "batch.json" },
   ...{ settle: "app/a first", lock: "app/lock -- true", import: "rows.jsonl", prove: "--for 1s" },
   ...{ backup: "all.kvbackup", restore: "empty.kvbackup", drain: "w1 --undo", check: "--wait 10m" },
+  quorum: "1",
 };
 const BELOW = { read: undefined, write: "read", admin: "write" } as const;
 
 async function outcomeOf(name: string, as: Holder | undefined): Promise<string> {
   const node = { drain: at.controller, restore: at.worker, promote: at.leader }[name];
-  const run = start(`${name} ${ARGUMENTS[name] ?? ""}`.trim(), as, node);
+  // Adding a member again changes nothing.
+  const args = name === "member" ? `add ${at.follower}` : ARGUMENTS[name];
+  const run = start(`${name} ${args ?? ""}`.trim(), as, node);
   if (name === "watch") {
     await waitUntil(() => run.stderr() !== "", { what: "the watch to begin" });
     if (run.stderr().startsWith("Watching")) run.kill("SIGKILL");
