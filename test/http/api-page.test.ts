@@ -56,8 +56,10 @@ describe("the OpenAPI document", () => {
     for (const [path, operations] of Object.entries(paths)) {
       for (const [method, { requestBody }] of Object.entries(operations)) {
         const example = requestBody?.content["application/json"]?.example;
-        // These fail on a leader without followers: a quorum of 3, and manual entries.
-        const needsFollowers = ["/config", "/admin/set_quorum", "/replicate"].includes(path);
+        // These fail on a leader without followers: a quorum of 3, manual entries, a new member.
+        const needsFollowers = ["/config", "/admin/set_quorum", "/replicate", "/members"].includes(
+          path,
+        );
         if (example === undefined || needsFollowers) continue;
         const answer = await call(
           method.toUpperCase(),

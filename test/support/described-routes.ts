@@ -43,7 +43,10 @@ export async function expectDescribed(
     Object.keys(operations).map((method) => `${method.toUpperCase()} ${path}`),
   );
   const routes = all
-    .map(({ method, path }) => `${method} ${path.replace(/\*$/, "{key}")}`)
+    .map(
+      ({ method, path }) =>
+        `${method} ${path.replace("/members/*", "/members/{node}").replace(/\*$/, "{key}")}`,
+    )
     .filter((route) => !NOT_DESCRIBED.has(route));
   expect(described.toSorted()).toEqual(routes.toSorted());
   expect(described.length).toBeGreaterThan(20);
