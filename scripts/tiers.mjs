@@ -11,7 +11,7 @@ export const SLOW_FILES = [
   // Fault injection and fuzzing against real processes.
   "test/process/torture/**",
   "test/process/linearizable.test.ts",
-  "test/process/members/{identity,killed-leaders}.test.ts",
+  "test/process/members/killed-leaders.test.ts",
   "test/process/etcd/**",
   "test/fuzz/fuzz.test.ts",
   // These start a simulator process for each injected bug.
@@ -19,8 +19,7 @@ export const SLOW_FILES = [
   "test/simulation/partitioned/schedules/**",
   // Seven weeks on the virtual clock.
   "test/simulation/weeks.test.ts",
-  // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
-  "test/package/install.test.ts",
+  // Deployments with systemd, HAProxy, Prometheus and Kubernetes.
   "test/process/recipe/{recipe,resizing}.test.ts",
   "test/deploy/**",
   // Browser sweeps. The quick tier keeps the group page and the lab page.
@@ -34,7 +33,17 @@ export const SOLO_FILES = ["test/bench/soak-weeks.test.ts"];
 
 /** The files of `npm run test:long`, which runs them one at a time. */
 export const LONG_FILES = [
+  // These search random seeds for each injected bug that has no schedule.
+  "test/simulation/transactions/injected-bugs.test.ts",
+  // Installs and deployments.
+  "test/package/install.test.ts",
+  "test/deploy/alerts.test.ts",
   "test/deploy/partitioned.test.ts",
   "test/deploy/scaling.test.ts",
+  // Many processes or much data.
+  "test/bench/quorum.test.ts",
+  "test/process/etcd/directory.test.ts",
+  "test/process/members/identity.test.ts",
+  "test/process/shrinking.test.ts",
   "test/process/torture/partitioned/network/torture.test.ts",
 ];

@@ -19,7 +19,15 @@ const SIMILAR = [
   "removed-gets-votes",
   "read-by-one-half",
 ];
-const UNTOLD = [...DISTURBING, ...TIMED, ...SIMILAR];
+/** The story about a purged tombstone stands for these. */
+const STALE = [
+  "stale-caught-up",
+  "stale-merged",
+  "stale-excluded",
+  "stale-wiped",
+  "horizon-forgotten",
+];
+const UNTOLD = [...DISTURBING, ...TIMED, ...SIMILAR, ...STALE];
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;
