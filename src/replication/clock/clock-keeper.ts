@@ -27,10 +27,13 @@ export class ClockKeeper {
   readonly #clock = new GroupClock();
   /** Set from a restart until a leader has confirmed the time. The clock lacks the downtime. */
   #restart: Restart | undefined;
+  /** A node that started before the upgrade marker has no reading, and keeps the earlier rule. */
+  readonly #startedUpgraded: boolean;
 
   /** The host must have its record and its replica. */
   constructor(host: ClockHost) {
     this.#host = host;
+    this.#startedUpgraded = host.options.pool.builds.upgraded;
     if (!host.blank || host.rolledBack) {
       const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
       this.#restart = { stored: host.record.clock, metadataMs };
@@ -108,7 +111,7 @@ export class ClockKeeper {
    * It is 0 once a leader has confirmed the time, and infinite if this node cannot tell.
    */
   suspectedMs(): number {
-    const applies = this.restarted && this.#host.options.pool.builds.upgraded;
+    const applies = this.restarted && this.#startedUpgraded;
     if (!applies || INJECTED_BUG === "downtime-shown") {
       return 0;
     }
