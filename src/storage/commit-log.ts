@@ -130,10 +130,10 @@ export class CommitLog {
 }
 
 /**
- * Yields the log's changes from `start` on, in order. Throws StorageError if a file is missing,
+ * Yields the log's commits from `start` on, in order. Throws StorageError if a file is missing,
  * belongs to another log or is newer than the database, and DamagedRow if there is a gap.
  */
-export function* readLog(databasePath: string, start: LogStart): Generator<LoggedChange> {
+export function* readLog(databasePath: string, start: LogStart): Generator<LoggedChange[]> {
   const paths = logPathsOf(databasePath);
   const missing = paths.find((path) => !existsSync(path));
   if (missing !== undefined) {
@@ -153,7 +153,7 @@ export function* readLog(databasePath: string, start: LogStart): Generator<Logge
       const found = findRecord(bytes, at, spanId);
       if (found === undefined) break;
       if (found.number !== number) throw new DamagedRow("the log");
-      yield* readChanges(bytes, at);
+      yield readChanges(bytes, at);
       number += 1;
       at = found.end;
     }

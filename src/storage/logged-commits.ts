@@ -70,6 +70,9 @@ export class LoggedCommits {
   /**
    * Replays into the tables whatever a crash left in the log, in short steps. Like a checkpoint, it
    * counts only once its last transaction is synced, so it may be interrupted anywhere.
+   *
+   * The last commit belongs to that transaction. If its append failed, it may be readable without
+   * being on disk, and after a power failure nothing would complete a part of it.
    */
   *replay(): Generator<undefined> {
     const tables = this.#tables;
@@ -77,16 +80,21 @@ export class LoggedCommits {
     const start = tables.log;
     if (start !== undefined) {
       const found = new CheckpointBacklog();
-      for (const change of readLog(databasePath, start)) {
-        found.add(change);
+      let last: readonly LoggedChange[] = [];
+      for (const commit of readLog(databasePath, start)) {
+        for (const change of last) found.add(change);
+        last = commit;
         yield;
       }
       for (const step of checkpointSteps(found)) {
         this.#checkpointStep(found, step);
         yield;
       }
+      const lastCommit = new CheckpointBacklog();
+      for (const change of last) lastCommit.add(change);
       const rest = () => {
         for (const [group, text] of found.records) tables.putRecord(group, text);
+        this.#checkpoint(lastCommit);
         tables.log = undefined;
       };
       tables.transaction(rest, { synced: true });

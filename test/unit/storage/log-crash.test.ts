@@ -7,6 +7,7 @@ import { basename, join } from "node:path";
 import fc from "fast-check";
 import { StorageError, UPGRADE_MARKER } from "../../../src/api/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "../../../src/storage/direct-file.ts";
+import { openSqliteStorageInSteps } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { byTier } from "../../support/tier.ts";
 import { commitAll, copyTo, keptIn, logsIn, open, remove, SPANS } from "./node-files.ts";
@@ -102,6 +103,35 @@ test("a truncated log holds all complete commits before the cut", () => {
     remove(copy);
   }
   expect(last).toBe(states.length - 1);
+});
+
+test("a last commit that never reached the disk leaves nothing, wherever recovery stops", async () => {
+  const used = newDirectory();
+  const storage = open(used);
+  for (const prefix of ["a", "b"]) storage.commit([changeOf(entriesOf(prefix, 3))]);
+  const onDisk = copyOf(used);
+  storage.commit([changeOf(entriesOf("c", 300), 1)]);
+  const cached = copyOf(used);
+  storage.close();
+
+  const interrupted: string[] = [];
+  const recovered = await openSqliteStorageInSteps(
+    { directory: cached, nodeId: "node" },
+    {
+      signal: new AbortController().signal,
+      async replay(steps) {
+        for (const _ of steps) interrupted.push(copyOf(cached));
+      },
+    },
+  );
+  recovered.close();
+
+  const expected = keptIn(copyOf(onDisk));
+  expect(interrupted.length).toBeGreaterThan(2);
+  for (const directory of interrupted) {
+    for (const log of logsIn(onDisk)) copyFileSync(log, join(directory, basename(log)));
+    expect(keptIn(directory)).toEqual(expected);
+  }
 });
 
 interface Block {
