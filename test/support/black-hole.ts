@@ -27,6 +27,9 @@ export async function openBlackHole(): Promise<BlackHole> {
   const { value } = await child.stdout.getReader().read();
   const port = Number(Buffer.from(value ?? []).toString());
   child.kill("SIGSTOP");
+  await waitUntil(() => /\) T /.test(readFileSync(`/proc/${child.pid}/stat`, "utf8")), {
+    what: "the listener to stop",
+  });
 
   const remote = `:${port.toString(16).toUpperCase().padStart(4, "0")}`;
   const halfOpen = () =>
@@ -38,7 +41,9 @@ export async function openBlackHole(): Promise<BlackHole> {
   const sockets = Array.from({ length: CONNECTION_ATTEMPTS }, () => {
     return connect({ host: "127.0.0.1", port }).on("error", () => {});
   });
-  await waitUntil(() => halfOpen() > 0, { what: "a full queue" });
+  const pending = () => sockets.filter(({ connecting }) => connecting).length;
+  // Attempts that have not been made or reported yet would otherwise be destroyed below.
+  await waitUntil(() => pending() > 0 && pending() === halfOpen(), { what: "a full queue" });
   for (const socket of sockets.filter(({ connecting }) => connecting)) socket.destroy();
   await waitUntil(() => halfOpen() === 0, { what: "the failed connection attempts to close" });
   return {

@@ -163,18 +163,31 @@ describe("a request to another node", () => {
 describe.skipIf(process.platform !== "linux")("a node whose network drops packets", () => {
   test("gets few connection attempts at a time, and none remains after a timeout", async () => {
     const hole = await openBlackHole();
-    const pool = new HttpPool();
-    pools.push(pool);
-    const ask = () => pool.exchange(hole.address, REQUEST, 300);
-    const asked = Promise.all(Array.from({ length: 100 }, ask));
-    await waitUntil(() => hole.halfOpen() > 0, { what: "the first connect", intervalMs: 1 });
-    expect(hole.halfOpen()).toBeLessThanOrEqual(DIALS_MAX);
-    expect(new Set((await asked).map(({ kind }) => kind))).toEqual(new Set(["unsent"]));
-    await waitUntil(() => hole.halfOpen() === 0, { what: "all connects to end" });
-
-    const again = Promise.all(Array.from({ length: 100 }, ask));
-    expect(hole.halfOpen()).toBeLessThanOrEqual(1);
-    await again;
+    /** Sends 100 requests, and resolves to the most connection attempts seen until they end. */
+    const mostAttempts = async (pool: HttpPool) => {
+      const ask = () => pool.exchange(hole.address, REQUEST, 300);
+      const asked = Promise.all(Array.from({ length: 100 }, ask));
+      let most = 0;
+      const watch = setInterval(() => {
+        most = Math.max(most, hole.halfOpen());
+      }, 10);
+      const answers = await asked.finally(() => clearInterval(watch));
+      expect(new Set(answers.map(({ kind }) => kind))).toEqual(new Set(["unsent"]));
+      await waitUntil(() => hole.halfOpen() === 0, { what: "all connects to end" });
+      return most;
+    };
+    // On a busy machine, the attempts can time out before they are seen.
+    const { pool, most } = await waitUntil(
+      async () => {
+        const pool = new HttpPool();
+        pools.push(pool);
+        const most = await mostAttempts(pool);
+        return most > 0 && { pool, most };
+      },
+      { what: "a connection attempt" },
+    );
+    expect(most).toBeLessThanOrEqual(DIALS_MAX);
+    expect(await mostAttempts(pool)).toBeLessThanOrEqual(1);
     hole.close();
   });
 });
