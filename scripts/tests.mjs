@@ -47,6 +47,7 @@ export async function runTests(args, env) {
     const text = existsSync(report) ? readFileSync(report, "utf8") : "";
     const totals = totalsOf(text);
     printSlowestFiles(text);
+    printFailures(text);
     // A file that fails to load or a crashed runner leaves no failed test in the report.
     if (code !== 0 && totals.failed === 0) totals.failed = 1;
     console.log(stepLine("tests", code === 0, startedAt));
@@ -66,6 +67,16 @@ function printSlowestFiles(text) {
   for (const { name, seconds } of files.slice(0, SLOWEST_SHOWN)) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`);
   }
+}
+
+/**
+ * Repeats the names of the failed tests, whose own output may be thousands of lines further up.
+ *
+ * @param {string} text a JUnit report
+ */
+function printFailures(text) {
+  const failed = /<testcase name="([^"]*)"[^>]* file="([^"]+)"[^>]*[^/]>\s*<failure/g;
+  for (const [, name, file] of text.matchAll(failed)) console.log(`Failed: ${file}: ${name}`);
 }
 
 /** @param {string} text a JUnit report, or an empty string if the runner crashed */

@@ -1,5 +1,6 @@
 /** A short run of `npm run fuzz` with a new seed each time, and tests of the fuzzer's own parts. */
 import { describe, expect, test } from "bun:test";
+import { SEED } from "../support/seed.ts";
 import { hasGrown, MemoryRecord } from "./memory-trend.ts";
 import { readOptions, UsageError } from "./options.ts";
 import { parseAnswers } from "./raw-answers.ts";
@@ -12,7 +13,7 @@ const SHORT = {
 };
 
 test("nodes survive arbitrary input, refuse it with a message and keep their data", async () => {
-  const seed = Math.floor(Math.random() * 2 ** 31);
+  const seed = SEED;
   const result = await fuzz({ ...SHORT, seed }, { progress: () => {} });
   expect({ seed, failures: result.failures }).toEqual({ seed, failures: [] });
   expect(result.outcomes.get("500")).toBeUndefined();

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/base/random.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { kill, processFleet } from "../../support/process-fleet.ts";
+import { SEED } from "../../support/seed.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { checkHistory } from "../torture/checks.ts";
 import { Counts } from "../torture/counts.ts";
@@ -19,7 +20,7 @@ const JOINT = /"member\.(?:promoted|demoted)"/g;
 
 class Scenario {
   readonly #group: ChangingGroup;
-  readonly #random = createSeededRandom(Math.floor(Math.random() * 2 ** 31));
+  readonly #random = createSeededRandom(SEED);
   readonly #ledger = new Ledger();
   readonly #tally = new Counts();
   /** Clients also use nodes that are not members yet, or no longer. */

@@ -1,6 +1,7 @@
 /** A short run of `npm run torture`, and a check that it detects violations. */
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/base/random.ts";
+import { SEED } from "../../support/seed.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { readOptions, UsageError } from "./options.ts";
 import { describePlan, drawPlans, type RoundPlan } from "./plan.ts";
@@ -21,7 +22,7 @@ const ALL_SIX: RoundPlan = {
 /** Runs these rounds and returns the violations and statistics. */
 async function runRounds(durable: boolean, plans: readonly RoundPlan[]) {
   const tally = new Tally();
-  const random = createSeededRandom(Math.floor(Math.random() * 2 ** 31));
+  const random = createSeededRandom(SEED);
   const directory = newDirectory();
   const group = new TorturedGroup({ directory, durable, random, tally, disk: undefined });
   const found: string[] = [];

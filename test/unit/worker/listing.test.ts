@@ -1,10 +1,12 @@
 /** Listing keys across all partitions, and across one worker's replicas. */
 import { describe, expect, test } from "bun:test";
 import type { KvService } from "../../../src/api/service.ts";
+import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import { mergeOrdered } from "../../../src/routing/ordered-merge.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
+import { SEED } from "../../support/seed.ts";
 import { putAt } from "../../support/writes.ts";
 
 const LETTERS = ["a", "b", "ö", "z", "𝄞"];
@@ -119,7 +121,8 @@ describe("the keys of a worker", () => {
 
 describe("merging", () => {
   test("gives the same result as sorting everything", () => {
-    const random = (below: number) => Math.floor(Math.random() * below);
+    const seeded = createSeededRandom(SEED);
+    const random = (below: number) => randomBelow(seeded, below);
     for (let round = 0; round < 200; round++) {
       const sources = Array.from({ length: random(9) }, () =>
         Array.from({ length: random(12) }, () => ({ key: `k${random(100)}` })).toSorted((a, b) =>

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { createSeededRandom } from "../../../../src/base/random.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
+import { SEED } from "../../../support/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { Acknowledgers } from "./acknowledgers.ts";
 import type { ClusterStatus } from "./cluster-nodes.ts";
@@ -19,7 +20,7 @@ async function runRounds(
   between: (cluster: TorturedCluster) => Promise<void> = async () => {},
 ) {
   const tally = new ClusterTally();
-  const random = createSeededRandom(Math.floor(Math.random() * 2 ** 31));
+  const random = createSeededRandom(SEED);
   const settings = {
     partitions: 8,
     replicas: 3,
