@@ -105,7 +105,7 @@ test("a truncated log holds all complete commits before the cut", () => {
   expect(last).toBe(states.length - 1);
 });
 
-test("a last commit that never reached the disk leaves nothing, wherever recovery stops", async () => {
+test("an interrupted recovery leaves no part of a commit that is not on disk", async () => {
   const used = newDirectory();
   const storage = open(used);
   for (const prefix of ["a", "b"]) storage.commit([changeOf(entriesOf(prefix, 3))]);
