@@ -12,6 +12,7 @@ import { memberAt } from "../../entries/membership.ts";
 import { addressesIn } from "../election/pre-vote.ts";
 import { protocolOf } from "../links/builds.ts";
 import type { Link, Network } from "../links/network.ts";
+import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { hasMoved } from "../membership/roster.ts";
 import type { StateMessage } from "../messages.ts";
 import type { Node } from "../node.ts";
@@ -36,6 +37,8 @@ export interface MembershipCheckParts {
 interface Peer {
   readonly link: Link;
   greeted: boolean;
+  /** When it was dialed or last sent a message. */
+  heardAtMs: number;
   /** Why this node is not a member of the peer's group, according to the peer's last reply. */
   verdict: string | undefined;
 }
@@ -73,14 +76,19 @@ export class MembershipCheck {
     for (const { link, greeted } of this.#peers.values()) if (greeted) link.send(PRE_VOTE);
     if (clock.nowMs() < this.#dialAtMs) return;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
+    // A link to a machine that is off or unreachable never closes, and would prevent a new one.
+    for (const { link, heardAtMs } of this.#peers.values()) {
+      if (clock.nowMs() - heardAtMs > SILENCE_MAX_MS) link.close("the peer does not respond");
+    }
     for (const address of namedNodes(node)) if (!this.#peers.has(address)) this.#dial(address);
   }
 
   #dial(address: string): void {
-    const { node, network } = this.#parts;
+    const { node, network, clock } = this.#parts;
     const link = network.connect(address, {
       opened: (opened) => opened.send(node.hello),
       message: (message) => {
+        peer.heardAtMs = clock.nowMs();
         if (message.type === "refuse") link.close(message.reason);
         if (message.type === "hello") {
           link.protocol = protocolOf(message);
@@ -99,7 +107,7 @@ export class MembershipCheck {
         this.#report();
       },
     });
-    const peer: Peer = { link, greeted: false, verdict: undefined };
+    const peer: Peer = { link, greeted: false, heardAtMs: clock.nowMs(), verdict: undefined };
     this.#peers.set(address, peer);
   }
 
