@@ -21,7 +21,11 @@ export async function writeEveryPartition(
   }
   await Promise.all(
     [...keys].map(([partition, key]) => {
-      const written = async () => (await call("PUT", `${url}/kv/${key}`, { value })).status === 200;
+      const written = async () => {
+        const { status, text } = await call("PUT", `${url}/kv/${key}`, { value });
+        if (status !== 200) throw new Error(`HTTP ${status} ${text}`);
+        return true;
+      };
       const what = `partition ${partition} to accept a write`;
       return waitUntil(written, { what, timeoutMs, intervalMs: 100 });
     }),
