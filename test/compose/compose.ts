@@ -81,10 +81,11 @@ describe("six containers of one image", () => {
 
   test("run the executable as process 1 and not as root", async () => {
     for (const node of NODES) {
+      // A health check may be running in the container too.
+      const pid = await inspect(containerOf(node), ".State.Pid");
       const processes = await run("docker", "top", containerOf(node), "-eo", "pid,uid,args");
-      expect(processes).toMatch(
-        /^PID\s+UID\s+COMMAND\s+\d+\s+10001\s+\/usr\/local\/bin\/kvnode\s*$/,
-      );
+      const rows = processes.split("\n").map((line) => line.trim().split(/\s+/));
+      expect(rows).toContainEqual([pid, "10001", "/usr/local/bin/kvnode"]);
     }
   });
 
