@@ -121,7 +121,7 @@ export class WebSocketClient implements Socket {
     } else if (head.startsWith("HTTP/1.1 503")) {
       this.#end("it is not available yet, and may be loading its data directory");
     } else {
-      this.#end("the server at this address is not a kvnode node; check FOLLOWERS");
+      this.#end("the server at this address is not a kvnode node; check the address");
     }
     return end + 4;
   }

@@ -231,7 +231,7 @@ function searching(search: AbortController): Socket {
 
 /** The log must tell the operator whether to start a node or to fix FOLLOWERS. */
 function whyNoLink(error: NodeJS.ErrnoException): string {
-  if (error.code === "ENOTFOUND") return "unknown host name; check FOLLOWERS";
+  if (error.code === "ENOTFOUND") return "unknown host name; check the address";
   return error instanceof DialError ? error.message : "no response";
 }
 
