@@ -182,7 +182,7 @@ describe.skipIf(process.platform !== "linux")("a node whose network drops packet
         const pool = new HttpPool();
         pools.push(pool);
         const most = await mostAttempts(pool);
-        return most > 0 && { pool, most };
+        return most > 0 ? { pool, most } : undefined;
       },
       { what: "a connection attempt" },
     );
