@@ -24,6 +24,7 @@ interface Session {
 /** Checks every node after each of its steps, until it is disposed of. */
 export class Sessions implements Disposable {
   readonly #world: World;
+  #wasAlone = false;
   /** Those that were acknowledged. */
   readonly #sessions: Session[] = [];
 
@@ -60,6 +61,9 @@ export class Sessions implements Disposable {
     const world = this.#world;
     const { replica } = node.group;
     const mayBeLate = world.events.has(WRONG_CLOCK) || world.events.has("clock.unconfirmed");
+    // A group that has shrunk to one node has no second opinion on the time.
+    this.#wasAlone ||= node.group.roster.members.length === 1;
+    if (this.#wasAlone && world.events.has(WRONG_CLOCK)) return;
     for (const { key, ttlMs, sentMs, skippedMs } of this.#sessions) {
       const held = replica.get(key);
       const shown = readShown(service, key);
