@@ -121,6 +121,14 @@ function resolveFromMembers(parsed: Parsed, terminal: boolean): Resolved<GroupNo
   const named = { NODE_ID: slot < 0 ? nameAfter(address) : `node${slot + 1}`, ...parsed };
   const common = { ...resolveCommon(role, named, terminal), address: members[slot] ?? address };
   const others = members.filter((_, at) => at !== slot);
+  const { WRITE_QUORUM: quorum = 0 } = parsed;
+  if (role === "leader" && quorum > others.length) {
+    throw new SettingError(
+      `WRITE_QUORUM="${quorum}" is not allowed: expected a whole number from 0 to ` +
+        `${others.length}, the number of other nodes in MEMBERS. To add this node to a running ` +
+        "group, list one of that group's members first in MEMBERS.",
+    );
+  }
   return resolveGroupNode(role, common, { ...parsed, FOLLOWERS: others });
 }
 

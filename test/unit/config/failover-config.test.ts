@@ -24,6 +24,14 @@ describe("nodes that share one environment", () => {
     );
   });
 
+  test("are told how to join a running group if the first one's quorum exceeds its list", () => {
+    expect(() =>
+      read({ PORT: "6200", MEMBERS, FAILOVER_TIMEOUT: "2s", WRITE_QUORUM: "3" }),
+    ).toThrow(
+      "from 0 to 2, the number of other nodes in MEMBERS. To add this node to a running group",
+    );
+  });
+
   test.each([
     [{ PORT: "6203", FAILOVER_TIMEOUT: "2s" }, "127.0.0.1-6203"],
     [{ PORT: "6203", WRITE_QUORUM: "9" }, "127.0.0.1-6203"],
