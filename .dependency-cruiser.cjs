@@ -41,7 +41,7 @@ const PURE_BASE =
 const PURE_REPLICATION =
   "^src/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
-  "clock/reports|membership/steps|" +
+  "clock/reports|membership/(steps|sightings)|" +
   "follower/(follower|before|changes|incoming|own-state|room|snapshot|sorted-staging)|" +
   "follower/(watermark|holding)|" +
   "tombstone-(dropper|limits)|" +

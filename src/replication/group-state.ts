@@ -33,6 +33,7 @@ import type { GroupLeader } from "./leader/group-leader.ts";
 import type { LabSettings } from "./leader/leadership.ts";
 import type { LinkPool } from "./links/link-pool.ts";
 import { Roster } from "./membership/roster.ts";
+import { Sightings } from "./membership/sightings.ts";
 import type { Memory } from "./memory.ts";
 import type { HelloMessage } from "./messages.ts";
 import type { Pace } from "./pace.ts";
@@ -117,6 +118,7 @@ export class GroupState {
   #follower: GroupFollower;
   #assigned: GroupAssignment | undefined;
   #afterwards: (() => void)[] = [];
+  readonly sightings = new Sightings();
   readonly roster: Roster = new Roster(this);
   readonly losses = new PossibleLosses();
   readonly lostWrites: LostWrites = new LostWrites(this);

@@ -39,6 +39,7 @@ import type { Link } from "./links/network.ts";
 import type { PeerLinks } from "./links/peer-links.ts";
 import { moveMembers } from "./members.ts";
 import type { Roster } from "./membership/roster.ts";
+import type { Sightings } from "./membership/sightings.ts";
 import type { DialerMessage, StateMessage } from "./messages.ts";
 import { Contact } from "./watching/contact.ts";
 import { Feed, type FeedSource } from "./watching/feed.ts";
@@ -99,6 +100,10 @@ export class Group implements Participant {
 
   get roster(): Roster {
     return this.#state.roster;
+  }
+
+  get sightings(): Sightings {
+    return this.#state.sightings;
   }
 
   get hasQuorumEntry(): boolean {

@@ -91,6 +91,11 @@ export class InboundLinks {
     return [...this.#inbound].findLast(({ hello }) => hello?.address === address)?.disk;
   }
 
+  /** The addresses that the connected nodes advertise. */
+  get dialers(): string[] {
+    return [...this.#inbound].flatMap(({ hello }) => hello?.address ?? []);
+  }
+
   stop(): void {
     for (const { link } of this.#inbound) {
       link.close("this node is stopping");

@@ -136,6 +136,8 @@ export interface StateMessage {
   readonly building: Building | undefined;
   /** URL of the sender's current leader, which may be the sender itself; "" if it has none. */
   readonly leader: string;
+  /** Set by an empty sender that is connected to a node with data; see Sightings.witness. */
+  readonly witness?: string | undefined;
   /** Whether the sender has the upgrade marker. Always false in protocol 3. */
   readonly upgraded: boolean;
   /** The present time according to the sender; see clock/DESIGN.md. Absent in protocol 3. */

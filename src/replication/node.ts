@@ -371,6 +371,11 @@ export class Node {
     this.#inbound.stop();
   }
 
+  /** The addresses of the nodes that have a link open to this one. */
+  get dialers(): readonly string[] {
+    return this.#inbound.dialers;
+  }
+
   /** Accepts a link that another node has opened. */
   readonly accept = (link: Link): LinkEvents => this.#inbound.accept(link);
 

@@ -162,6 +162,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     voteState,
     building: fc.option(fc.record({ epoch, watermark: count, pagedTo: count }), { nil: undefined }),
     leader: name,
+    witness: fc.option(name, { nil: undefined }),
     upgraded: fc.boolean(),
     clock,
   }),

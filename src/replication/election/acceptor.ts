@@ -306,6 +306,7 @@ export class Acceptor {
       voteState,
       building: leads ? undefined : follower.core.summary.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
+      witness: this.#state.sightings.witness,
       upgraded: options.pool.builds.upgraded,
       clock: this.#state.clock.report(),
     });

@@ -20,6 +20,7 @@ import { HANDOVER_MS, slowDiskAllowanceMs } from "./handover.ts";
 import {
   anotherLeads,
   conflict,
+  groupExists,
   ledWithoutThisNode,
   notMember,
   notVoter,
@@ -205,18 +206,26 @@ export class PreVote {
   }
 
   /** Decides for an empty node, based on what the other members have stored. */
-  #begin(): PreVoteResult {
+  #begin(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
     const { address } = state.options;
     const required = this.#blankNeeded;
     const decision = decideBootstrap(this.#answers, required);
+    const witness = this.#witness;
+    if (witness !== undefined && (decision.step === "bootstrap" || decision.step === "wait")) {
+      return { step: "wait", reason: groupExists(witness) };
+    }
     switch (decision.step) {
       case "conflict": {
         const groups = decision.groups.map((slots) => addressesOf(campaign, slots));
         return { step: "wait", reason: conflict(groups) };
       }
-      case "bootstrap":
-        return { step: "bootstrap", silent: this.#silent };
+      case "bootstrap": {
+        // The silent nodes may have been replaced by members that are about to dial this one.
+        const silent = this.#silent;
+        const listens = silent.length > 0 && state.sightings.listening;
+        return listens ? undefined : { step: "bootstrap", silent };
+      }
       case "wait":
         return { step: "wait", reason: this.#tooFewBlank(decision.blank, required) };
       case "recover": {
@@ -239,6 +248,12 @@ export class PreVote {
         return { step: "join", identity, slot: own.slot };
       }
     }
+  }
+
+  /** A node with data that this node or an empty member is connected to; see Sightings. */
+  get #witness(): string | undefined {
+    const reported = [...this.#answers.values()].find(({ witness }) => witness !== undefined);
+    return this.#options.state.sightings.witness ?? reported?.witness;
   }
 
   /**

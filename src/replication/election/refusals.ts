@@ -145,6 +145,16 @@ export function notMember(members: readonly string[], address: string): KvError 
   );
 }
 
+/** The nodes in the settings have no data, but `witness` shows that their group runs elsewhere. */
+export function groupExists(witness: string): KvError {
+  return refused(
+    "recovering",
+    `This node is empty and does not create a group, because ${witness} holds the data of an ` +
+      "existing one. If no leader contacts this node, list the current members in its MEMBERS " +
+      "or FOLLOWERS and restart it, or stop the old group's nodes to start over.",
+  );
+}
+
 /** The other nodes have stored different groups. `groups` holds the URLs of each group's nodes. */
 export function conflict(groups: readonly (readonly string[])[]): KvError {
   const sides = groups.map((names) => names.join(", ")).join(" and ");

@@ -1,9 +1,10 @@
 /**
  * Checks whether a node without a leader is a member of the group in its settings. A leader dials
  * only its members, so any other node would wait forever without learning why. The check sends
- * `preVote` to the configured nodes, which changes nothing there. The result is only reported.
+ * `preVote` to the configured nodes, which changes nothing there. The result is reported.
  * The replies also show whether this node was rolled back or removed, or must announce that it has
- * moved.
+ * moved. An empty node also asks the nodes that dial it or that a reply names, so that it does not
+ * bootstrap a second group; see Sightings.
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
@@ -23,6 +24,8 @@ const ASK_EVERY_MS = 500;
  * Delay before the first connection and between attempts. A leader dials its members much sooner.
  */
 const DIAL_AFTER_MS = 2_000;
+/** How long it may take a member to dial this node again, and this node to notice. */
+const LISTEN_MS = DIAL_AFTER_MS + 2 * ASK_EVERY_MS;
 const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
 
 export interface MembershipCheckParts {
@@ -47,6 +50,7 @@ export class MembershipCheck {
   readonly #parts: MembershipCheckParts;
   readonly #peers = new Map<string, Peer>();
   #dialAtMs = 0;
+  #listenUntilMs = 0;
   #logged: string | undefined;
   #cancel: Cancel = () => {};
 
@@ -55,7 +59,9 @@ export class MembershipCheck {
   }
 
   start(): void {
-    const { clock } = this.#parts;
+    const { clock, node } = this.#parts;
+    node.group.sightings.listening = true;
+    this.#listenUntilMs = clock.nowMs() + LISTEN_MS;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
     this.#cancel = clock.every(ASK_EVERY_MS, () => this.#tick());
   }
@@ -67,13 +73,16 @@ export class MembershipCheck {
 
   #tick(): void {
     const { node, clock } = this.#parts;
-    const { leader, follower, roster } = node.group;
+    const { leader, follower, roster, sightings } = node.group;
     if ((leader ?? follower.leadership) !== undefined || roster.removed) {
       this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
       this.#hangUp();
+      sightings.clear();
       return;
     }
     for (const { link, greeted } of this.#peers.values()) if (greeted) link.send(PRE_VOTE);
+    const isAsking = node.group.blank && this.#askDialers();
+    if (!isAsking && clock.nowMs() >= this.#listenUntilMs) sightings.listening = false;
     if (clock.nowMs() < this.#dialAtMs) return;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
     // A link to a machine that is off or unreachable never closes, and would prevent a new one.
@@ -81,6 +90,18 @@ export class MembershipCheck {
       if (clock.nowMs() - heardAtMs > SILENCE_MAX_MS) link.close("the peer does not respond");
     }
     for (const address of namedNodes(node)) if (!this.#peers.has(address)) this.#dial(address);
+  }
+
+  /** Returns true if a node has dialed this one that it knew nothing of. */
+  #askDialers(): boolean {
+    const { node } = this.#parts;
+    const known = [...namedNodes(node), ...ownAddresses(node)];
+    const strangers = node.dialers.filter(
+      (address) =>
+        !known.some((one) => isSamePlace(one, address)) && node.group.sightings.follow(address),
+    );
+    for (const address of strangers) if (!this.#peers.has(address)) this.#dial(address);
+    return strangers.length > 0;
   }
 
   #dial(address: string): void {
@@ -97,6 +118,7 @@ export class MembershipCheck {
         }
         if (message.type === "state") {
           node.group.overheard(message);
+          if (node.group.blank) node.group.sightings.saw(address, message.voteState);
           announceMove(link, message, node);
           peer.verdict = whyNotMember(message, this.#parts);
           this.#report();
@@ -104,6 +126,7 @@ export class MembershipCheck {
       },
       closed: () => {
         this.#peers.delete(address);
+        node.group.sightings.lost(address);
         this.#report();
       },
     });
@@ -125,13 +148,13 @@ export class MembershipCheck {
   }
 }
 
-/** The other nodes listed in this node's settings or data directory. */
+/** The other nodes listed in this node's settings or data directory, and those it has heard of. */
 function namedNodes(node: Node): string[] {
   const { settings, group } = node;
   const { members = [], followers, role } = settings;
   // The members that it has stored may all have been replaced while it was away.
   const known = [...group.roster.members, ...group.roster.electors];
-  const stored = known.map(({ address }) => address);
+  const stored = [...known.map(({ address }) => address), ...group.sightings.leads];
   const own = ownAddresses(node);
   return [...new Set([...members, ...(role === "leader" ? followers : []), ...stored])].filter(
     (other) => !own.some((one) => isSamePlace(one, other)),

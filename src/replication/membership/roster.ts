@@ -53,6 +53,8 @@ export class Roster {
    * The memberships that other nodes have reported since this one last had a leader, by revision.
    */
   readonly #heard = new Map<number, Membership>();
+  /** The revision of its own membership at the last tick. */
+  #revision = 0;
   #wasRemoved = false;
   #logged = false;
 
@@ -137,6 +139,7 @@ export class Roster {
 
   /** Called periodically. */
   tick(): void {
+    this.#forgetSuperseded();
     if (!this.#logged && this.removed) {
       this.#logged = true;
       this.#state.options.logger.warn("member.removed", { reason: REMOVED });
@@ -201,6 +204,18 @@ export class Roster {
       this.#moves.set(own.slot, { from: memberAt(recorded, own.slot)?.address ?? "", to });
       logger.info("member.moved", { from: own.address, address: to });
     }
+  }
+
+  /**
+   * Keeps a later campaign from dialing members that have been removed since. If it needs their
+   * votes after all, a reply names them again.
+   */
+  #forgetSuperseded(): void {
+    const { kept, quorum } = this.#state;
+    const revision = kept.epoch > 0 ? (quorum.membership?.revision ?? 0) : 0;
+    if (revision === this.#revision) return;
+    this.#revision = revision;
+    for (const heard of this.#heard.keys()) if (heard < revision) this.#heard.delete(heard);
   }
 
   #moved(member: GroupMember): GroupMember {
