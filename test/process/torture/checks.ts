@@ -32,7 +32,9 @@ export interface NodeData {
 /** Returns a message for each violation. */
 export async function check(round: Case): Promise<readonly string[]> {
   const { members, ledger, history, tally, leader, keys } = round;
-  const listings = await Promise.all(members.all.map(listOf));
+  // With ballast, a listing has megabytes. Sent together, they would use up each other's timeout.
+  const listings: Map<string, StoredValue>[] = [];
+  for (const member of members.all) listings.push(await listOf(member));
   const [first = new Map<string, StoredValue>()] = listings;
   const different = listings.flatMap((listing, number) => {
     return differences(first, listing, `node0 and node${number}`);

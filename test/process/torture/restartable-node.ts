@@ -93,15 +93,21 @@ export class RestartableNode {
     rmSync(this.directory, { recursive: true });
   }
 
-  /** Sends a request; throws if it times out. */
-  ask(method: string, path: string, body?: unknown, timeoutMs = REQUEST_MS_MAX): Promise<Response> {
-    return fetch(`${this.url}${path}`, {
-      method,
-      signal: AbortSignal.timeout(timeoutMs),
-      // A pooled connection would be broken after a restart.
-      headers: { connection: "close" },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    });
+  /** Sends a request. Throws an error that names it unless the whole response arrives in time. */
+  async ask(method: string, path: string, body?: unknown, timeoutMs = REQUEST_MS_MAX) {
+    try {
+      const answer = await fetch(`${this.url}${path}`, {
+        method,
+        signal: AbortSignal.timeout(timeoutMs),
+        // A pooled connection would be broken after a restart.
+        headers: { connection: "close" },
+        ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+      });
+      return new Response(await answer.arrayBuffer(), answer);
+    } catch (cause) {
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new Error(`${method} ${path} on ${this.id} failed: ${reason}`, { cause });
+    }
   }
 
   async #end(signal: NodeJS.Signals): Promise<void> {
