@@ -30,6 +30,8 @@ export interface RunSums {
   undecided: number;
   /** Batches that held the acknowledged writes of several requests. */
   sharedBatches: number;
+  /** Runs that ended with other members than they began with. */
+  changedGroups: number;
 }
 
 /** The linearizability checker's step limit per key. */
@@ -40,9 +42,9 @@ export function resultOf(
   world: SimulatedWorld,
   run: Pick<SimulatedRun, "seed" | "described"> &
     Pick<RunSums, "faults" | "undecided"> &
-    Partial<Pick<RunSums, "sharedBatches">>,
+    Partial<Pick<RunSums, "sharedBatches" | "changedGroups">>,
 ): SimulatedRun {
-  const { seed, described, faults, undecided, sharedBatches = 0 } = run;
+  const { seed, described, faults, undecided, sharedBatches = 0, changedGroups = 0 } = run;
   const { violation, trace, log, clock, steps } = world;
   const count = (outcome: string) => {
     return log.operations.filter((each) => each.outcome === outcome).length;
@@ -52,7 +54,7 @@ export function resultOf(
     sums: {
       ...{ steps, virtualMs: clock.nowMs(), faults, operations: log.operations.length },
       ...{ acknowledged: count("ok"), refused: count("refused"), unknown: count("unknown") },
-      ...{ undecided, sharedBatches },
+      ...{ undecided, sharedBatches, changedGroups },
     },
   };
 }

@@ -15,7 +15,7 @@ import { FreshReads } from "./fresh-reads.ts";
 import { FullMemory } from "./full-memory.ts";
 import { HotKeyClients } from "./hot-keys/clients.ts";
 import { watchCommittedQuorums } from "./members/committed-quorums.ts";
-import { concludeChanges } from "./members/conclusion.ts";
+import { concludeChanges, haveMembersChanged } from "./members/conclusion.ts";
 import { formatParameters, type Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
@@ -60,7 +60,8 @@ export function runSeed(options: RunOptions): RunResult {
   const undecided = simulate({ world, clients, hotKeys, faults });
   const described = formatParameters(parameters);
   const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };
-  const result = resultOf(world, { seed, described, ...sums });
+  const changedGroups = Number(haveMembersChanged(world));
+  const result = resultOf(world, { seed, described, changedGroups, ...sums });
   return { ...result, parameters };
 }
 

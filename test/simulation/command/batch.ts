@@ -40,6 +40,7 @@ export function noSums(): RunSums {
     unknown: 0,
     undecided: 0,
     sharedBatches: 0,
+    changedGroups: 0,
   };
 }
 

@@ -19,6 +19,9 @@ export function formatSums(sums: RunSums): string {
   if (sums.sharedBatches > 0) {
     parts.push(`${count(sums.sharedBatches)} shared batches`);
   }
+  if (sums.changedGroups > 0) {
+    parts.push(`${count(sums.changedGroups)} groups changed their members`);
+  }
   if (sums.undecided > 0) {
     parts.push(`${count(sums.undecided)} histories too complex to check`);
   }

@@ -37,6 +37,15 @@ export function concludeChanges(
   recovery.untilWritable();
 }
 
+/** Whether a member was added or removed, which a new address does not count as. */
+export function haveMembersChanged({ processes, parameters: { nodes } }: World): boolean {
+  return processes.some(({ node }) => {
+    const membership = node.group.roster.unmoved;
+    if (membership === undefined) return false;
+    return membership.nextSlot > nodes || membership.members.length < nodes;
+  });
+}
+
 function disagreementIn({ leader, processes }: World): string | undefined {
   const group = leader?.node.group;
   const membership = group?.roster.unmoved;
