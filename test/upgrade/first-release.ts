@@ -3,8 +3,10 @@
  * test:upgrade` builds that release from the git history, so it needs a full clone.
  */
 import { beforeAll, expect, test } from "bun:test";
+import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { startAutoFailover } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
+import { HAS_ETCD, startEtcd } from "../support/etcd.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { changeMembers } from "./changing-members.ts";
 import {
@@ -85,6 +87,38 @@ test(
       expect((await call("GET", `${after.worker(4)}/kv/${key}`)).body.value).toBe(key);
     }
     expect((await after.stop()).code).toBe(0);
+  },
+  UPGRADE_MS,
+);
+
+test.skipIf(!HAS_ETCD)(
+  "the directory of a controller of the first release moves into etcd, and can't go back",
+  async () => {
+    await using etcd = await startEtcd(newDirectory());
+    const fleet = clusterOf("on disk");
+    await fleet.startAll(old);
+    const { url } = fleet.place("controller");
+    const before = await untilSettled({ id: "controller", url });
+    const writer = new Writer(httpWrite(() => fleet.place("w1").url));
+    await writer.reaches(100);
+
+    await fleet.restart("controller", KVNODE_COMMAND, { env: { CONTROLLER_STORE: etcd.url } });
+    const refused = await fleet.startRefused("controller", old);
+    expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining("newer kvnode")]);
+    // Without the directory, the controller knows only what is in etcd.
+    const env = { CONTROLLER_STORE: etcd.url, DATA_DIR: newDirectory() };
+    await fleet.restart("controller", KVNODE_COMMAND, { waits: false, env });
+    const after = await untilSettled({ id: "controller", url });
+    expect(after.cluster).toMatchObject(before.cluster);
+    expect(after.events.slice(0, before.events.length)).toMatchObject(before.events);
+
+    for (const id of ["w2", "w3", "w4"]) {
+      await writer.excuse(() => fleet.restart(id, KVNODE_COMMAND));
+      await untilSettled({ id: "controller", url });
+    }
+    await writer.more(100);
+    await writer.stop();
+    await writer.verify(fleet.writable.map((worker) => worker.url));
   },
   UPGRADE_MS,
 );

@@ -62,12 +62,12 @@ export class Fleet {
   }
 
   /** Stops the node with SIGTERM and starts another executable. Resolves when that is ready. */
-  async restart(id: string, command: Command, { waits = true } = {}): Promise<void> {
+  async restart(id: string, command: Command, { waits = true, env = {} } = {}): Promise<void> {
     // A leader is ready with a bare quorum, which stopping the next node would take away.
     if (waits) await this.leader();
     await this.#end(id, "SIGTERM");
     const place = this.place(id);
-    this.#start(place, command);
+    this.#start({ ...place, env: { ...place.env, ...env } }, command);
     await this.#ready(place);
     await this.leader();
   }

@@ -8,6 +8,8 @@ import { waitUntil } from "../../support/wait-until.ts";
 export const FAST = { HEARTBEAT_INTERVAL: "200ms", HEARTBEAT_TIMEOUT: "2s" };
 const FAST_CONTROLLER = { ...FAST, CHECK_INTERVAL: "100ms" };
 
+type Addressed = Pick<GroupNode, "id" | "url">;
+
 export function etcdCluster({ start, newDirectory }: ReturnType<typeof processFleet>) {
   function startController(id: string, env: Env, timers: Env = FAST_CONTROLLER): GroupNode {
     const place = { NODE_ID: id, PORT: String(freePort()), DATA_DIR: newDirectory() };
@@ -30,7 +32,7 @@ export function etcdCluster({ start, newDirectory }: ReturnType<typeof processFl
 
 /** Waits until the node's response to a GET satisfies `holds`, and returns its body. */
 export async function untilShown(
-  node: GroupNode,
+  node: Addressed,
   path: string,
   holds: (body: Awaited<ReturnType<typeof call>>["body"]) => boolean,
 ) {
@@ -42,7 +44,7 @@ export async function untilShown(
 }
 
 /** Waits until every partition has three members and nothing moves, and returns the status. */
-export function untilSettled(controller: GroupNode) {
+export function untilSettled(controller: Addressed) {
   return untilShown(controller, "/status", ({ partitions = [] }) => {
     const isSettled = (each: { state: string; members: unknown[] }) =>
       each.state === "ok" && each.members.length === 3;
