@@ -210,12 +210,13 @@ module.exports = {
     }),
     ...only({
       name: "the-page-stands-alone",
-      comment: "src/ui runs in a browser and may import only the listed helpers, and no library",
+      comment: "src/ui runs in a browser and may import only Preact and the listed helpers",
       from: { path: inside("ui") },
       to: [
         inside("ui"),
         "^src/base/(arrays|json-text|words|duration|order-statistic)\\.ts$",
         "^src/api/quorum-risk\\.ts$",
+        "^node_modules/preact/",
       ],
       // Response types.
       toTypes: [inside("api")],

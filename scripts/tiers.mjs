@@ -22,8 +22,8 @@ export const SLOW_FILES = [
   // Deployments with systemd, HAProxy, Prometheus and Kubernetes.
   "test/process/recipe/{recipe,resizing}.test.ts",
   "test/deploy/**",
-  // Browser sweeps. The quick tier keeps the group page and the lab page.
-  "test/browser/{changes,client,cluster-page,quorum-question,security,stories,teaching}.test.ts",
+  // The console in Chromium.
+  "test/browser/**",
   // The benchmark harness.
   "test/bench/**",
 ];

@@ -70,7 +70,11 @@ export function createApp(options: NodeAppOptions) {
     health(parts),
     metricsRoute(parts),
     root(parts),
-    ui(),
+    ui(
+      partitioned === undefined
+        ? { kind: "member", node: service.nodeId, reads: "", writes: "/via/leader" }
+        : { kind: "worker", node: service.nodeId, reads: "", writes: "" },
+    ),
     stories(),
     setGet(parts),
     writeRead(parts),

@@ -2,7 +2,7 @@
 import { clockTime, count } from "../base/words.ts";
 import { type Change, type ChangeRow, type Changes, ROWS_MAX } from "./changes.ts";
 import { shorten, timeLeft } from "./keys.ts";
-import { button, card, field } from "./parts.ts";
+import { button, card, field } from "./old-parts.ts";
 import { h, type TreeElement } from "./tree.ts";
 
 const HEADINGS = ["Time", "Key", "Value", "TTL", "Version"];

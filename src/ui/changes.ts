@@ -1,7 +1,7 @@
 /** Collects changes from `/watch` for the live list. changes-view.ts renders them. */
 import { elementTexts, memberTexts } from "../base/json-text.ts";
-import type { Listen, StreamEvent } from "./event-stream.ts";
 import { itemOf, type ListItem } from "./keys.ts";
+import type { Listen, StreamEvent } from "./net/event-stream.ts";
 import type { Fields } from "./page.ts";
 
 /** A change to one key. The value is undefined for a delete. */

@@ -1,7 +1,7 @@
 /** The one-line summary of a cluster's health at the top of the page. */
 
 import { count, list } from "../base/words.ts";
-import type { ControllerStatus } from "./controller-status.ts";
+import type { ControllerStatus } from "./status/controller-status.ts";
 
 export interface Headline {
   readonly tone: "ok" | "warn" | "bad";

@@ -2,7 +2,7 @@
 
 import type { PartitionView, WorkerView } from "../api/status.ts";
 import { ago, anyOf, clockTime, count, duration } from "../base/words.ts";
-import type { ClusterEvent, ControllerStatus } from "./controller-status.ts";
+import { button, card, pill } from "./old-parts.ts";
 import {
   indexReplicas,
   KIND_NAMES,
@@ -12,7 +12,7 @@ import {
   type StripLayout,
   strip,
 } from "./partition-map.ts";
-import { button, card, pill } from "./parts.ts";
+import type { ClusterEvent, ControllerStatus } from "./status/controller-status.ts";
 import { h, type TreeElement } from "./tree.ts";
 
 export interface ClusterViewState {

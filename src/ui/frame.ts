@@ -3,7 +3,6 @@
 import { duration } from "../base/words.ts";
 import type { Headline } from "./cluster-headline.ts";
 import type { Confirmation } from "./confirmation.ts";
-import type { Denial } from "./denial.ts";
 import type { Live } from "./live.ts";
 import { type Child, flatten, h, type Tree } from "./tree.ts";
 
@@ -20,15 +19,6 @@ export interface FrameOptions {
   /** The cards of the two columns: forms on the left, status on the right. */
   readonly doing: readonly Child[];
   readonly seeing: readonly Child[];
-}
-
-/** Renders the page for a user who is not allowed to see the status. */
-export function deniedFrame(
-  { node, role, headline, hasKeys }: Denial,
-  options: Omit<FrameOptions, "name" | "facts" | "headline">,
-): Tree[] {
-  const cards = hasKeys ? {} : { doing: [], seeing: [] };
-  return frame({ ...options, ...cards, name: node, facts: [role], headline });
 }
 
 /** Renders the whole page. */

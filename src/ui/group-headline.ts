@@ -2,7 +2,7 @@
 import { votingFollowers } from "../api/quorum-risk.ts";
 import { count, list } from "../base/words.ts";
 import type { Headline } from "./cluster-headline.ts";
-import { type NodeStatus, riskOf } from "./node-status.ts";
+import { type NodeStatus, riskOf } from "./status/node-status.ts";
 
 const FOLLOWING: Headline = {
   tone: "ok",

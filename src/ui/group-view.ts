@@ -2,8 +2,8 @@
 
 import type { FollowerStatus } from "../api/status.ts";
 import { count, duration } from "../base/words.ts";
-import type { NodeStatus } from "./node-status.ts";
-import { card, pill, table } from "./parts.ts";
+import { card, pill, table } from "./old-parts.ts";
+import type { NodeStatus } from "./status/node-status.ts";
 import { type Child, h, type TreeElement } from "./tree.ts";
 
 /** Shows the followers as their leader sees them. */

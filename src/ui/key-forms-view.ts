@@ -3,7 +3,7 @@
 import { count, duration } from "../base/words.ts";
 import { ANY, EVERY, type KeyForms, type ListShown, type ReadAnswer } from "./key-forms.ts";
 import { describeValue, shorten, takeValue, timeLeft } from "./keys.ts";
-import { answerArea, button, type Choice, card, field, select, table } from "./parts.ts";
+import { answerArea, button, type Choice, card, field, select, table } from "./old-parts.ts";
 import { h, type TreeElement } from "./tree.ts";
 
 export function keyFormsView(forms: KeyForms): TreeElement[] {

@@ -12,9 +12,9 @@ import {
   takeValue,
   valueIn,
 } from "./keys.ts";
+import type { Ask, Reply } from "./net/reply.ts";
+import { failureNote, type Note } from "./old-parts.ts";
 import type { Fields } from "./page.ts";
-import { failureNote, type Note } from "./parts.ts";
-import type { Ask, Reply } from "./reply.ts";
 
 /** Choices besides the worker IDs: any worker that is up, or a local read at every worker. */
 export const ANY = "";

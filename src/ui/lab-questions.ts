@@ -1,7 +1,7 @@
 /** Confirmations for experiments that would affect a group in real use. */
 import type { Question } from "./confirmation.ts";
-import { type NodeStatus, riskOf } from "./node-status.ts";
 import type { Fields } from "./page.ts";
+import { type NodeStatus, riskOf } from "./status/node-status.ts";
 
 /**
  * Returns undefined for a harmless action, and for a throwaway group: one that has neither durable

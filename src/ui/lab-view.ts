@@ -4,9 +4,9 @@ import { votingFollowers } from "../api/quorum-risk.ts";
 import { duration } from "../base/words.ts";
 import { type Lab, network } from "./lab.ts";
 import { latencyChart } from "./latency-chart.ts";
-import type { NodeStatus } from "./node-status.ts";
-import { answerArea, button, card, field, table } from "./parts.ts";
+import { answerArea, button, card, field, table } from "./old-parts.ts";
 import { quantile, toRuns } from "./samples.ts";
+import type { NodeStatus } from "./status/node-status.ts";
 import { h, type TreeElement } from "./tree.ts";
 
 /** Presets for the simulated network delay. */

@@ -4,11 +4,11 @@
  */
 import { votingFollowers } from "../api/quorum-risk.ts";
 import { count } from "../base/words.ts";
-import type { NodeStatus } from "./node-status.ts";
+import type { Ask } from "./net/reply.ts";
+import { failureNote, type Note } from "./old-parts.ts";
 import type { Fields } from "./page.ts";
-import { failureNote, type Note } from "./parts.ts";
-import type { Ask } from "./reply.ts";
 import { addSample, type Sample } from "./samples.ts";
+import type { NodeStatus } from "./status/node-status.ts";
 import { readWriteClock, type WriteClock, writesBetween } from "./write-clock.ts";
 
 export interface LabParts {

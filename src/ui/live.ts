@@ -1,6 +1,7 @@
 /** Refreshes the page periodically until the user pauses it. */
+
+import { button } from "./old-parts.ts";
 import type { Fields } from "./page.ts";
-import { button } from "./parts.ts";
 import { h, type TreeElement } from "./tree.ts";
 
 const INTERVALS_MS = [1_000, 2_000, 5_000, 10_000];

@@ -1,6 +1,6 @@
 /** The interface between a page and the browser code that runs it. */
-import type { Listen } from "./event-stream.ts";
-import type { Ask } from "./reply.ts";
+import type { Listen } from "./net/event-stream.ts";
+import type { Ask } from "./net/reply.ts";
 import type { Tree } from "./tree.ts";
 
 export interface Page {

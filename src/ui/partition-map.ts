@@ -8,7 +8,7 @@
 
 import type { MemberView, PartitionView } from "../api/status.ts";
 import { count } from "../base/words.ts";
-import type { ControllerStatus } from "./controller-status.ts";
+import type { ControllerStatus } from "./status/controller-status.ts";
 import { h, type TreeElement } from "./tree.ts";
 
 /** The kinds of replicas that the map distinguishes, in the order of the legend. */

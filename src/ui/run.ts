@@ -1,7 +1,8 @@
 /** Runs a page in the browser: renders its views and passes user events to it. */
-import { ask } from "./ask.ts";
-import { listen } from "./listen.ts";
+
 import type { Live } from "./live.ts";
+import { ask } from "./net/ask.ts";
+import { listen } from "./net/listen.ts";
 import type { Fields, Page, PageParts } from "./page.ts";
 import { patch } from "./patch.ts";
 

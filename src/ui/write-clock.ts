@@ -1,7 +1,7 @@
 /**
  * Reads write latency from the node's metrics. Timing in the browser would add its own overhead.
  */
-import type { Ask } from "./reply.ts";
+import type { Ask } from "./net/reply.ts";
 
 /** Totals over all acknowledged and indeterminate writes since the node started. */
 export interface WriteClock {

@@ -2,7 +2,7 @@
 import type { SeenWrite } from "../api/write-trace.ts";
 import { count, duration } from "../base/words.ts";
 import { network } from "./lab.ts";
-import { answerArea, button, card } from "./parts.ts";
+import { answerArea, button, card } from "./old-parts.ts";
 import { delayedCount, theoryMs } from "./ranked-replicas.ts";
 import { h, type TreeElement } from "./tree.ts";
 import { waterfall } from "./waterfall.ts";

@@ -1,7 +1,7 @@
 /** Fetches write traces from the leader. write-trace-view.ts renders them. */
 import type { SeenWrite } from "../api/write-trace.ts";
+import { failureNote, type Note } from "./old-parts.ts";
 import type { PageParts } from "./page.ts";
-import { failureNote, type Note } from "./parts.ts";
 import { wasDisconnected } from "./ranked-replicas.ts";
 
 const KEY_PATH = "/kv/lab%2Fwrite";

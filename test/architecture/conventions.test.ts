@@ -19,7 +19,7 @@ const TOP_LEVEL = [
 /** Impure constructs that the linter misses, because they are not plain globals. */
 const IMPURE = /\bMath\s*\.\s*random\b|\bimport\.meta\b|\bimport\s*\(|\brequire\s*\(/;
 
-function filesIn(folder: string, pattern = "**/*.{ts,mjs,cjs}"): string[] {
+function filesIn(folder: string, pattern = "**/*.{ts,tsx,mjs,cjs}"): string[] {
   return [...new Bun.Glob(pattern).scanSync(join(ROOT, folder))].map((name) => join(folder, name));
 }
 
@@ -45,7 +45,7 @@ function withoutComments(text: string): string {
 /** Maps each folder of src to the other folders that it imports from. */
 function importsBetweenFolders(): Record<string, string[]> {
   const found = new Map<string, Set<string>>();
-  for (const file of filesIn("src", "**/*.ts")) {
+  for (const file of filesIn("src", "**/*.{ts,tsx}")) {
     for (const [, specifier = ""] of read(file).matchAll(/(?:from|import) "(\.[^"]+)"/g)) {
       const [from, to] = [file, join(dirname(file), specifier)].map(partOf);
       if (from === undefined || to === undefined || from === to) continue;

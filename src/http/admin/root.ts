@@ -1,42 +1,37 @@
-/** `GET /`: the web page for browsers, and a short text summary for other clients. */
+/** `GET /`: the console for browsers, and a short text summary for other clients. */
 
 import { Elysia } from "elysia";
 import type { ControllerService } from "../../api/controller-service.ts";
 import type { KvService } from "../../api/service.ts";
 import { tokenOf } from "../access/caller.ts";
 import { describeRoute } from "../openapi/openapi.ts";
-import { type PageKind, pageFor } from "../pages/ui.ts";
+import { pageFor } from "../pages/ui.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 /** The root route of a group member or a worker. */
 export function root({ service }: HttpParts) {
-  const shows =
-    "write, read and list keys, monitor the followers and set the quorum. A worker's page " +
-    "links to the controller's, which shows the whole cluster";
-  return front("group", shows, () => linesOf(service));
+  return front(() => linesOf(service));
 }
 
 /** The root route of a controller. */
 export function controllerRoot({ service }: ControllerParts) {
-  const shows = "inspect workers, partitions, replica moves and events, and write and read keys";
-  return front("cluster", shows, () => linesOfController(service));
+  return front(() => linesOfController(service));
 }
 
-function front(kind: PageKind, shows: string, lines: () => readonly string[]) {
+function front(lines: () => readonly string[]) {
   return new Elysia({ name: "root" }).get(
     "/",
     ({ request }) => {
       const body = tokenOf(request)?.prefix ? WITHOUT_STATS : lines().join("\n");
-      return pageFor(request, kind) ?? new Response(`${body}\n`, { headers: TEXT_HEADERS });
+      return pageFor(request) ?? new Response(`${body}\n`, { headers: TEXT_HEADERS });
     },
     {
       detail: describeRoute({
         tag: "operation",
-        summary: "Get the web page or a summary",
+        summary: "Get the console or a summary",
         description:
-          `Clients that accept \`text/html\` get a page where you can ${shows}. Other ` +
-          "clients get a short text summary.",
+          "Clients that accept `text/html` get the console. Other clients get a short summary.",
         answers: {
           200: {
             description: "The page or the summary.",

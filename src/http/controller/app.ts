@@ -27,7 +27,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
   const parts = { ...options, metrics, atLeader, bodies: new BodyBudget(options.pendingBytes) };
   const features = [
     controllerRoot(parts),
-    ui(),
+    ui({ kind: "controller", node: options.service.nodeId, reads: "/via/any", writes: "/via/any" }),
     stories(),
     controllerHealth(parts),
     map(parts),

@@ -4,35 +4,18 @@
  * request is rejected. See also server/cross-site.ts.
  */
 import { refusal } from "../../base/errors.ts";
-import icon from "../../ui/icon.svg" with { type: "text" };
-import base from "../../ui/styles/base.css" with { type: "text" };
-import faults from "../../ui/styles/faults.css" with { type: "text" };
-import forms from "../../ui/styles/forms.css" with { type: "text" };
-import frame from "../../ui/styles/frame.css" with { type: "text" };
-import lab from "../../ui/styles/lab.css" with { type: "text" };
-import lessons from "../../ui/styles/lessons.css" with { type: "text" };
-import phone from "../../ui/styles/phone.css" with { type: "text" };
-import tables from "../../ui/styles/tables.css" with { type: "text" };
 import type { Fetch } from "../metrics/requests.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { refuseCrossSiteWrites } from "../server/cross-site.ts";
-import { pageScript } from "./page-script.ts";
 import { STORY_PARTS, storiesDocument } from "./stories.ts";
-import { documentOf, PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
+import { CONSOLE_DOCUMENT, CONSOLE_PARTS, PAGE_HEADERS, type PagePart, part } from "./ui.ts";
 
 const THIS_MACHINE = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i;
 
-const DOCUMENT = documentOf({ part: "lab", title: "Fault injection – kvnode", kind: "lab" });
-
 const PARTS: Readonly<Record<string, PagePart>> = {
-  "/ui/lab.js": { text: () => pageScript("lab"), type: SCRIPT_TYPE },
-  "/ui/lab.css": {
-    text: () => [base, forms, frame, tables, lab, phone, faults, lessons].join("\n"),
-    type: STYLE_TYPE,
-  },
+  ...CONSOLE_PARTS,
   "/ui/stories.js": STORY_PARTS["stories.js"],
   "/ui/stories.css": STORY_PARTS["stories.css"],
-  "/ui/icon.svg": { text: () => icon, type: "image/svg+xml" },
 };
 
 /** Handles a request, or returns undefined if the request is not for this handler. */
@@ -45,7 +28,16 @@ export function labPage(handlers: readonly LabHandler[]): Fetch {
     const known = PARTS[pathname];
     if (known !== undefined) return part(request, known);
     if (pathname === "/") {
-      return new Response(DOCUMENT, { headers: PAGE_HEADERS });
+      return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
+    }
+    if (pathname === "/ui/session") {
+      return Response.json({
+        kind: "lab",
+        node: "lab",
+        reads: "/via/leader",
+        writes: "/via/leader",
+        token: null,
+      });
     }
     if (pathname === "/stories") {
       const stories = storiesDocument({ parts: "/ui/", home: "/" });

@@ -5,9 +5,8 @@ declare const KVNODE_PAGE_SCRIPTS: Readonly<Record<PageScript, string>> | undefi
 
 /** The entry point of each browser script. */
 const ENTRIES = {
-  page: "ui/main.ts",
+  page: "ui/main.tsx",
   stories: "ui/stories/main.ts",
-  lab: "ui/lab-page/main.ts",
 } as const;
 
 export type PageScript = keyof typeof ENTRIES;
@@ -34,6 +33,7 @@ async function bundle(entry: string): Promise<string> {
     target: "browser",
     // Browsers do not load modules from file URLs, and the stories can be opened as a file.
     format: "iife",
+    jsx: { runtime: "automatic", importSource: "preact", development: false },
     minify: true,
     throw: false,
   });

@@ -1,18 +1,12 @@
-/** Serves the web page at `/` and its assets under `/ui/`. */
+/** Serves the console at `/` and its assets under `/ui/`. */
 import { Elysia } from "elysia";
+import type { Session } from "../../api/session.ts";
 import icon from "../../ui/icon.svg" with { type: "text" };
-import base from "../../ui/styles/base.css" with { type: "text" };
-import changes from "../../ui/styles/changes.css" with { type: "text" };
-import forms from "../../ui/styles/forms.css" with { type: "text" };
-import frame from "../../ui/styles/frame.css" with { type: "text" };
-import lab from "../../ui/styles/lab.css" with { type: "text" };
-import map from "../../ui/styles/map.css" with { type: "text" };
-import phone from "../../ui/styles/phone.css" with { type: "text" };
-import tables from "../../ui/styles/tables.css" with { type: "text" };
-import writeTrace from "../../ui/styles/write-trace.css" with { type: "text" };
+import { tokenOf } from "../access/caller.ts";
 import { tagOf, unchanged } from "../request/entity-tags.ts";
-import { REVALIDATE } from "../response/answers.ts";
+import { jsonOf, REVALIDATE } from "../response/answers.ts";
 import { pageScript } from "./page-script.ts";
+import { CONSOLE_STYLES } from "./styles.ts";
 
 /** Makes the browser block all traffic to and from hosts other than this node. */
 const POLICY = [
@@ -42,9 +36,6 @@ export const PAGE_HEADERS = {
   vary: "accept",
 };
 
-/** Later style sheets override earlier ones. */
-const STYLES = [base, forms, frame, tables, map, lab, writeTrace, changes, phone].join("\n");
-
 /** An asset of a page: a script, style sheet or image. */
 export interface PagePart {
   readonly text: () => string | Promise<string>;
@@ -54,23 +45,32 @@ export interface PagePart {
 export const SCRIPT_TYPE = "text/javascript; charset=utf-8";
 export const STYLE_TYPE = "text/css; charset=utf-8";
 
-const SCRIPT: PagePart = { text: () => pageScript("page"), type: SCRIPT_TYPE };
-const STYLE: PagePart = { text: () => STYLES, type: STYLE_TYPE };
-const ICON: PagePart = { text: () => icon, type: "image/svg+xml" };
+/** The console's assets, by path. */
+export const CONSOLE_PARTS: Readonly<Record<string, PagePart>> = {
+  "/ui/page.js": { text: () => pageScript("page"), type: SCRIPT_TYPE },
+  "/ui/page.css": { text: () => CONSOLE_STYLES, type: STYLE_TYPE },
+  "/ui/icon.svg": { text: () => icon, type: "image/svg+xml" },
+};
 
-/** The routes for the page's assets. */
-export function ui() {
+/** The routes for the console's assets and its session. */
+export function ui(server: Omit<Session, "token">) {
   const hidden = { detail: { hide: true } } as const;
-  return new Elysia({ name: "ui" })
-    .get("/ui/page.js", ({ request }) => part(request, SCRIPT), hidden)
-    .get("/ui/page.css", ({ request }) => part(request, STYLE), hidden)
-    .get("/ui/icon.svg", ({ request }) => part(request, ICON), hidden);
+  const session = ({ request }: { request: Request }) => {
+    const token = tokenOf(request);
+    const caller = token ? { name: token.name, role: token.role, prefix: token.prefix } : null;
+    return jsonOf({ ...server, token: caller } satisfies Session);
+  };
+  const routes = new Elysia({ name: "ui" }).get("/ui/session", session, hidden);
+  for (const [path, asset] of Object.entries(CONSOLE_PARTS)) {
+    routes.get(path, ({ request }) => part(request, asset), hidden);
+  }
+  return routes;
 }
 
 /** Returns the page if the client accepts HTML, as browsers do and curl does not. */
-export function pageFor(request: Request, kind: PageKind): Response | undefined {
+export function pageFor(request: Request): Response | undefined {
   if (!wantsPage(request.headers.get("accept") ?? "")) return undefined;
-  return new Response(pageDocument(kind), { headers: PAGE_HEADERS });
+  return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
 }
 
 /** Responds with an asset, or with 304 if the browser has it cached. */
@@ -91,34 +91,19 @@ function wantsPage(accept: string): boolean {
   });
 }
 
-/** `cluster` is the page of a controller, and `group` the page of a group member. */
-export type PageKind = "cluster" | "group";
-
-function pageDocument(kind: PageKind): string {
-  return documentOf({ part: "page", title: "kvnode", kind });
-}
-
-/** Returns the HTML of a page that loads the script and style sheet named `part`. */
-export function documentOf(options: {
-  readonly part: string;
-  readonly title: string;
-  readonly kind: string;
-}): string {
-  const { part, title, kind } = options;
-  return `<!doctype html>
-<html lang="en" data-page="${kind}">
+export const CONSOLE_DOCUMENT = `<!doctype html>
+<html lang="en">
   <head>
     <meta charset="utf-8">
     <meta name="viewport" content="width=device-width, initial-scale=1">
     <meta name="color-scheme" content="light dark">
-    <title>${title}</title>
+    <title>kvnode</title>
     <link rel="icon" href="/ui/icon.svg" type="image/svg+xml">
-    <link rel="stylesheet" href="/ui/${part}.css">
-    <script defer src="/ui/${part}.js"></script>
+    <link rel="stylesheet" href="/ui/page.css">
+    <script defer src="/ui/page.js"></script>
   </head>
   <body>
     <noscript>This page requires JavaScript. The HTTP API is described at /swagger/json.</noscript>
   </body>
 </html>
 `;
-}

@@ -2,9 +2,9 @@
 import { Confirmation } from "../confirmation.ts";
 import { frame } from "../frame.ts";
 import { Live } from "../live.ts";
+import type { Reply } from "../net/reply.ts";
+import { answerArea, button, card, failureNote, type Note } from "../old-parts.ts";
 import type { Fields, Page, PageParts } from "../page.ts";
-import { answerArea, button, card, failureNote, type Note } from "../parts.ts";
-import type { Reply } from "../reply.ts";
 import { h, type Tree } from "../tree.ts";
 import type { LabCard } from "./lab-card.ts";
 import { headlineOf } from "./lab-headline.ts";

@@ -1,7 +1,7 @@
 /** Parses the cluster's state for the faults page. */
 import type { LabView, SeenLink, SeenNode } from "../../api/lab-view.ts";
-import { type ControllerStatus, toControllerStatus } from "../controller-status.ts";
-import { type NodeStatus, toNodeStatus } from "../node-status.ts";
+import { type ControllerStatus, toControllerStatus } from "../status/controller-status.ts";
+import { type NodeStatus, toNodeStatus } from "../status/node-status.ts";
 
 export interface NodeView extends Omit<SeenNode, "status"> {
   /** Undefined if the node does not respond. */

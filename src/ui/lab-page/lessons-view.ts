@@ -1,6 +1,6 @@
 /** Renders the lessons. Their state is in lessons.ts. */
 import type { LessonRun, LessonStep, LessonView } from "../../api/lessons.ts";
-import { answerArea, button, card } from "../parts.ts";
+import { answerArea, button, card } from "../old-parts.ts";
 import { type Child, h, type TreeElement } from "../tree.ts";
 import { isUnderWay, type Lessons } from "./lessons.ts";
 

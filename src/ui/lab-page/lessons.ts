@@ -3,9 +3,9 @@
  * the page compares the two. lessons-view.ts renders them.
  */
 import type { LessonRun, LessonsAnswer, LessonView } from "../../api/lessons.ts";
+import type { Call, Reply } from "../net/reply.ts";
+import { failureNote, type Note } from "../old-parts.ts";
 import type { Fields, PageParts } from "../page.ts";
-import { failureNote, type Note } from "../parts.ts";
-import type { Call, Reply } from "../reply.ts";
 
 const NOTHING_KNOWN: LessonsAnswer = { lessons: [], refused: null, run: null, changes: 0 };
 

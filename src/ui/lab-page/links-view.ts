@@ -1,6 +1,6 @@
 /** Renders the link matrix: one clickable square for each direction between two nodes. */
 import type { SeenLink } from "../../api/lab-view.ts";
-import { card } from "../parts.ts";
+import { card } from "../old-parts.ts";
 import { h, type TreeElement } from "../tree.ts";
 import { type LabState, leaderOf, type NodeView } from "./lab-state.ts";
 

@@ -2,8 +2,8 @@
  * Renders a tile for each node with its role, its value for the selected key, and fault buttons.
  */
 import { count } from "../../base/words.ts";
-import { UNKNOWN_NODE } from "../node-status.ts";
-import { button, card, pill } from "../parts.ts";
+import { button, card, pill } from "../old-parts.ts";
+import { UNKNOWN_NODE } from "../status/node-status.ts";
 import { type Child, h, type TreeElement } from "../tree.ts";
 import { heldView } from "./held-view.ts";
 import { type LabState, leaderOf, type NodeView } from "./lab-state.ts";

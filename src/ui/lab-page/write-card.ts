@@ -1,7 +1,7 @@
 /** The card for writing a key. It also selects the key whose value each node shows. */
 import { count } from "../../base/words.ts";
+import { answerArea, card, failureNote, field, type Note, select } from "../old-parts.ts";
 import type { Fields, PageParts } from "../page.ts";
-import { answerArea, card, failureNote, field, type Note, select } from "../parts.ts";
 import { h, type Tree } from "../tree.ts";
 import type { LabCard } from "./lab-card.ts";
 import { type LabState, leaderOf, type NodeView } from "./lab-state.ts";

@@ -3,8 +3,8 @@
  * controls. It does not use the DOM; main.ts connects it to the browser.
  */
 import { count } from "../../base/words.ts";
+import { button, select } from "../old-parts.ts";
 import type { Fields } from "../page.ts";
-import { button, select } from "../parts.ts";
 import { type Child, h, type Tree, type TreeElement } from "../tree.ts";
 import { diagram } from "./diagram.ts";
 import { bugStepOf, divergenceOf } from "./divergence.ts";

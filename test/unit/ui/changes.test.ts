@@ -1,7 +1,7 @@
 /** The page's list of changes during a gap in the watch. */
 import { expect, test } from "bun:test";
 import { Changes } from "../../../src/ui/changes.ts";
-import type { StreamHandlers } from "../../../src/ui/event-stream.ts";
+import type { StreamHandlers } from "../../../src/ui/net/event-stream.ts";
 
 test("catching-up adds no row, keeps the position, and marks changes as missed", () => {
   const streams: { path: string; handlers: StreamHandlers }[] = [];

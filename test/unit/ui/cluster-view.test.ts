@@ -6,7 +6,7 @@ import {
   movingCard,
   workersCard,
 } from "../../../src/ui/cluster-view.ts";
-import { toControllerStatus } from "../../../src/ui/controller-status.ts";
+import { toControllerStatus } from "../../../src/ui/status/controller-status.ts";
 import { findAll, textOf } from "../../../src/ui/tree.ts";
 
 const NOW = Date.parse("2026-01-01T12:00:00Z");

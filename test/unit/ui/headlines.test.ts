@@ -1,9 +1,9 @@
 /** The one-line health summary of a cluster or a group. */
 import { describe, expect, test } from "bun:test";
 import { clusterHeadline } from "../../../src/ui/cluster-headline.ts";
-import { toControllerStatus } from "../../../src/ui/controller-status.ts";
 import { groupHeadline } from "../../../src/ui/group-headline.ts";
-import { toNodeStatus } from "../../../src/ui/node-status.ts";
+import { toControllerStatus } from "../../../src/ui/status/controller-status.ts";
+import { toNodeStatus } from "../../../src/ui/status/node-status.ts";
 
 const CLUSTER = { name: "kvnode", partitions: 2, replicas: 3, writeQuorum: 2 };
 

@@ -1,8 +1,8 @@
 /** The partition map: geometry, kinds of replicas, and screen reader labels. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { toControllerStatus } from "../../../src/ui/controller-status.ts";
 import { indexReplicas, layoutStrip, partitionAt, strip } from "../../../src/ui/partition-map.ts";
+import { toControllerStatus } from "../../../src/ui/status/controller-status.ts";
 import { findAll } from "../../../src/ui/tree.ts";
 
 const DESKTOP = 816;

@@ -1,5 +1,5 @@
 /** Small components that several views share. */
-import { explain, type Failure, type Reply } from "./reply.ts";
+import { explain, type Failure, type Reply } from "./net/reply.ts";
 import { type Child, h, type TreeElement } from "./tree.ts";
 
 /** Short feedback on a user action. */

@@ -5,18 +5,19 @@ import type { Ask } from "./reply.ts";
 const TIMEOUT_MS = 15_000;
 
 /** Sends a request to the page's own server. Never rejects. */
-export const ask: Ask = async ({ method = "GET", path, body }) => {
+export const ask: Ask = async ({ method = "GET", path, body, headers, signal }) => {
   const startedAt = performance.now();
   try {
     // A relative path would inherit a password from the page's URL, which `fetch` rejects.
     const response = await fetch(location.origin + path, {
       method,
       cache: "no-store",
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+      signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
       headers: {
         // Only a same-origin page can send this header; see src/http/server/cross-site.ts.
         "x-kvnode-page": "1",
         ...(body === undefined ? {} : { "content-type": "application/json" }),
+        ...headers,
       },
       ...(body === undefined ? {} : { body }),
     });

@@ -17,6 +17,9 @@ export interface Call {
   readonly path: string;
   /** The body as JSON. */
   readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Ends the request. It replaces the default timeout. */
+  readonly signal?: AbortSignal;
 }
 
 export type Ask = (call: Call) => Promise<Reply>;

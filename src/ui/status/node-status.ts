@@ -1,6 +1,6 @@
 /** Parses the `/status` of a group member or a worker for the page. */
-import { quorumRisk } from "../api/quorum-risk.ts";
-import type { StatusAnswer, WorkerStatus } from "../api/status.ts";
+import { quorumRisk } from "../../api/quorum-risk.ts";
+import type { StatusAnswer, WorkerStatus } from "../../api/status.ts";
 
 /** The fields of both kinds of node. Those that do not apply have their UNKNOWN_NODE values. */
 export interface NodeStatus

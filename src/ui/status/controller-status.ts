@@ -1,6 +1,12 @@
 /** Parses the controller's `/status` for the page: lists are sorted and times become numbers. */
-import type { ClusterIdentity } from "../api/assignment.ts";
-import type { EventView, MoveView, PartitionView, RefusalView, WorkerView } from "../api/status.ts";
+import type { ClusterIdentity } from "../../api/assignment.ts";
+import type {
+  EventView,
+  MoveView,
+  PartitionView,
+  RefusalView,
+  WorkerView,
+} from "../../api/status.ts";
 
 export interface ControllerStatus {
   readonly node: string;

@@ -1,0 +1,5 @@
+/** The browser entry point of the console. */
+import { render } from "preact";
+import { Console } from "./shell/console.tsx";
+
+render(<Console />, document.body);

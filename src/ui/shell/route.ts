@@ -1,0 +1,29 @@
+/** The console's URLs, such as `#/keys?prefix=user/`. The server never sees the fragment. */
+
+export const VIEWS = ["overview", "keys", "activity", "lab"] as const;
+
+export type ViewName = (typeof VIEWS)[number];
+
+export type RouteParameters = Readonly<Record<string, string | undefined>>;
+
+export interface Route {
+  readonly view: ViewName;
+  readonly parameters: RouteParameters;
+}
+
+/** Parses a URL fragment. One that names no view leads to `home`. */
+export function routeOf(fragment: string, home: ViewName): Route {
+  const [, name, query] = /^#\/(\w+)(?:\?(.*))?$/.exec(fragment) ?? [];
+  const view = VIEWS.find((one) => one === name) ?? home;
+  return { view, parameters: Object.fromEntries(new URLSearchParams(query)) };
+}
+
+/** The link to a view. Undefined parameters are left out. */
+export function hrefOf(view: ViewName, parameters: RouteParameters = {}): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(parameters)) {
+    if (value !== undefined) query.set(name, value);
+  }
+  const text = String(query).replaceAll("%2F", "/").replaceAll("%3A", ":");
+  return text === "" ? `#/${view}` : `#/${view}?${text}`;
+}
