@@ -30,6 +30,7 @@ export function addBackup(program: Command): void {
 
 async function backup(file: string, options: ClientOptions & StaleOptions): Promise<void> {
   const client = clientOf(options);
+  await client.connect();
   const check = new BackupCheck(`The backup of ${client.url}`);
   await saveAs(file, downloadBackup(client, check, options));
   const { entries } = check.end();

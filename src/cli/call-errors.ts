@@ -1,21 +1,36 @@
 /** The kinds of request failure that commands handle differently. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
 
-/** The connection failed, so nothing was sent. */
-export class NeverSentError extends CommandError {
-  constructor(message: string) {
+/** No kvnode responded, and the request changed nothing. */
+export class UnreachableError extends CommandError {
+  /** A few words, for a message that lists several nodes. */
+  readonly reason: string;
+
+  constructor(message: string, reason: string) {
     super(message, EXIT.unreachable);
+    this.reason = reason;
+  }
+}
+
+/** The connection failed, so nothing was sent. */
+export class NeverSentError extends UnreachableError {
+  constructor(message: string, reason = "can't connect") {
+    super(message, reason);
   }
 }
 
 /** The host name does not resolve here, though it may on the nodes' own network. */
-export class UnknownHostError extends NeverSentError {}
+export class UnknownHostError extends NeverSentError {
+  constructor(message: string) {
+    super(message, "no such host");
+  }
+}
 
 /** TLS failed: a certificate was rejected, or only one side uses TLS. */
 export class UntrustedError extends NeverSentError {
   /** `why` is a clause that completes the message. */
   constructor(why: string) {
-    super(`The request was not sent because ${why}.`);
+    super(`The request was not sent because ${why}.`, why);
   }
 }
 

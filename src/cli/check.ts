@@ -70,15 +70,16 @@ export function addCheck(program: Command): void {
 
 async function check(options: CheckOptions): Promise<void> {
   const startedAtMs = performance.now();
-  const find = () => findPartitioned(clientOf(options));
+  const client = clientOf(options, { acceptsController: true });
+  const find = () => findPartitioned(client);
   const cluster = await pollUntil(options.wait, find, () => true);
   const wait = Math.max(0, options.wait - (performance.now() - startedAtMs));
-  if (cluster === undefined) return checkGroup({ ...options, wait });
+  if (cluster === undefined) return checkGroup(client, { ...options, wait });
   return checkCluster(cluster, { waitMs: wait, json: options.json ?? false });
 }
 
-async function checkGroup(options: CheckOptions): Promise<void> {
-  const nodes = await pollUntil(options.wait, () => fetchDigests(options), hasConverged);
+async function checkGroup(client: NodeClient, options: CheckOptions): Promise<void> {
+  const nodes = await pollUntil(options.wait, () => fetchDigests(client), hasConverged);
   const silent = nodes.filter(({ digest }) => digest === undefined);
   const equal = areEqual(nodes);
   const differences: AllDifferences = equal ? new Map() : await compareAll(nodes);
@@ -103,9 +104,9 @@ async function checkGroup(options: CheckOptions): Promise<void> {
   }
 }
 
-async function fetchDigests(options: CheckOptions): Promise<readonly Digested[]> {
-  const group = await findGroup(options.node, options.timeout);
-  return Promise.all(group.members.map((member) => digestOf(member, group, clientOf(options))));
+async function fetchDigests(client: NodeClient): Promise<readonly Digested[]> {
+  const group = await findGroup(client);
+  return Promise.all(group.members.map((member) => digestOf(member, group, client)));
 }
 
 /** Whether waiting longer is pointless. A host name that does not resolve will not start to. */

@@ -1,16 +1,19 @@
 /** The options shared by all commands that connect to a node. */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
-import { EXIT_HELP } from "../base/exit-code.ts";
+import { CommandError, EXIT, EXIT_HELP } from "../base/exit-code.ts";
 import { cleanValue, suspiciousCharacterHint } from "../config/clean-value.ts";
 import { NotAllowed, parseTimeout, parseWhole } from "../config/setting.ts";
 import { addTlsOptions, readTls, readToken, type TlsFlags } from "./access/credentials.ts";
 import { ClientTransport, useTransport } from "./access/transport.ts";
+import type { ChoiceOptions } from "./choose-node.ts";
 import { NodeClient } from "./node-client.ts";
-import { DEFAULT_NODE, parseNode, refuseEndpointUrl } from "./node-url.ts";
+import { NodeListClient } from "./node-list-client.ts";
+import { DEFAULT_NODE, parseNodes, refuseEndpointUrl } from "./node-url.ts";
 
 export interface ClientOptions extends TlsFlags {
-  readonly node: string;
+  /** At least one URL. Use `clientOf`, which chooses among them. */
+  readonly node: readonly string[];
   readonly timeout: number;
   readonly json?: boolean;
 }
@@ -34,12 +37,14 @@ export function addNodeOptions(
   timeoutMs = 10_000,
   defaultNode = DEFAULT_NODE,
 ): Command {
-  command.addOption(nodeOption().default(defaultNode)).addOption(timeoutOption(timeoutMs));
+  command.addOption(nodeOption(defaultNode)).addOption(timeoutOption(timeoutMs));
   return addTlsOptions(command).hook("preAction", () => {
     const options = command.opts<ClientOptions>();
     const [token, tls] = [readToken(process.env), readTls(options, process.env)];
-    useTransport(new ClientTransport({ node: options.node, token, tls }));
-    return refuseEndpointUrl(options.node, options.timeout);
+    useTransport(new ClientTransport({ nodes: options.node, token, tls }));
+    // Several nodes are checked when one of them is chosen.
+    const [node = "", ...others] = options.node;
+    return others.length === 0 ? refuseEndpointUrl(node, options.timeout) : undefined;
   });
 }
 
@@ -49,17 +54,35 @@ export function addExamples(command: Command, examples: readonly string[]): Comm
 }
 
 /** Returns a client for --node and --timeout. */
-export function clientOf(options: ClientOptions): NodeClient {
-  return new NodeClient(options.node, options.timeout);
+export function clientOf({ node, timeout }: ClientOptions, choice?: ChoiceOptions): NodeClient {
+  if (node.length > 1) return new NodeListClient(node, timeout, choice);
+  return new NodeClient(node[0] ?? DEFAULT_NODE, timeout);
 }
 
-/** The --node option. */
-export function nodeOption(): Option {
+/**
+ * Returns a client for a command that acts on one particular node, and refuses to guess it.
+ * `purpose` completes "Select the node ...".
+ */
+export function clientOfOneNode(options: ClientOptions, purpose: string): NodeClient {
+  if (options.node.length === 1) return clientOf(options);
+  throw new CommandError(
+    `Select the node ${purpose} with a single --node URL; ${options.node.length} were given ` +
+      `(${options.node.join(", ")}).`,
+    EXIT.usage,
+  );
+}
+
+/** The --node option. It may be repeated, and then replaces KVNODE_URL like a single one. */
+export function nodeOption(defaultNode?: string): Option {
   // Treat an empty value as unset: Compose files and scripts pass unset variables on that way.
   if (process.env.KVNODE_URL?.trim() === "") delete process.env.KVNODE_URL;
-  return new Option("--node <url>", "the node to connect to")
+  const byDefault = defaultNode === undefined ? undefined : [defaultNode];
+  return new Option("--node <url>", "the node to connect to, or several, separated by commas")
     .env("KVNODE_URL")
-    .argParser(asOption(parseNode));
+    .default(byDefault, JSON.stringify(defaultNode))
+    .argParser((typed: string, earlier: readonly string[] = []) => {
+      return [...new Set([...(earlier === byDefault ? [] : earlier), ...asOption(parseNodes)(typed)])];
+    });
 }
 
 /** The --timeout option, which applies to each request. */

@@ -3,8 +3,8 @@
 import type { Command } from "commander";
 import type { ControllerStatus } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { addClientOptions, type ClientOptions } from "./client-options.ts";
-import { NodeClient, refusal } from "./node-client.ts";
+import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { type NodeClient, refusal } from "./node-client.ts";
 import { count, printJson, printLine, printNote } from "./output.ts";
 import { findPartitioned, readCluster } from "./partitioned/cluster-status.ts";
 
@@ -39,12 +39,12 @@ export function addDrain(program: Command): void {
 }
 
 async function drain(worker: string, options: DrainOptions): Promise<void> {
-  const entryNode = new NodeClient(options.node, options.timeout);
+  const entryNode = clientOf(options, { acceptsController: true });
   const cluster = await findPartitioned(entryNode);
   // The first port of `kvnode cluster --auto-failover` emulates a controller for its group.
   if (cluster === undefined && !("workers" in (await entryNode.get("/status?data=false")))) {
     throw new CommandError(
-      `${options.node} belongs to a leader/follower group, which cannot be drained: set ` +
+      `${entryNode.url} belongs to a leader/follower group, which cannot be drained: set ` +
         "--node to the controller of a partitioned cluster.",
       EXIT.usage,
     );

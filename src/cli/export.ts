@@ -72,6 +72,7 @@ async function readAll(
   client: NodeClient,
   options: ExportOptions,
 ): Promise<readonly StoredEntry[]> {
+  await client.connect();
   const check = new BackupCheck(`The response of ${client.url}`);
   const entries = new Map<string, BackupEntry>();
   for await (const line of linesOf(downloadBackup(client, check, options))) {

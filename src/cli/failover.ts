@@ -40,13 +40,17 @@ export async function retry<T>(
   }
 }
 
-/** Adds the other nodes of the client's group or cluster. Does nothing if it cannot list them. */
+/**
+ * Adds the responding nodes of the client's group or cluster, if it can list them, and then the
+ * rest of --node, which may be down.
+ */
 export async function discoverNodes(nodes: NodeOrder, client: NodeClient): Promise<void> {
   try {
-    for (const url of await peersOf(client.within(DISCOVER_MS))) nodes.add(url);
+    for (const url of await peersOf(client.at(client.url).within(DISCOVER_MS))) nodes.add(url);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
   }
+  for (const url of client.urls) nodes.add(url);
 }
 
 /** Only nodes that respond now: from here, any other address might lead to an unrelated node. */
@@ -56,6 +60,6 @@ async function peersOf(client: NodeClient): Promise<readonly string[]> {
     const workers = await reachWorkers(cluster.controller, cluster.status.workers);
     return [...workers.values()].map(({ url }) => url);
   }
-  const { members } = await findGroup(client.url, client.timeoutMs);
+  const { members } = await findGroup(client);
   return members.filter(({ status }) => status !== undefined).map(({ url }) => url);
 }

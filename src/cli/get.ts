@@ -51,11 +51,12 @@ export function addGet(program: Command): void {
 async function get(key: string, options: GetOptions): Promise<void> {
   const { level } = options;
   const path = withQuery(pathOfKey(key), level === undefined ? {} : { level });
-  const reply = await requestAtLeader(clientOf(options), { path });
+  const client = clientOf(options);
+  const reply = await requestAtLeader(client, { path });
   onClosedOutput("fail");
   if (options.json) printLine(reply.text.trim());
   if (reply.status === 404 && reply.body.error === "not_found") {
-    throw new CommandError(`There is no key ${showKey(key)} at ${options.node}.`, EXIT.no);
+    throw new CommandError(`There is no key ${showKey(key)} at ${client.url}.`, EXIT.no);
   }
   if (!reply.ok) throw refusal(reply);
   if (options.json) return;

@@ -4,7 +4,7 @@ import type { FollowerStatus, StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { isLoopback } from "../base/loopback.ts";
 import { LoadingError, UnknownHostError } from "./call-errors.ts";
-import { NodeClient } from "./node-client.ts";
+import type { NodeClient } from "./node-client.ts";
 import { reachNode } from "./reach.ts";
 
 /** A node of the group, with its own status and the leader's view of it. */
@@ -50,9 +50,9 @@ export interface Group {
 const MEMBERS_MAX = 64;
 
 /** Throws CommandError only if the first node does not respond. */
-export async function findGroup(node: string, timeoutMs: number): Promise<Group> {
-  const client = new NodeClient(node, timeoutMs);
-  const entryNode = toMember(node, client, await client.get("/status?data=false"));
+export async function findGroup(client: NodeClient): Promise<Group> {
+  const status = await client.get("/status?data=false");
+  const entryNode = toMember(client.url, client, status);
   const members = withoutRemoved(await queryAll(entryNode, client));
   const leader = leaderOf(members);
   const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));

@@ -1,6 +1,6 @@
 /** `kvnode health`: a health check for containers, so that the image does not need curl. */
 import type { Command } from "commander";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
 import { withHttps } from "../base/loopback.ts";
 import { readSettings } from "../config/read-settings.ts";
 import {
@@ -15,10 +15,10 @@ import { ClientTransport, useTransport } from "./access/transport.ts";
 import { exampleHelp, nodeOption, timeoutOption } from "./client-options.ts";
 import { NodeClient } from "./node-client.ts";
 import { refuseEndpointUrl } from "./node-url.ts";
-import { printJson, printLine } from "./output.ts";
+import { printJson, printLine, printNote } from "./output.ts";
 
 interface HealthOptions extends TlsFlags {
-  readonly node?: string;
+  readonly node?: readonly string[];
   readonly ready?: boolean;
   readonly timeout: number;
   readonly json?: boolean;
@@ -32,7 +32,8 @@ export function addHealth(program: Command): void {
     .description(
       "Checks whether a node is alive or, with --ready, whether it can serve requests. " +
         "Without --node, it checks the local node given by the PORT and HOST environment " +
-        "variables, as in a container, and uses TLS if TLS_CERT is set.",
+        "variables, as in a container, and uses TLS if TLS_CERT is set. With several " +
+        "nodes, it checks each one and succeeds only if all do.",
     )
     .addOption(nodeOption())
     .option("--ready", "check readiness: a leader has enough followers, or a follower is synced")
@@ -49,32 +50,47 @@ export function addHealth(program: Command): void {
   addTlsOptions(command);
 }
 
+/** What a check of one node found. */
+interface Finding {
+  readonly url: string;
+  readonly ok: boolean;
+  readonly sentence: string;
+  /** The node's response, if there was one. */
+  readonly json: string;
+}
+
 async function health(options: HealthOptions): Promise<void> {
-  const node = options.node ?? ownNode(process.env);
+  const nodes = options.node ?? [ownNode(process.env)];
   const tls = (options.node === undefined ? ownTls : readTls)(options, process.env);
   // Nodes need no token for this, but a proxy in front of a remote node might.
   const token = options.node === undefined ? undefined : readToken(process.env);
-  useTransport(new ClientTransport({ node, token, tls }));
-  const client = new NodeClient(node, options.timeout);
-  const path = options.ready ? "/ready" : "/health";
+  useTransport(new ClientTransport({ nodes, token, tls }));
+  const findings = await Promise.all(nodes.map((node) => checkNode(node, options)));
+  for (const { url, ok, sentence, json } of findings) {
+    if (!options.json) {
+      if (ok) printLine(sentence);
+    } else if (nodes.length === 1) printLine(json);
+    else printJson({ url, ...JSON.parse(json) });
+  }
+  const failed = findings.filter(({ ok }) => !ok);
+  for (const { sentence } of failed) printNote(`kvnode: ${sentence}`);
+  // An unreachable node is unhealthy too. Docker expects exit code 1 for that and reserves 2.
+  if (failed.length > 0) throw new CommandEnd(EXIT.no);
+}
+
+async function checkNode(url: string, { ready, timeout }: HealthOptions): Promise<Finding> {
+  const state = ready ? "ready" : "healthy";
   try {
-    await refuseEndpointUrl(node, options.timeout);
-    const { ok, body, text } = await client.request({ path });
-    if (options.json) printLine(text.trim());
-    if (!ok) {
-      const reason = body.reason ?? body.message ?? "no reason given";
-      throw new CommandError(
-        `${node} is not ${options.ready ? "ready" : "healthy"}: ${reason}`,
-        EXIT.no,
-      );
-    }
-    const loading = body.loading === true ? " and is loading its data" : "";
-    if (!options.json) printLine(`${node} is ${options.ready ? "ready" : "healthy"}${loading}`);
+    await refuseEndpointUrl(url, timeout);
+    const path = ready ? "/ready" : "/health";
+    const { ok, body, text } = await new NodeClient(url, timeout).request({ path });
+    const sentence = ok
+      ? `${url} is ${state}${body.loading === true ? " and is loading its data" : ""}`
+      : `${url} is not ${state}: ${body.reason ?? body.message ?? "no reason given"}`;
+    return { url, ok, sentence, json: text.trim() };
   } catch (error) {
-    // An unreachable node is unhealthy too. Docker expects exit code 1 for that and reserves 2.
     if (!(error instanceof CommandError)) throw error;
-    if (options.json && error.exitCode !== EXIT.no) printJson({ error: "unreachable" });
-    throw new CommandError(error.message, EXIT.no);
+    return { url, ok: false, sentence: error.message, json: '{"error":"unreachable"}' };
   }
 }
 

@@ -129,6 +129,10 @@ async function waitFor(
 ): Promise<HeldLock | undefined> {
   const { ttl: ttlMs, wait = Number.POSITIVE_INFINITY } = options;
   const client = clientOf(options);
+  await client.connect(signal).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+  });
+  if (signal.aborted) return undefined;
   const nodes = new NodeOrder([client.url]);
   const holder = `${hostname()} (process ${process.pid})`;
   const waitMs = wait === false ? 0 : wait;

@@ -9,6 +9,7 @@ import {
   LoadingError,
   NeverSentError,
   UnknownHostError,
+  UnreachableError,
 } from "./call-errors.ts";
 
 /** A node's response, successful or not. */
@@ -38,13 +39,26 @@ const POLL_MS = 100;
 
 /** A client of the node at `url`; every request ends within `timeoutMs`. */
 export class NodeClient {
-  readonly url: string;
+  readonly #url: string;
   readonly timeoutMs: number;
 
   constructor(url: string, timeoutMs: number) {
-    this.url = url;
+    this.#url = url;
     this.timeoutMs = timeoutMs;
   }
+
+  /** The node in use. If there are several, it is only meaningful after a request or `connect`. */
+  get url(): string {
+    return this.#url;
+  }
+
+  /** Every node that this client may use. */
+  get urls(): readonly string[] {
+    return [this.#url];
+  }
+
+  /** Chooses the node to use, if there are several. Throws CommandError if none responds. */
+  async connect(_signal?: AbortSignal): Promise<void> {}
 
   /** Returns a client for another node, with the same timeout. */
   at(url: string): NodeClient {
@@ -106,9 +120,9 @@ export class NodeClient {
     // A 304 Not Modified response has no body.
     const body = status === 304 ? {} : parseObject(text);
     if (body !== undefined) return { status, ok, text, body };
-    throw new CommandError(
+    throw new UnreachableError(
       `The server at ${this.url} is not a kvnode (HTTP ${status}): check the address.`,
-      EXIT.unreachable,
+      `not a kvnode, HTTP ${status}`,
     );
   }
 
@@ -136,10 +150,11 @@ export class NodeClient {
       );
     }
     const late = name === "TimeoutError";
-    const what = late
-      ? `${this.url} did not respond within ${this.timeoutMs} ms`
-      : `${this.url} closed the connection without responding`;
-    if (!write) return new CommandError(`${what}.`, EXIT.unreachable);
+    const reason = late
+      ? `did not respond within ${this.timeoutMs} ms`
+      : "closed the connection without responding";
+    const what = `${this.url} ${reason}`;
+    if (!write) return new UnreachableError(`${what}.`, reason);
     return new CommandError(
       `${what}; the write may or may not have been applied: read the key to check.`,
       EXIT.indeterminate,

@@ -1,4 +1,4 @@
-/** Parses and checks the URL given by --node. */
+/** Parses and checks the URLs given by --node. */
 
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { whyNoAddress } from "../config/address.ts";
@@ -19,6 +19,22 @@ export function parseNode(typed: string): string {
     throw new NotAllowed(`expected a node's URL, such as ${DEFAULT_NODE}${reason}`);
   }
   return (url.origin + url.pathname).replace(/\/+$/, "");
+}
+
+/** Parses a comma-separated list of what `parseNode` accepts. */
+export function parseNodes(typed: string): readonly string[] {
+  const parts = typed.split(",").map((part) => part.trim());
+  const given = parts.filter((part) => part !== "");
+  if (given.length < 2) return [parseNode(given[0] ?? typed)];
+  return given.map((part, index) => {
+    try {
+      return parseNode(part);
+    } catch (error) {
+      if (!(error instanceof NotAllowed)) throw error;
+      // The position identifies the address without repeating a password in it.
+      throw new NotAllowed(`in address ${index + 1}: ${error.message}`);
+    }
+  });
 }
 
 /**

@@ -4,9 +4,10 @@ import type { Command } from "commander";
 import { votingFollowers } from "../api/quorum-risk.ts";
 import type { StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { quorumCommand } from "./advised-commands.ts";
-import { addClientOptions, type ClientOptions } from "./client-options.ts";
-import { NodeClient, pollUntil, type Reply, refusal } from "./node-client.ts";
+import type { TlsFlags } from "./access/credentials.ts";
+import { quorumCommand, type Target } from "./advised-commands.ts";
+import { addClientOptions, type ClientOptions, clientOfOneNode } from "./client-options.ts";
+import { type NodeClient, pollUntil, type Reply, refusal } from "./node-client.ts";
 import { colors, printJson, printLine, printNote } from "./output.ts";
 
 interface PromoteOptions extends ClientOptions {
@@ -37,7 +38,7 @@ export function addPromote(program: Command): void {
         "newest state, and becomes leader in a new epoch. If too few nodes respond for that " +
         "to be safe, nothing changes and the command lists the missing nodes. It also reports " +
         "if the new leader cannot accept writes yet. A former leader that comes back becomes " +
-        "a follower automatically.",
+        "a follower automatically. --node must name exactly one node.",
     )
     .option(
       "--force-unclean",
@@ -55,13 +56,14 @@ export function addPromote(program: Command): void {
 }
 
 async function promote(options: PromoteOptions): Promise<void> {
+  const client = clientOfOneNode(options, "to promote");
   const force = options.forceUnclean ?? false;
   if (force) printNote(WARNING, colors.yellow);
-  const newLeader = await runElection(options, force);
-  const { ready, reason, advice } = await waitUntilReady(options);
+  const newLeader = await runElection(client, options, force);
+  const { ready, reason, advice } = await waitUntilReady(client.within(STATUS_TIMEOUT_MS), options);
   if (options.json) return printJson({ ...newLeader, ready, reason });
   const { node, leader, epoch } = newLeader;
-  printLine(`${node} (${leader ?? options.node}) is the leader in epoch ${epoch}.`);
+  printLine(`${node} (${leader ?? client.url}) is the leader in epoch ${epoch}.`);
   if (!ready) printNote(`It can't accept writes yet: ${reason}${advice}`, colors.yellow);
 }
 
@@ -77,14 +79,14 @@ interface Readiness {
  * Waits for the followers to connect to the new leader. Any that are still missing afterwards need
  * the operator's attention.
  */
-async function waitUntilReady(options: PromoteOptions): Promise<Readiness> {
-  const client = new NodeClient(options.node, STATUS_TIMEOUT_MS);
+async function waitUntilReady(client: NodeClient, flags: TlsFlags): Promise<Readiness> {
+  const target = { ...flags, node: client.url };
   const poll = async (): Promise<Readiness> => {
     try {
       const status = (await client.get("/status?data=false")) as unknown as StatusAnswer;
       // Older nodes do not report `ready`.
       if (status.ready !== false) return { ready: true, reason: null, advice: "" };
-      return { ready: false, reason: status.reason ?? null, advice: lowerQuorum(options, status) };
+      return { ready: false, reason: status.reason ?? null, advice: lowerQuorum(target, status) };
     } catch (error) {
       // The election succeeded, whatever has happened to the node since.
       if (!(error instanceof CommandError)) throw error;
@@ -98,19 +100,19 @@ async function waitUntilReady(options: PromoteOptions): Promise<Readiness> {
  * Advice for permanently lost followers. It includes `force`, because lowering the quorum would
  * otherwise be refused too.
  */
-function lowerQuorum(options: PromoteOptions, status: StatusAnswer): string {
+function lowerQuorum(target: Target, status: StatusAnswer): string {
   const { writeQuorum } = status;
   const connectedCount = votingFollowers(status).filter(({ connected }) => connected).length;
   if (writeQuorum === null || connectedCount >= writeQuorum) return "";
-  const command = quorumCommand(options, connectedCount, true);
+  const command = quorumCommand(target, connectedCount, true);
   return ` If they are permanently lost, lower the write quorum to ${connectedCount}: ${command}`;
 }
 
-async function runElection(options: PromoteOptions, force: boolean): Promise<NewLeader> {
+async function runElection(client: NodeClient, options: PromoteOptions, force: boolean): Promise<NewLeader> {
   const deadlineMs = performance.now() + options.timeout;
   let reply: Reply;
   try {
-    reply = await new NodeClient(options.node, options.timeout).request({
+    reply = await client.request({
       method: "POST",
       path: "/admin/promote",
       body: JSON.stringify({ force }),
@@ -118,17 +120,17 @@ async function runElection(options: PromoteOptions, force: boolean): Promise<New
   } catch (error) {
     // Only the response was lost. The node's status shows whether the election succeeded.
     if (!(error instanceof CommandError) || error.exitCode !== EXIT.indeterminate) throw error;
-    return waitUntilItLeads(options.node, deadlineMs);
+    return waitUntilItLeads(client, deadlineMs);
   }
   if (reply.ok) return reply.body as unknown as NewLeader;
   if (options.json) printLine(reply.text.trim());
   throw refusal(reply);
 }
 
-async function waitUntilItLeads(node: string, deadlineMs: number): Promise<NewLeader> {
+async function waitUntilItLeads(node: NodeClient, deadlineMs: number): Promise<NewLeader> {
   do {
     const leftMs = Math.max(POLL_MS, deadlineMs - performance.now());
-    const client = new NodeClient(node, Math.min(STATUS_TIMEOUT_MS, leftMs));
+    const client = node.within(Math.min(STATUS_TIMEOUT_MS, leftMs));
     try {
       const now = (await client.get("/status?data=false")) as unknown as NewLeader;
       if (now.role === "leader") {
@@ -140,7 +142,7 @@ async function waitUntilItLeads(node: string, deadlineMs: number): Promise<NewLe
     await Bun.sleep(POLL_MS);
   } while (performance.now() < deadlineMs);
   throw new CommandError(
-    `${node} did not become leader in time, but may still be trying: see kvnode status.`,
+    `${node.url} did not become leader in time, but may still be trying: see kvnode status.`,
     EXIT.indeterminate,
   );
 }

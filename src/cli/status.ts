@@ -39,9 +39,10 @@ export function addStatus(program: Command): void {
 }
 
 async function status(options: StatusOptions): Promise<void> {
-  const cluster = await findPartitioned(clientOf(options));
+  const client = clientOf(options, { acceptsController: true });
+  const cluster = await findPartitioned(client);
   if (cluster === undefined)
-    return showGroup(await findGroup(options.node, options.timeout), options);
+    return showGroup(await findGroup(client), options);
   const { partitions: all = false, json = false } = options;
   showCluster(cluster, await workerReports(cluster), { all, json });
 }

@@ -17,8 +17,8 @@ export interface Transport {
 }
 
 export interface ClientIdentity {
-  /** The URL of the node that the user specified. */
-  readonly node?: string;
+  /** The URLs of the nodes that the user specified. */
+  readonly nodes?: readonly string[];
   readonly token?: string | undefined;
   readonly tls?: BunFetchRequestInitTLS;
 }
@@ -38,9 +38,9 @@ export class ClientTransport implements Transport {
   }
 
   async send(url: string, call: Call): Promise<Response> {
-    const { node = "", token, tls } = this.#identity;
+    const { nodes = [], token, tls } = this.#identity;
     const { origin } = new URL(url);
-    if (token !== undefined && isHttps(node) && !isHttps(url)) {
+    if (token !== undefined && nodes.some(isHttps) && !isHttps(url)) {
       throw new UntrustedError(
         `${origin} uses plain HTTP, but the token is meant for HTTPS: enable TLS on that ` +
           "node, or select it explicitly with --node URL",

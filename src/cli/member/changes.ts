@@ -57,7 +57,7 @@ async function join(client: MemberClient, url: string, options: AddOptions): Pro
   const { readOnly = false, wait: waitMs } = options;
   const change = await client.add(url, readOnly);
   const address = change.address ?? url;
-  const cancel = memberRemoveCommand(options, address);
+  const cancel = memberRemoveCommand({ ...options, node: options.node.join(",") }, address);
   const advice = `repeat this command to keep waiting, or cancel with ${cancel}`;
   if (change.changed) printNote(`${address} has joined and is copying the data.`);
   return { ...change, ...(await awaitCatchUp(client, { address, waitMs, advice })) };

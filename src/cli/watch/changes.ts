@@ -41,6 +41,7 @@ const BACKOFF = { minMs: 250, maxMs: 250 };
 export async function* watchChanges({ client, prefix, state }: Watched): AsyncGenerator<Change> {
   const after = state ? undefined : "now";
   let inGap = true;
+  await client.connect();
   yield marker("catching-up");
   for await (const event of followWatch(sourceOf(client, prefix), { after })) {
     if (event.event === "caught-up" && !inGap) continue;

@@ -63,7 +63,7 @@ export async function findNodes(asked: NodeClient): Promise<TestedNodes> {
     });
     return new TestedNodes(workers, { controller });
   }
-  const { members, leader } = await findGroup(asked.url, asked.timeoutMs);
+  const { members, leader } = await findGroup(asked);
   const answering = members.filter(({ status }) => status !== undefined);
   const nodes = answering.map((member) => {
     return { id: nameOf(member), address: member.address, client: asked.at(member.url) };

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { requestAtLeader } from "../../../src/cli/at-leader.ts";
 import { findGroup, type Group } from "../../../src/cli/group.ts";
 import { NodeClient } from "../../../src/cli/node-client.ts";
+import { NodeClient } from "../../../src/cli/node-client.ts";
 import { candidateUrls } from "../../../src/cli/reach.ts";
 import { type ScriptedNode, startScriptedNode, statusOf } from "../../support/scripted-node.ts";
 
@@ -34,7 +35,7 @@ describe("a group", () => {
     const nodes = ["a", "b", "c"].map((name) => node({ node: name }));
     introduce(nodes);
     for (const { url } of nodes) {
-      const group = await findGroup(url, 1_000);
+      const group = await findGroup(new NodeClient(url, 1_000));
       expect(urls(group)).toEqual(nodes.map((each) => each.url));
       expect(group).toMatchObject({ leader: undefined, reportedLeader: null });
     }
@@ -44,7 +45,7 @@ describe("a group", () => {
     const gone = "http://127.0.0.1:1";
     const far = node({ node: "far", members: [gone] });
     const near = node({ node: "near", leader: far.url });
-    const group = await findGroup(near.url, 1_000);
+    const group = await findGroup(new NodeClient(near.url, 1_000));
     expect(urls(group)).toEqual([near.url, far.url, gone]);
     expect(group.members[2]).toMatchObject({ status: undefined });
     expect(group.members[2]?.problem).toContain("Can't connect to");
@@ -57,7 +58,7 @@ describe("a group", () => {
     const view = { node: "third", address: third.url, connected: true, synced: true };
     now.status.followers = [view];
     introduce([old, now, third]);
-    const group = await findGroup(third.url, 1_000);
+    const group = await findGroup(new NodeClient(third.url, 1_000));
     expect(group.leader?.url).toBe(now.url);
     expect(group.reportedLeader).toBe(old.url);
     expect(urls(group)).toEqual([now.url, old.url, third.url]);
@@ -68,7 +69,7 @@ describe("a group", () => {
     const leader = node({ node: "leader", role: "leader" });
     introduce([leader]);
     leader.status.leader = leader.url;
-    const group = await findGroup(leader.url.replace("127.0.0.1", "localhost"), 1_000);
+    const group = await findGroup(new NodeClient(leader.url.replace("127.0.0.1", "localhost"), 1_000));
     expect(group.members).toHaveLength(1);
     expect(group.members[0]).toMatchObject({
       address: leader.url,
@@ -84,7 +85,7 @@ describe("a group", () => {
     leader.status.address = address;
     leader.status.members = [address, follower.url, lost];
     follower.status.leader = address;
-    const group = await findGroup(follower.url, 1_000);
+    const group = await findGroup(new NodeClient(follower.url, 1_000));
     expect(urls(group)).toEqual([leader.url, follower.url, lost]);
     expect(group.leader).toMatchObject({ address });
     expect(group.members[2]).toMatchObject({ status: undefined, isHostUnknown: true });
@@ -94,7 +95,7 @@ describe("a group", () => {
     const view = { node: "f1", address: "http://f1.invalid:1", connected: true, synced: true };
     const leader = node({ node: "leader", role: "leader", followers: [view] });
     const follower = node({ node: "f1", leader: leader.url });
-    const group = await findGroup(follower.url, 1_000);
+    const group = await findGroup(new NodeClient(follower.url, 1_000));
     expect(group.members.map(({ address }) => address)).toEqual([leader.url, view.address]);
   });
 
@@ -104,13 +105,13 @@ describe("a group", () => {
       Response.json(statusOf({ members: [`http://127.0.0.1:${next++}`] })),
     );
     running.push(endless);
-    expect((await findGroup(endless.url, 200)).members.length).toBeLessThan(100);
+    expect((await findGroup(new NodeClient(endless.url, 200))).members.length).toBeLessThan(100);
   });
 
   test("is not read from a server that is not a kvnode", async () => {
     const stranger = startScriptedNode(() => Response.json({ role: "boss" }));
     running.push(stranger);
-    await expect(findGroup(stranger.url, 1_000)).rejects.toThrow("not a compatible kvnode");
+    await expect(findGroup(new NodeClient(stranger.url, 1_000))).rejects.toThrow("not a compatible kvnode");
   });
 });
 
