@@ -31,8 +31,8 @@ export async function chooseNode(
   const ranks = new Map<NodeClient, number>();
   const waited = new Set<string>();
   const decide = () => {
-    const least = Math.min(...ranks.values());
-    const best = nodes.find((node) => ranks.get(node) === least);
+    const least = [...ranks.values()].sort()[0];
+    const best = nodes.find((node) => ranks.has(node) && ranks.get(node) === least);
     const isReady = least === RANK.ready;
     const rivals = isReady ? nodes.slice(0, nodes.indexOf(best as NodeClient)) : nodes;
     const isLate = best !== undefined && waited.has(isReady ? "ready" : "unready");

@@ -81,7 +81,9 @@ export function nodeOption(defaultNode?: string): Option {
     .env("KVNODE_URL")
     .default(byDefault, JSON.stringify(defaultNode))
     .argParser((typed: string, earlier: readonly string[] = []) => {
-      return [...new Set([...(earlier === byDefault ? [] : earlier), ...asOption(parseNodes)(typed)])];
+      return [
+        ...new Set([...(earlier === byDefault ? [] : earlier), ...asOption(parseNodes)(typed)]),
+      ];
     });
 }
 

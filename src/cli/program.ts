@@ -14,6 +14,7 @@ import { addBackup } from "./backup.ts";
 import { addBatch } from "./batch.ts";
 import { addCertificates } from "./certificates.ts";
 import { addCheck } from "./check.ts";
+import { addCompletion } from "./completion.ts";
 import { addDelete } from "./delete.ts";
 import { addDrain } from "./drain.ts";
 import { addExport } from "./export.ts";
@@ -92,6 +93,7 @@ export function createProgram(parts: ProgramParts): Command {
   addHealth(program);
   addToken(program);
   addCertificates(program);
+  addCompletion(program);
   addRolesToHelp(program);
   return program;
 }

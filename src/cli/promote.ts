@@ -108,7 +108,11 @@ function lowerQuorum(target: Target, status: StatusAnswer): string {
   return ` If they are permanently lost, lower the write quorum to ${connectedCount}: ${command}`;
 }
 
-async function runElection(client: NodeClient, options: PromoteOptions, force: boolean): Promise<NewLeader> {
+async function runElection(
+  client: NodeClient,
+  options: PromoteOptions,
+  force: boolean,
+): Promise<NewLeader> {
   const deadlineMs = performance.now() + options.timeout;
   let reply: Reply;
   try {

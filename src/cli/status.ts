@@ -41,8 +41,7 @@ export function addStatus(program: Command): void {
 async function status(options: StatusOptions): Promise<void> {
   const client = clientOf(options, { acceptsController: true });
   const cluster = await findPartitioned(client);
-  if (cluster === undefined)
-    return showGroup(await findGroup(client), options);
+  if (cluster === undefined) return showGroup(await findGroup(client), options);
   const { partitions: all = false, json = false } = options;
   showCluster(cluster, await workerReports(cluster), { all, json });
 }

@@ -29,13 +29,16 @@ export function quoteGiven(text: string): string {
   });
 }
 
-/** Parses one of the given words, ignoring case. */
-export function parseChoice<const T extends string>(choices: readonly T[]): (text: string) => T {
-  return (text) => {
+/** Parses one of the given words, ignoring case. The parser lists them, for tab completion. */
+export function parseChoice<const T extends string>(
+  choices: readonly T[],
+): ((text: string) => T) & { readonly choices: readonly T[] } {
+  const parse = (text: string) => {
     const found = choices.find((choice) => choice === text.toLowerCase());
     if (found === undefined) throw new NotAllowed(`expected one of ${choices.join(", ")}`);
     return found;
   };
+  return Object.assign(parse, { choices });
 }
 
 /** Parses a decimal whole number from `least` to `most`. */

@@ -99,7 +99,9 @@ export function addProve(program: Command): void {
 
 async function prove(options: ProveOptions): Promise<void> {
   const injector = await injectorFor(options);
-  const nodes = await findNodes(clientOf(options, { acceptsController: true }).within(REQUEST_TIMEOUT_MS));
+  const nodes = await findNodes(
+    clientOf(options, { acceptsController: true }).within(REQUEST_TIMEOUT_MS),
+  );
   await refuseReadOnly(nodes);
   for (const node of nodes.all) injector?.check(node);
   const missing = injector === undefined ? undefined : await missingOf(nodes);

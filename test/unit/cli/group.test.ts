@@ -3,7 +3,6 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { requestAtLeader } from "../../../src/cli/at-leader.ts";
 import { findGroup, type Group } from "../../../src/cli/group.ts";
 import { NodeClient } from "../../../src/cli/node-client.ts";
-import { NodeClient } from "../../../src/cli/node-client.ts";
 import { candidateUrls } from "../../../src/cli/reach.ts";
 import { type ScriptedNode, startScriptedNode, statusOf } from "../../support/scripted-node.ts";
 

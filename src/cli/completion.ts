@@ -1,0 +1,26 @@
+/** `kvnode completion`: prints a tab completion script for a shell. */
+import { Argument, type Command } from "commander";
+import { exampleHelp } from "./client-options.ts";
+import { bashScript } from "./completion/bash.ts";
+import { describeCommands } from "./completion/commands.ts";
+import { zshScript } from "./completion/zsh.ts";
+import { printLine } from "./output.ts";
+
+const SCRIPTS = { bash: bashScript, zsh: zshScript };
+
+/** Registers the command. */
+export function addCompletion(program: Command): void {
+  program
+    .command("completion")
+    .summary("print a tab completion script for bash or zsh")
+    .description(
+      "Prints a script that completes commands, flags and their values. Load it in ~/.bashrc, " +
+        "or in ~/.zshrc after compinit.",
+    )
+    .addArgument(new Argument("<shell>", "the shell").choices(Object.keys(SCRIPTS)))
+    .addHelpText(
+      "after",
+      exampleHelp(['eval "$(kvnode completion bash)"', 'eval "$(kvnode completion zsh)"']),
+    )
+    .action((shell: keyof typeof SCRIPTS) => printLine(SCRIPTS[shell](describeCommands(program))));
+}
