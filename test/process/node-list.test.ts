@@ -128,7 +128,9 @@ test("watch and lock continue at a listed node that they cannot discover", async
   const script = "touch held; until [ -e done ]; do sleep 0.05; done";
   const lock = startKvnode(["lock", "job", "--ttl", "1h", "--", "sh", "-c", script], launch);
   try {
-    await waitUntil(() => watch.stderr().includes("Watching") && existsSync(join(cwd, "held")), { what: "both commands to start" });
+    await waitUntil(() => watch.stderr().includes("Watching") && existsSync(join(cwd, "held")), {
+      what: "both commands to start",
+    });
     hasSwitched = true;
     await first.stop(true);
     await runKvnode(["put", "note", "1", "--node", node.url]);

@@ -68,7 +68,9 @@ describe("a group", () => {
     const leader = node({ node: "leader", role: "leader" });
     introduce([leader]);
     leader.status.leader = leader.url;
-    const group = await findGroup(new NodeClient(leader.url.replace("127.0.0.1", "localhost"), 1_000));
+    const group = await findGroup(
+      new NodeClient(leader.url.replace("127.0.0.1", "localhost"), 1_000),
+    );
     expect(group.members).toHaveLength(1);
     expect(group.members[0]).toMatchObject({
       address: leader.url,
@@ -110,7 +112,9 @@ describe("a group", () => {
   test("is not read from a server that is not a kvnode", async () => {
     const stranger = startScriptedNode(() => Response.json({ role: "boss" }));
     running.push(stranger);
-    await expect(findGroup(new NodeClient(stranger.url, 1_000))).rejects.toThrow("not a compatible kvnode");
+    await expect(findGroup(new NodeClient(stranger.url, 1_000))).rejects.toThrow(
+      "not a compatible kvnode",
+    );
   });
 });
 
