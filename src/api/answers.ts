@@ -64,3 +64,29 @@ export interface Settled {
   readonly outcome: "applied" | "void" | "unknown";
   readonly version?: string | null;
 }
+
+/** A key in a listing without values. */
+export interface KeyInfo {
+  readonly key: string;
+  readonly version: string;
+  /** The size of the value as it is stored. */
+  readonly bytes: number;
+  /** The remaining time to live, such as `30s`. Absent if the key does not expire. */
+  readonly ttl?: string;
+}
+
+/** The number and size of the keys with one prefix. */
+export interface PrefixUsage {
+  readonly prefix: string;
+  readonly keys: number;
+  /** The bytes of the keys and their values, without overhead, in one replica. */
+  readonly bytes: number;
+}
+
+/** The number and size of all keys with a prefix, and of the groups that a delimiter forms. */
+export interface Usage extends Omit<PrefixUsage, "prefix"> {
+  /** Largest first. A key without a delimiter after the prefix counts only toward the totals. */
+  readonly prefixes: readonly PrefixUsage[];
+  /** Whether smaller prefixes were left out. */
+  readonly truncated: boolean;
+}

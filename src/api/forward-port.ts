@@ -7,6 +7,7 @@ import type { KvError } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Held, HoldCall } from "./hold.ts";
+import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "./prefixes.ts";
 import type { FoundEntry, LabConfig, ListPage, ReadLevel } from "./service.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
@@ -43,6 +44,8 @@ export interface KeyForward {
 export interface ForwardPort extends KeyForward {
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
+  usagePage(to: string, step: UsageStep): Promise<Sent<UsagePage>>;
+  deleteBatch(to: string, step: DeleteStep): Promise<Sent<DeletedBatch>>;
   /**
    * Yields the live entries in the worker's replica of the partition, in no particular order and in
    * parts. Anything but an answer is the last item.

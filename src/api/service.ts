@@ -9,9 +9,19 @@ import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
+import type { Usage } from "./answers.ts";
 import type { BarrierReader, Freshness } from "./freshness.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { MemberService } from "./members.ts";
+import type {
+  DeletedBatch,
+  DeletePrefixOptions,
+  DeleteStep,
+  ListedEntry,
+  UsageOptions,
+  UsagePage,
+  UsageStep,
+} from "./prefixes.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
@@ -54,7 +64,7 @@ export interface LabConfig {
 }
 
 export interface ListPage {
-  readonly items: readonly ReadEntry[];
+  readonly items: readonly ListedEntry[];
   /** The `after` of the next page, or null on the last one. Any page may be short or empty. */
   readonly next: string | null;
   /** For a forwarded request: the partitions that these keys come from, with their generations. */
@@ -117,6 +127,16 @@ export interface KvService {
    * promise if other nodes must be asked. `atLeader` asks the leader, if this node forwards.
    */
   list(options: ListOptions, atLeader?: boolean): ListPage | Promise<ListPage>;
+  /** Counts the keys that `list` would return, in time slices. It is not a snapshot. */
+  usage(options: UsageOptions): Promise<Usage>;
+  /**
+   * Leader only (else `not_leader`). Deletes every key with the prefix that was acknowledged before
+   * this call, in batches, and resolves to their number. If it fails after a batch, the error is
+   * indeterminate and has `deleted` in its details.
+   */
+  deletePrefix(options: DeletePrefixOptions): Promise<number>;
+  /** Leader only (else `not_leader`). One step of `deletePrefix`, which may run on another node. */
+  deleteBatch(step: DeleteStep): Promise<DeletedBatch>;
   /**
    * Yields every live key in no particular order. Safe to consume slowly during writes. It yields
    * undefined while it passes deleted and expired keys, so that the caller can pause there too.
@@ -181,7 +201,15 @@ export interface WriteMeter {
 export type KeyService = Writes &
   Pick<
     KvService,
-    "readLocal" | "peekLocal" | "readLinearizable" | "holds" | "list" | "watch" | "settle"
+    | "readLocal"
+    | "peekLocal"
+    | "readLinearizable"
+    | "holds"
+    | "list"
+    | "watch"
+    | "settle"
+    | "usage"
+    | "deletePrefix"
   >;
 
 /** The extra methods of a worker, which holds replicas of some of the cluster's partitions. */
@@ -201,6 +229,8 @@ export interface PartitionedService {
   /** URLs of the workers that should have a replica of the partition. */
   workersWith(partition: number): readonly string[];
   status(): WorkerStatus;
+  /** One step of another worker's `usage`. It covers the partitions that this worker leads. */
+  usagePage(step: UsageStep): UsagePage;
   /** Watches the local replicas of the given partitions. */
   watchReplicas(options: ReplicasWatchOptions): ReplicasWatch;
   /** Pauses writes to its primaries and waits for those in progress, or releases the pause. */

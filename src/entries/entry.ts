@@ -30,3 +30,9 @@ export function toEntry(write: Write, epoch: number, sequence: number): Entry {
 export function versionOf({ clientVersion, epoch, sequence }: Entry): Version {
   return clientVersion ?? { epoch, sequence };
 }
+
+/** An entry from a walk in key order. */
+export interface WalkedEntry extends Entry {
+  /** The size of the stored value, if the walk left it out. */
+  readonly valueBytes?: number | undefined;
+}

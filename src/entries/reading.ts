@@ -1,5 +1,5 @@
 /** Entries as clients read them: with the version that they know, and a TTL for the expiry time. */
-import { type Entry, versionOf } from "./entry.ts";
+import { type Entry, versionOf, type WalkedEntry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
 import type { Value } from "./value.ts";
 import type { Version } from "./version.ts";
@@ -8,6 +8,8 @@ export interface ReadEntry extends Value, Version {
   readonly key: string;
   /** The remaining TTL in milliseconds. Absent if the key does not expire. */
   readonly ttlMs?: number | undefined;
+  /** The size of the stored value, if a listing left it out. */
+  readonly valueBytes?: number | undefined;
 }
 
 /**
@@ -23,16 +25,18 @@ export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEnt
 }
 
 /** Like `readAt`, for watch events: an expired entry stays visible until it is deleted. */
-export function readEntry(entry: Entry, clockMs: () => number): ReadEntry {
+export function readEntry(entry: WalkedEntry, clockMs: () => number): ReadEntry {
   const { expiresAtMs } = entry;
   if (expiresAtMs === undefined && entry.clientVersion === undefined) {
     return entry;
   }
-  const { key, value, type } = entry;
+  const { key, value, type, valueBytes } = entry;
   const { epoch, sequence } = versionOf(entry);
   const ttlMs =
     expiresAtMs === undefined ? undefined : Math.max(0, Math.ceil(expiresAtMs - clockMs()));
-  return { key, value, type, epoch, sequence, ttlMs };
+  return valueBytes === undefined
+    ? { key, value, type, epoch, sequence, ttlMs }
+    : { key, value, valueBytes, epoch, sequence, ttlMs };
 }
 
 /**

@@ -12,7 +12,7 @@
 import { type BodyBytes, readBody, valueStartAt } from "./body.ts";
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry, WalkedEntry } from "./entry.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
 import type { ExpiryStats } from "./expiry-totals.ts";
 import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
@@ -25,15 +25,20 @@ import { NO_RECORD } from "./store/places.ts";
 import { VersionIndex } from "./version-index.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
-export interface ListOptions {
+export interface KeyRange {
   readonly prefix: string;
   /** Lists only keys after this one. Null starts at the beginning. */
   readonly after: string | null;
-  /** At most this many entries, ≥ 1. */
-  readonly limit: number;
+  /** If false, every value is empty and `valueBytes` gives its size, so no value is decoded. */
+  readonly values?: boolean | undefined;
 }
 
-export type KeyRange = Omit<ListOptions, "limit">;
+export interface ListOptions extends KeyRange {
+  /** At most this many entries, ≥ 1. */
+  readonly limit: number;
+  /** Lists each common prefix once, instead of its keys; see api/prefixes.ts. */
+  readonly delimiters?: readonly string[] | undefined;
+}
 
 export class Replica {
   readonly #store = new EntryStore();
@@ -307,10 +312,10 @@ export class Replica {
   }
 
   /** Like `ordered`, but includes tombstones, so that each step takes a short time. */
-  *walk({ prefix, after }: KeyRange): Generator<Entry> {
+  *walk({ prefix, after, values = true }: KeyRange): Generator<WalkedEntry> {
     this.flush();
     const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
-    for (const entry of this.#store.from(from)) {
+    for (const entry of this.#store.from(from, values)) {
       const { key } = entry;
       if (!key.startsWith(prefix)) {
         return;
@@ -321,7 +326,7 @@ export class Replica {
         }
       } else if (key.startsWith(INTERNAL_PREFIX) && compareKeys(key, LAST_INTERNAL_KEY) < 0) {
         // There may be half a million of these.
-        yield* this.walk({ prefix, after: LAST_INTERNAL_KEY });
+        yield* this.walk({ prefix, after: LAST_INTERNAL_KEY, values });
         return;
       }
     }

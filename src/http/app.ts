@@ -18,10 +18,13 @@ import { writeRead } from "./compat/write-read.ts";
 import { leaderProxy } from "./forwarding/leader-proxy.ts";
 import { backup } from "./kv/backup.ts";
 import { contents } from "./kv/contents.ts";
+import { deletePrefix } from "./kv/delete-prefix.ts";
 import { keyHandlers, keysFirst, kv } from "./kv/kv.ts";
 import { list } from "./kv/list.ts";
+import { prefixSteps } from "./kv/prefix-steps.ts";
 import { transact } from "./kv/transact.ts";
 import { transactions } from "./kv/transactions.ts";
+import { usage } from "./kv/usage.ts";
 import { countWrites } from "./kv/writes.ts";
 import { createMetrics, type Metrics } from "./metrics/metrics.ts";
 import { metricsRoute } from "./metrics/metrics-route.ts";
@@ -55,6 +58,9 @@ export function createApp(options: NodeAppOptions) {
   const features = [
     list(parts),
     kv(calls),
+    deletePrefix(parts),
+    usage(parts),
+    prefixSteps(parts),
     transactions(parts),
     transact(parts),
     watch(parts),

@@ -1,33 +1,74 @@
 /** Builds one page of a listing in limited time, whatever lies between its keys. */
+import { MAX_KEY_BYTES } from "../api/keys.ts";
+import { commonPrefixOf, type ListedEntry, prefixEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import { type SliceClock, TimeSlice } from "../base/time-slice.ts";
 import type { ReadEntry } from "../entries/reading.ts";
+import type { KeyRange, ListOptions } from "../entries/replica.ts";
+import { mergeOrdered } from "./ordered-merge.ts";
 
 /** A page ends early once its values have this many UTF-16 units. A thousand can have a billion. */
 const PAGE_UNITS_MAX = 8 * 1024 * 1024;
 /**
- * A page also ends early once it has passed this many deleted or expired keys and then taken this
- * long. The count keeps ordinary pages full on a busy machine.
+ * A page also ends early once it has passed this many keys that it does not list and then taken
+ * this long. The count keeps ordinary pages full on a busy machine.
  */
 const PASSED = { keys: 256, ms: 20 };
 
-/** `walk` is in key order. Its entries without a value are deleted or expired. */
-export function listPage(walk: Iterable<ReadEntry>, limit: number, clock: SliceClock): ListPage {
-  const items: ReadEntry[] = [];
+/** Appended to a prefix, this sorts after every key that starts with it. */
+const PAST_ALL_KEYS = "\u{10ffff}".repeat(MAX_KEY_BYTES / 4);
+
+/** Yields a replica's keys in order. Entries without a value are deleted or expired. */
+export type Walk = (range: KeyRange) => Iterable<ReadEntry>;
+
+/**
+ * Lists the keys of replicas that have none in common. If `next` is a common prefix, the next page
+ * starts after all of its keys. If it is a key below one, that prefix has not been listed yet.
+ */
+export function listPage(
+  walks: readonly Walk[],
+  options: ListOptions,
+  clock: SliceClock,
+): ListPage {
+  const items: ListedEntry[] = [];
+  let listedPrefix: string | undefined;
   let units = 0;
   let passed = 0;
   let slice: TimeSlice | undefined;
-  for (const entry of walk) {
-    if (entry.value === undefined) {
+  for (const entry of mergeOrdered(walks.map((walk) => seekingPastPrefixes(walk, options)))) {
+    const { key, value } = entry;
+    const common = commonPrefixOf(key, options);
+    const isListed = common !== undefined && common === listedPrefix;
+    if (value === undefined || isListed) {
       passed += 1;
       if (passed === PASSED.keys) slice = new TimeSlice(clock, PASSED.ms);
-      if (slice?.over) return { items, next: entry.key };
-    } else if (items.length === limit || units > PAGE_UNITS_MAX) {
+      if (!slice?.over) continue;
+      if (isListed) return { items, next: common };
+      // As `next`, a deleted key that equals its common prefix would hide the keys below it.
+      if (key !== common) return { items, next: key };
+    } else if (items.length === options.limit || units > PAGE_UNITS_MAX) {
       return { items, next: items.at(-1)?.key ?? null };
     } else {
-      items.push(entry);
-      units += entry.value.length;
+      items.push(common === undefined ? entry : prefixEntry(common));
+      listedPrefix = common;
+      units += value.length;
     }
   }
   return { items, next: null };
+}
+
+/** Walks a replica, but jumps to the end of a common prefix after its first live key. */
+function* seekingPastPrefixes(walk: Walk, options: ListOptions): Generator<ReadEntry> {
+  let { after } = options;
+  if (after !== null && commonPrefixOf(after, options) === after) after += PAST_ALL_KEYS;
+  for (;;) {
+    let common: string | undefined;
+    for (const entry of walk({ ...options, after })) {
+      yield entry;
+      common = entry.value === undefined ? undefined : commonPrefixOf(entry.key, options);
+      if (common !== undefined) break;
+    }
+    if (common === undefined) return;
+    after = common + PAST_ALL_KEYS;
+  }
 }

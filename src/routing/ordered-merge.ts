@@ -11,7 +11,11 @@ interface Head<T> {
 }
 
 /** Yields the items of all sources in key order. Each source must be in key order. */
-export function* mergeOrdered<T extends Keyed>(sources: Iterable<Iterable<T>>): Generator<T> {
+export function mergeOrdered<T extends Keyed>(sources: readonly Iterable<T>[]): Iterable<T> {
+  return sources.length === 1 ? (sources[0] as Iterable<T>) : mergeSeveral(sources);
+}
+
+function* mergeSeveral<T extends Keyed>(sources: readonly Iterable<T>[]): Generator<T> {
   const heap: Head<T>[] = [];
   for (const source of sources) {
     const rest = source[Symbol.iterator]();
@@ -46,7 +50,9 @@ function sink<T extends Keyed>(heap: Head<T>[], from: number): void {
     if (least === at) {
       return;
     }
-    [heap[at], heap[least]] = [heap[least] as Head<T>, heap[at] as Head<T>];
+    const head = heap[at] as Head<T>;
+    heap[at] = heap[least] as Head<T>;
+    heap[least] = head;
     at = least;
   }
 }
@@ -54,9 +60,8 @@ function sink<T extends Keyed>(heap: Head<T>[], from: number): void {
 /** The index of the smallest item among this node and its two children. */
 function leastOf<T extends Keyed>(heap: readonly Head<T>[], at: number): number {
   let least = at;
-  for (const child of [2 * at + 1, 2 * at + 2]) {
-    const [one, other] = [heap[child], heap[least]];
-    if (one !== undefined && other !== undefined && compareKeys(one.item.key, other.item.key) < 0) {
+  for (let child = 2 * at + 1; child <= 2 * at + 2 && child < heap.length; child++) {
+    if (compareKeys((heap[child] as Head<T>).item.key, (heap[least] as Head<T>).item.key) < 0) {
       least = child;
     }
   }

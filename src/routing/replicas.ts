@@ -5,7 +5,6 @@ import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage } from "./list-page.ts";
-import { mergeOrdered } from "./ordered-merge.ts";
 
 /** Adds up a number over the replicas. */
 export function sumOver({ groups }: Node, count: (group: Group) => number): number {
@@ -47,10 +46,10 @@ const PAGE_KEYS = 1_000;
 export function* keysOf({ groups, clock }: Node): Generator<string | undefined> {
   let after: string | null = null;
   do {
-    const range = { prefix: "", after };
+    const page = { prefix: "", after, limit: PAGE_KEYS, values: false };
     const copies = [...groups.values()].filter(({ rolledBack }) => !rolledBack);
-    const walks = copies.map((group) => group.walk(range));
-    const { items, next }: ListPage = listPage(mergeOrdered(walks), PAGE_KEYS, clock);
+    const walks = copies.map((group) => group.walk.bind(group));
+    const { items, next }: ListPage = listPage(walks, page, clock);
     if (items.length === 0 && next !== null) yield undefined;
     for (const { key } of items) yield key;
     after = next;

@@ -2,6 +2,7 @@
  * The service of every node that stores keys: it finds a request's partition, and serves the
  * request here or forwards it to the partition's leader. A group is a cluster with one partition.
  */
+import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../api/prefixes.ts";
 import type { FoundEntry, KvService } from "../api/service.ts";
 import type {
   InDoubtRequest,
@@ -14,6 +15,8 @@ import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
+import { deleteBatch } from "./prefixes/delete-batch.ts";
+import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions } from "./refusals.ts";
 import { entriesOf } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
@@ -21,7 +24,7 @@ import type { Router } from "./router.ts";
 import type { Topology } from "./topology.ts";
 
 /** The requests for a range of keys, which may span partitions. */
-export type Ranges = Pick<KvService, "list" | "watch" | "moment">;
+export type Ranges = Pick<KvService, "list" | "usage" | "watch" | "moment">;
 
 /** The requests about the node itself. */
 export type Admin = Required<Omit<KvService, keyof Service | keyof Ranges | Optional>>;
@@ -82,6 +85,23 @@ export class Service {
       this.#topology.admitWrite()?.then(() => this.settle(request)) ??
       leader.engine.settle(request),
     there: (port, to, request) => port.settle(to, request),
+  };
+
+  async deletePrefix(options: DeletePrefixOptions): Promise<number> {
+    const { clock } = this.#node;
+    const partitions = this.#topology.partitionsWith(options.prefix);
+    return deletePrefix({ clock, partitions, deleteBatch: this.deleteBatch.bind(this) }, options);
+  }
+
+  deleteBatch(step: DeleteStep): Promise<DeletedBatch> {
+    return this.#atLeader(step.partition, this.#deleteBatch, step);
+  }
+
+  readonly #deleteBatch: LeaderCall<DeleteStep, DeletedBatch> = {
+    writes: true,
+    here: (leader, step) =>
+      this.#topology.admitWrite()?.then(() => this.deleteBatch(step)) ?? deleteBatch(leader, step),
+    there: (port, to, step) => port.deleteBatch(to, step),
   };
 
   readLinearizable(key: string): Promise<FoundEntry | undefined> {

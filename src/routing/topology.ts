@@ -15,6 +15,8 @@ export interface Topology {
   partitionOf(key: string): number;
   /** Like `partitionOf`, for a write. Throws if this node would not even forward it. */
   partitionToWrite(key: string): number;
+  /** The partitions that may have keys with this prefix. Throws like `partitionOf`. */
+  partitionsWith(prefix: string): readonly number[];
   /** Looks up the partition's leader. */
   route(partition: number): Route;
   /** Called while requests wait for a leader, because `route` may be out of date. */

@@ -4,6 +4,7 @@
  */
 import { hash } from "node:crypto";
 import type { RequestId } from "../api/idempotency-key.ts";
+import { commonPrefixOf, type Grouping, prefixEntry } from "../api/prefixes.ts";
 import type { KeyService, Writes } from "../api/service.ts";
 import type { Watch } from "../api/watch.ts";
 import { type KvError, refusal } from "../base/errors.ts";
@@ -48,18 +49,46 @@ export function scopeWrites(writes: Writes, token: Token): Writes {
   };
 }
 
-/** Like `scopeWrites`, but also covers reads, lists and watches. */
+/** Like `scopeWrites`, but also covers reads, watches and the calls on a prefix. */
 export function scopeService(service: KeyService, token: Token): KeyService {
   const narrowed = (prefix: string) =>
     checkScope(token, token.prefix.startsWith(prefix) ? token.prefix : prefix);
+  // If the token's prefix itself lies below a common prefix, that one stands for all of its keys.
+  const commonToAll = (options: Grouping) =>
+    token.prefix.startsWith(options.prefix) ? commonPrefixOf(token.prefix, options) : undefined;
   return {
     ...scopeWrites(service, token),
     peekLocal: (key) => service.peekLocal?.(checkScope(token, key)),
     readLocal: (key) => service.readLocal(checkScope(token, key)),
     readLinearizable: (key) => service.readLinearizable(checkScope(token, key)),
     holds: (key, version) => service.holds(checkScope(token, key), version),
-    list: (options, atLeader) =>
-      service.list({ ...options, prefix: narrowed(options.prefix) }, atLeader),
+    list(options, atLeader) {
+      const prefix = narrowed(options.prefix);
+      const common = commonToAll(options);
+      if (common === undefined) return service.list({ ...options, prefix }, atLeader);
+      const { after } = options;
+      if (after === common) return { items: [], next: null };
+      const first = service.list({ prefix, after, limit: 1, values: false }, atLeader);
+      return Promise.resolve(first).then((page) =>
+        page.items.length === 0 ? page : { items: [prefixEntry(common)], next: null },
+      );
+    },
+    async usage(options) {
+      const usage = await service.usage({ ...options, prefix: narrowed(options.prefix) });
+      const prefix = commonToAll(options);
+      const { keys, bytes } = usage;
+      if (prefix === undefined || keys === 0) return usage;
+      return { keys, bytes, prefixes: [{ prefix, keys, bytes }], truncated: false };
+    },
+    async deletePrefix(options) {
+      const prefix = narrowed(options.prefix);
+      const onProgress = (deleted: number) => {
+        options.onProgress?.(deleted);
+        // Stops the delete if the token has been revoked meanwhile.
+        checkScope(token, prefix);
+      };
+      return service.deletePrefix({ ...options, prefix, onProgress });
+    },
     settle(request) {
       checkScope(token, request.key);
       return service.settle(ownedBy(token, request));

@@ -1,30 +1,33 @@
 /** Forwards the requests that are not on single keys over the regular HTTP API. */
 
-import type { KeyForward, LeaderForward } from "../api/forward-port.ts";
+import type { KeyForward, LeaderForward, Sent } from "../api/forward-port.ts";
+import { prefixEntry } from "../api/prefixes.ts";
 import type { LabConfig, ListPage } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
+import { compareKeys } from "../entries/key-order.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { dumpOverHttp } from "./http-dump.ts";
-import type { HttpSender } from "./http-sender.ts";
+import { type HttpSender, tooOld } from "./http-sender.ts";
 import { watchOverHttp } from "./http-watch.ts";
 import { readEntry } from "./read-entry.ts";
 
 export function createHttpForward(
   http: HttpSender,
 ): Omit<LeaderForward, keyof KeyForward | "close"> {
+  const post = (to: string, path: string, call: object) =>
+    http.sendIfSupported(to, { method: "POST", path, body: JSON.stringify(call) }, JSON.parse);
   return {
     configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, { force }) => {
       const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...(force && { force }) });
       return http.send(to, { method: "PATCH", path: "/config", body }, readConfig);
     },
-    list: (to, options) => http.send(to, { method: "GET", path: listPath(options) }, readListPage),
+    list: (to, options) => list(http, to, options),
+    usagePage: (to, step) => post(to, "/steps/usage", step),
+    deleteBatch: (to, step) => post(to, "/steps/delete", step),
     dump: (to, partition) => dumpOverHttp(to, partition, http),
-    hold: (to, call) => {
-      const request = { method: "POST", path: "/hold", body: JSON.stringify(call) };
-      return http.sendIfSupported(to, request, JSON.parse);
-    },
+    hold: (to, call) => post(to, "/hold", call),
     watch: (to, options) => watchOverHttp(to, options, http),
   };
 }
@@ -40,16 +43,36 @@ function readMs(text: string): number {
   return durationMs(read.amount, read.unit ?? "ms");
 }
 
-function listPath({ prefix, after, limit }: ListOptions): string {
-  const afterParameter = after === null ? "" : `&after=${encodeURIComponent(after)}`;
-  return `/kv?prefix=${encodeURIComponent(prefix)}${afterParameter}&limit=${limit}`;
+/** Older nodes reject the parameters that they do not know. */
+async function list(http: HttpSender, to: string, options: ListOptions): Promise<Sent<ListPage>> {
+  const sent = await http.send(to, { method: "GET", path: listPath(options) }, readListPage);
+  if (sent.kind !== "error" || sent.error.code !== "invalid_request") return sent;
+  const isNew = options.values === false || options.delimiters !== undefined;
+  return isNew ? tooOld(to) : sent;
+}
+
+function listPath({ prefix, after, limit, delimiters = [], values }: ListOptions): string {
+  const parameters = [
+    `prefix=${encodeURIComponent(prefix)}`,
+    ...(after === null ? [] : [`after=${encodeURIComponent(after)}`]),
+    `limit=${limit}`,
+    ...delimiters.map((delimiter) => `delimiter=${encodeURIComponent(delimiter)}`),
+    ...(values === false ? ["values=false"] : []),
+  ];
+  return `/kv?${parameters.join("&")}`;
 }
 
 function readListPage(body: string): ListPage {
   const members = memberTexts(body);
-  const items = elementTexts(members.get("items") ?? "[]");
+  const items = elementTexts(members.get("items") ?? "[]").map((item) => {
+    const fields = memberTexts(item);
+    const bytes = fields.get("bytes");
+    const entry = readEntry(fields);
+    return bytes === undefined ? entry : { ...entry, value: "", valueBytes: Number(bytes) };
+  });
+  const prefixes: string[] = JSON.parse(members.get("prefixes") ?? "[]");
   return {
-    items: items.map((item) => readEntry(memberTexts(item))),
+    items: [...items, ...prefixes.map(prefixEntry)].sort((a, b) => compareKeys(a.key, b.key)),
     next: JSON.parse(members.get("next") ?? "null"),
     partitions: JSON.parse(members.get("partitions") ?? "[]"),
   };

@@ -45,19 +45,24 @@ export class HttpSender {
     }
   }
 
-  /** Like `send`, for an endpoint that the first release lacks: it responds with `not_found`. */
+  /** Like `send`, for an endpoint that earlier releases lack: they respond with `not_found`. */
   async sendIfSupported<T>(to: string, request: Request, read: Reader<T>): Promise<Sent<T>> {
     const sent = await this.send(to, request, read);
     if (sent.kind !== "error" || sent.error.code !== "not_found" || "key" in sent.error.details) {
       return sent;
     }
-    const message = `The leader ${to} is too old to support this request; upgrade it.`;
-    return { kind: "error", error: refusal("upgrade_first", message, { nodes: [to] }) };
+    return tooOld(to);
   }
 
   close(): void {
     this.#pool.close();
   }
+}
+
+/** The result of a request that the other node's release does not know. */
+export function tooOld(to: string): Sent<never> {
+  const message = `The leader ${to} is too old to support this request; upgrade it.`;
+  return { kind: "error", error: refusal("upgrade_first", message, { nodes: [to] }) };
 }
 
 /** Converts a response to the request's result, or to the error that the other node returned. */

@@ -5,7 +5,8 @@
 
 import type { ForwardPort } from "../api/forward-port.ts";
 import { partitionOf } from "../api/placement.ts";
-import type { FoundEntry, ListPage } from "../api/service.ts";
+import type { ListedEntry } from "../api/prefixes.ts";
+import type { ListPage } from "../api/service.ts";
 import type { PartitionGeneration } from "../api/status.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
@@ -13,11 +14,13 @@ import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
+import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
-import { listPage } from "../routing/list-page.ts";
+import { listPage, type Walk } from "../routing/list-page.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";
 
-const PAUSE_MS = 50;
+/** The pause before the workers are queried again. */
+export const PAUSE_MS = 50;
 
 export interface ListingOptions {
   readonly clock: Clock;
@@ -33,17 +36,22 @@ export interface ListingOptions {
 }
 
 /** Returns a page from the partitions that this worker leads, without injected entries. */
-export function listLed({ groups, clock }: Node, { limit, ...range }: ListOptions): ListPage {
+export function listLed({ groups, clock }: Node, page: ListOptions): ListPage {
   const partitions: PartitionGeneration[] = [];
-  const sources: Iterable<ReadEntry>[] = [];
+  const walks: Walk[] = [];
   for (const [partition, group] of groups) {
     const { leader } = group;
     if (leader !== undefined) {
       partitions.push({ partition, generation: generationOf(leader.epoch) });
-      sources.push(group.walk(range));
+      walks.push(walkOf(group));
     }
   }
-  return { ...listPage(hideInjected(mergeOrdered(sources)), limit, clock), partitions };
+  return { ...listPage(walks, page, clock), partitions };
+}
+
+/** Walks a replica without its injected entries. */
+export function walkOf(group: Group): Walk {
+  return (range) => hideInjected(group.walk(range));
 }
 
 function* hideInjected(entries: Iterable<ReadEntry>): Generator<ReadEntry> {
@@ -82,9 +90,10 @@ async function fetchPages(options: ListingOptions, page: ListOptions): Promise<L
   }
   const asked = [...others].map(async (to) => {
     const sent = await forward.list(to, page);
+    if (sent.kind === "error" && sent.error.code === "upgrade_first") throw sent.error;
     return sent.kind === "answer" ? [sent.answer] : [];
   });
-  return [await here(), ...(await Promise.all(asked)).flat()];
+  return (await Promise.all([Promise.try(here), ...asked])).flat();
 }
 
 function partitionsWithout(pages: readonly ListPage[], partitions: number): number[] {
@@ -112,17 +121,22 @@ function merge(pages: readonly ListPage[], limit: number, partitions: number): L
     (least, one) => (least === null || compareKeys(one, least) < 0 ? one : least),
     null,
   );
-  const items: FoundEntry[] = [];
-  for (const entry of mergeOrdered<FoundEntry>(known)) {
+  const items: ListedEntry[] = [];
+  for (const entry of mergeOrdered(known)) {
     if (end !== null && compareKeys(entry.key, end) > 0) {
       break;
+    }
+    if (entry.isPrefix && entry.key === items.at(-1)?.key) {
+      continue;
     }
     if (items.length === limit) {
       return { items, next: items[items.length - 1]?.key ?? null };
     }
     items.push(entry);
   }
-  return { items, next: end };
+  const last = items.at(-1);
+  // One worker stopped among the deleted keys of a prefix that another has listed.
+  return { items, next: last?.isPrefix && end?.startsWith(last.key) ? last.key : end };
 }
 
 /** Omits a page's items from partitions that another worker leads in a newer generation. */
@@ -130,7 +144,7 @@ function currentItems(
   page: ListPage,
   newest: ReadonlyMap<number, number>,
   partitions: number,
-): readonly FoundEntry[] {
+): readonly ListedEntry[] {
   const old = new Set<number>();
   for (const { partition, generation } of page.partitions ?? []) {
     if (generation < (newest.get(partition) ?? 0)) {
@@ -139,10 +153,10 @@ function currentItems(
   }
   return old.size === 0
     ? page.items
-    : page.items.filter(({ key }) => !old.has(partitionOf(key, partitions)));
+    : page.items.filter(({ key, isPrefix }) => isPrefix || !old.has(partitionOf(key, partitions)));
 }
 
-function noPrimariesError(missing: readonly number[]): KvError {
+export function noPrimariesError(missing: readonly number[]): KvError {
   const some = missing.slice(0, 5).join(", ");
   const more = missing.length > 5 ? ", …" : "";
   return new KvError({

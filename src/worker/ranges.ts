@@ -1,12 +1,13 @@
-/** A worker's listings, watches and backups, which span partitions. */
+/** A worker's listings, usage, watches and backups, which span partitions. */
 import type { ForwardPort } from "../api/forward-port.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
-import { partitionOfPrefix } from "../api/placement.ts";
+import type { UsageOptions, UsageStep } from "../api/prefixes.ts";
 import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "../api/watch.ts";
 import { refusal } from "../base/errors.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Node } from "../replication/node.ts";
 import { cutOffError } from "../replication/watching/contact.ts";
+import { measureUsage } from "../routing/prefixes/usage.ts";
 import type { Router } from "../routing/router.ts";
 import type { Ranges } from "../routing/service.ts";
 import { holdHere } from "./hold-here.ts";
@@ -14,6 +15,7 @@ import { listEverywhere, listLed } from "./listing.ts";
 import { refuseOldPrimaries } from "./old-primaries.ts";
 import { notMember } from "./refusals.ts";
 import type { TopologyParts, WorkerTopology } from "./topology.ts";
+import { readUsage, usageOfLed } from "./usage.ts";
 import { ClusterMoment } from "./watching/cluster-moment.ts";
 import { ClusterWatch } from "./watching/cluster-watch.ts";
 import { OwnReplicas } from "./watching/own-replicas.ts";
@@ -31,13 +33,16 @@ export function ownRanges(node: Node, topology: WorkerTopology): Ranges {
       if (group === undefined) throw notMember(partition);
       return group.watch(options);
     },
-    async moment() {
-      throw refusal(
-        "invalid_request",
-        "A backup request can't be forwarded; send it without the x-kvnode-forwarded header.",
-      );
-    },
+    usage: () => Promise.reject(notForwardable("usage")),
+    moment: () => Promise.reject(notForwardable("backup")),
   };
+}
+
+function notForwardable(what: string) {
+  return refusal(
+    "invalid_request",
+    `A ${what} request can't be forwarded; send it without the x-kvnode-forwarded header.`,
+  );
 }
 
 export interface RangeParts extends TopologyParts {
@@ -47,16 +52,10 @@ export interface RangeParts extends TopologyParts {
   readonly own: Ranges;
 }
 
-/** For clients: covers the whole cluster, by asking the other workers. */
-export function clusterRanges(parts: RangeParts) {
-  const { node, map, clock, forward, topology, router, own, outdated } = parts;
-  const { address, nodeId, replicationTimeoutMs: timeoutMs } = node.settings;
-  const watches = new Set<Watch>();
-  let moments = 0;
-  const allPartitions = () => Array.from({ length: map.cluster?.partitions ?? 0 }, (_, at) => at);
+/** The listings and the usage of the whole cluster. */
+function clusterScans({ node, map, clock, forward, topology, router, own }: RangeParts) {
+  const { address, replicationTimeoutMs: timeoutMs } = node.settings;
   const primaryOf = (partition: number) => router.route(partition).primary;
-  const workersWith = (partition: number) => topology.workersWith(partition);
-  const hold = (call: HoldCall) => holdHere({ node, clock, gate: topology.gate }, call);
 
   /** Lists all partitions, each from its primary's current state. */
   async function list(page: ListOptions) {
@@ -67,19 +66,40 @@ export function clusterRanges(parts: RangeParts) {
     return listEverywhere(options, page);
   }
 
+  async function usage(options: UsageOptions) {
+    const partitions = topology.partitionsWith(options.prefix);
+    const reader = { clock, timeoutMs, forward, address, primaryOf, here: usagePage };
+    return measureUsage({ clock, partitions, read: (step) => readUsage(reader, step) }, options);
+  }
+
+  function usagePage(step: UsageStep) {
+    topology.checkReadable();
+    return usageOfLed(node, step);
+  }
+
+  return { list, usage, usagePage };
+}
+
+/** For clients: covers the whole cluster, by asking the other workers. */
+export function clusterRanges(parts: RangeParts) {
+  const { node, clock, forward, topology, router, outdated } = parts;
+  const { address, nodeId } = node.settings;
+  const watches = new Set<Watch>();
+  let moments = 0;
+  const primaryOf = (partition: number) => router.route(partition).primary;
+  const workersWith = (partition: number) => topology.workersWith(partition);
+  const hold = (call: HoldCall) => holdHere({ node, clock, gate: topology.gate }, call);
+
   /** Watches the whole cluster, or a single partition if it holds every key with the prefix. */
   function watch(options: WatchOptions): Watch {
-    const only = topology.partitionOf(options.prefix);
-    const isOne = options.exact || (map.cluster && partitionOfPrefix(map.cluster, options.prefix));
-    const partitions = isOne ? [only] : allPartitions();
+    const { exact, prefix } = options;
+    const partitions = exact ? [topology.partitionOf(prefix)] : topology.partitionsWith(prefix);
     if (options.requireLeader && isCutOffFrom(parts, partitions)) throw cutOffError();
     return watchAt(options, partitions, workersWith);
   }
 
   async function moment(): Promise<Watch> {
-    // Throws if this worker has not joined a cluster yet.
-    topology.partitionOf("");
-    const partitions = allPartitions();
+    const partitions = topology.partitionsWith("");
     const primaries = () => new Set(partitions.flatMap((each) => primaryOf(each) ?? []));
     moments += 1;
     const id = `${nodeId} ${moments} ${clock.nowMs()}`;
@@ -124,7 +144,7 @@ export function clusterRanges(parts: RangeParts) {
     for (const each of watches) each.close();
   }
 
-  return { list, watch, moment, watchReplicas, hold, stop };
+  return { ...clusterScans(parts), watch, moment, watchReplicas, hold, stop };
 }
 
 /** Whether this worker has replicas of these partitions, and all have lost their primary. */

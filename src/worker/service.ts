@@ -19,7 +19,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
   const router = new Router({ ...parts, topology });
   const admin = workerAdmin(parts, topology);
   const here = Object.assign(new Service(node, topology), ownRanges(node, topology), admin);
-  const { watchReplicas, hold, ...ranges } = clusterRanges({
+  const { watchReplicas, hold, usagePage, ...ranges } = clusterRanges({
     ...parts,
     topology,
     router,
@@ -29,6 +29,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     here,
     watchReplicas,
     hold,
+    usagePage,
     partitionOf: (key) => topology.partitionOf(key),
     hasReadableCopy: (partition) => topology.readable(partition) !== undefined,
     workersWith: (partition) => topology.workersWith(partition),

@@ -1,5 +1,5 @@
 /** A partitioned cluster as one worker sees it. */
-import { partitionIn } from "../api/placement.ts";
+import { partitionIn, partitionOfPrefix } from "../api/placement.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { Group } from "../replication/group.ts";
@@ -40,6 +40,13 @@ export class WorkerTopology implements Topology {
   partitionToWrite(key: string): number {
     if (this.#parts.node.stopping) throw stopping();
     return this.partitionOf(key);
+  }
+
+  partitionsWith(prefix: string): readonly number[] {
+    const only = this.partitionOf(prefix);
+    const { cluster } = this.#parts.map;
+    if (cluster === undefined || partitionOfPrefix(cluster, prefix) !== undefined) return [only];
+    return Array.from({ length: cluster.partitions }, (_, partition) => partition);
   }
 
   route(partition: number): Route {

@@ -22,10 +22,10 @@ const REFUSALS = new Set(["unauthenticated", "forbidden"]);
 /** The expected access rules, written independently of the table in the source. */
 function admitted(call: string): readonly (Holder | undefined)[] {
   if (/^GET \/(health|ready)$/.test(call)) return [undefined, ...HOLDER_NAMES];
-  if (/^POST \/(heartbeat|presence|hold|watch|transact)$|\/peer$/.test(call)) return [];
+  if (/^POST \/(heartbeat|presence|hold|watch|transact|steps\/\w+)$|\/peer$/.test(call)) return [];
   if (/^(POST|PATCH) \/(admin|config|restore|replicate|pull|via)/.test(call)) return ["admin"];
   if (/^(POST|DELETE) \/members/.test(call)) return ["admin"];
-  const onKeys = / \/(kv|via\/leader|watch|batch|settle|get|set|put|read|write)\b/.test(call);
+  const onKeys = / \/(kv|usage|via\/leader|watch|batch|settle|get|set|put|read|write)\b/.test(call);
   const harmless = / \/($|ui|swagger|stories|ping)/.test(call);
   return [
     ...(call.startsWith("GET") ? (["read"] as const) : []),

@@ -42,7 +42,7 @@ export interface HttpWorkersOptions {
   readonly replicationTimeoutMs?: number;
   /** Delays the watch events that a worker receives from other workers. */
   readonly watchLateMs?: number;
-  /** These workers lack `POST /hold`, as in earlier releases. */
+  /** These workers lack `POST /hold` and the calls on prefixes, as in earlier releases. */
   readonly withoutHold?: readonly string[];
 }
 
@@ -149,11 +149,14 @@ export function startHttpWorker({
   return { id: given.nodeId, url, port, worker, errors, routes: app.routes, stop, leave };
 }
 
-/** Answers `POST /hold` like an unknown route. */
+/** Answers those calls like earlier releases, which do not know their routes or parameters. */
 function lackingHold(app: ReturnType<typeof createApp>): Pick<typeof app, "fetch"> {
   const fetch = (request: Request) => {
     const { origin, pathname } = new URL(request.url);
-    return app.fetch(pathname === "/hold" ? new Request(`${origin}/unknown`, request) : request);
+    const isUnknown = ["/hold", "/steps/usage", "/steps/delete"].includes(pathname);
+    if (isUnknown) return app.fetch(new Request(`${origin}/unknown`, request));
+    const url = request.url.replace(/&(delimiter|values)=/, "&unknown=");
+    return app.fetch(url === request.url ? request : new Request(url, request));
   };
   return { fetch };
 }

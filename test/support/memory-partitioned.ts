@@ -285,6 +285,8 @@ export class MemoryPartitioned extends VirtualWorld {
       async *dump(to, partition) {
         yield send(to, () => liveOf(placeOf(to).service.partitioned.entries(partition)));
       },
+      usagePage: (to, step) => send(to, () => this.place(to).service.partitioned.usagePage(step)),
+      deleteBatch: (to, step) => send(to, (service) => service.deleteBatch(step)),
       hold: (to, call) => send(to, () => this.place(to).service.partitioned.hold(call)),
       watch: (to, options) => {
         const place = this.place(to);

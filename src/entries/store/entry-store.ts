@@ -8,7 +8,7 @@
 
 import { invariant } from "../../base/invariant.ts";
 import type { BodyBytes } from "../body.ts";
-import type { Entry } from "../entry.ts";
+import type { Entry, WalkedEntry } from "../entry.ts";
 import { isInternal } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
 import { KeyIndex } from "./key-index.ts";
@@ -250,13 +250,10 @@ export class EntryStore {
   }
 
   /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */
-  *from(first: string): Generator<Entry> {
+  from(first: string, values = true): IteratorObject<WalkedEntry> {
+    const entries = this.#index.from(first.slice(0, LONGEST_FIRST), probe, values);
+    // A key that sorts after the truncated `first` may still sort before the full one.
     const isShort = first.length <= LONGEST_FIRST;
-    for (const entry of this.#index.from(isShort ? first : first.slice(0, LONGEST_FIRST), probe)) {
-      // A key that sorts after the truncated `first` may still sort before the full one.
-      if (isShort || compareKeys(entry.key, first) >= 0) {
-        yield entry;
-      }
-    }
+    return isShort ? entries : entries.filter(({ key }) => compareKeys(key, first) >= 0);
   }
 }

@@ -7,7 +7,7 @@
  * new keys and the start of a page need one; updating an existing key does not touch the index.
  */
 import { invariant } from "../../base/invariant.ts";
-import type { Entry } from "../entry.ts";
+import type { WalkedEntry } from "../entry.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import type { Records } from "./records.ts";
 
@@ -87,7 +87,7 @@ export class KeyIndex {
    * Yields the entries with keys ≥ `first` in order, including tombstones. The index may change
    * during the iteration, and each key is still greater than the previous one.
    */
-  *from(first: string, probe: KeyProbe): Generator<Entry> {
+  *from(first: string, probe: KeyProbe, values: boolean): Generator<WalkedEntry> {
     probe.set(first);
     let at = this.#blockOf(probe);
     let place = this.#placeIn(this.#blocks[at] as Block, probe);
@@ -101,7 +101,8 @@ export class KeyIndex {
         place = 0;
         continue;
       }
-      const entry = this.#records.entry(block.numbers[place] as number);
+      const number = block.numbers[place] as number;
+      const entry = values ? this.#records.entry(number) : this.#records.withoutValue(number);
       const changes = this.#changes;
       yield entry;
       place += 1;

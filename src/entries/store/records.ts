@@ -13,8 +13,15 @@
  * padded size. Otherwise it is written elsewhere, and the old bytes become garbage.
  */
 
-import { type BodyBytes, expiryAt, readBody, TOMBSTONE_TYPE } from "../body.ts";
-import type { Entry } from "../entry.ts";
+import {
+  type BodyBytes,
+  clientVersionAt,
+  expiryAt,
+  readBody,
+  TOMBSTONE_TYPE,
+  valueStartAt,
+} from "../body.ts";
+import type { Entry, WalkedEntry } from "../entry.ts";
 import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
@@ -82,6 +89,20 @@ export class Records {
   entry(number: number, key = this.key(number)): Entry {
     const version = { epoch: this.epoch(number), sequence: this.sequence(number) };
     return readBody(this.body(number), key, version);
+  }
+
+  /** Decodes the record with an empty value, which takes the same time however large it is. */
+  withoutValue(number: number): WalkedEntry {
+    const { bytes, bodyStart, bodyEnd } = this.body(number);
+    return {
+      key: this.key(number),
+      value: bytes[bodyStart] === TOMBSTONE_TYPE ? undefined : "",
+      valueBytes: bodyEnd - valueStartAt(bytes, bodyStart),
+      expiresAtMs: expiryAt(bytes, bodyStart),
+      clientVersion: clientVersionAt(bytes, bodyStart),
+      epoch: this.epoch(number),
+      sequence: this.sequence(number),
+    };
   }
 
   /** The location of the body, which is valid until the next write. */

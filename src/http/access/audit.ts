@@ -1,4 +1,7 @@
-/** Writes an audit log line for each request that changes the leader, members or write quorum. */
+/**
+ * Writes an audit log line for each request that administers the cluster or copies or deletes
+ * keys in bulk.
+ */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LogFields, Logger } from "../../base/log.ts";
 import { type Fetch, pathOf } from "../metrics/requests.ts";
@@ -14,6 +17,13 @@ const AUDITED_FIELDS = new WeakMap<Request, LogFields>();
 export function noteAudited<T extends LogFields>(request: Request, asked: T): T {
   AUDITED_FIELDS.set(request, asked);
   return asked;
+}
+
+const LATE_OUTCOMES = new WeakMap<Request, Promise<string>>();
+
+/** Delays the audit line of a request whose outcome is known only when its response ends. */
+export function noteOutcome(request: Request, outcome: Promise<string>): void {
+  LATE_OUTCOMES.set(request, outcome);
 }
 
 export class Audit {
@@ -40,7 +50,10 @@ export class Audit {
       // Read the address first: the client may disconnect before the response is ready.
       const from = this.#connections?.addressOf(request);
       return Promise.resolve(handle(request)).then(async (answer) => {
-        if (rule.audited || AUDITED_FIELDS.has(request)) {
+        const late = LATE_OUTCOMES.get(request);
+        if (late !== undefined) {
+          void late.then((outcome) => this.write(request, { from, outcome }));
+        } else if (rule.audited || AUDITED_FIELDS.has(request)) {
           this.write(request, { from, outcome: await outcomeOf(answer) });
         }
         return answer;

@@ -19,7 +19,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health", "GET /ready"],
   [
     { needs: "read", withPrefix: true },
-    ...["GET /kv/*", "GET /kv", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
+    ...["GET /kv/*", "GET /kv", "GET /usage", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
     ...["GET /ui/*", "GET /stories", "GET /swagger", "GET /swagger/*"],
   ],
   [{ needs: "read", withPrefix: true, namesNodes: true }, "GET /"],
@@ -36,10 +36,11 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [{ needs: "read", audited: true }, "GET /backup"],
   [
     { needs: "write", withPrefix: true },
-    ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv", "DELETE /kv"],
+    ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv"],
     ...["POST /batch", "POST /settle", "POST /set", "POST /write", "PUT /put/*", "POST /put/*"],
     ...["PUT /via/leader/kv/*", "DELETE /via/leader/kv/*"],
   ],
+  [{ needs: "write", withPrefix: true, audited: true }, "DELETE /kv"],
   [{ needs: "write" }, "PUT /via/*", "DELETE /via/*"],
   [
     { needs: "admin", audited: true, namesNodes: true },
@@ -55,6 +56,8 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     "POST /hold",
     "POST /watch",
     "POST /transact",
+    "POST /steps/delete",
+    "POST /steps/usage",
   ],
 ];
 

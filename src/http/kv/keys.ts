@@ -27,3 +27,8 @@ export function pathOfKey(prefix: string, key: string): string {
   const isDotSegment = key === "." || key === "..";
   return isDotSegment ? `${prefix}?key=${key}` : prefix + encodeURIComponent(key);
 }
+
+/** Rejects a write to `/kv`. */
+export function failWithoutKey(): never {
+  throw invalidRequest("The key is missing; put it in the path: /kv/{key}.", { field: "key" });
+}

@@ -22,7 +22,7 @@ import {
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
 import { createKeyWrites } from "./key-writes.ts";
-import { keyOfPath } from "./keys.ts";
+import { failWithoutKey, keyOfPath } from "./keys.ts";
 import { isRaw, rawAnswer } from "./raw.ts";
 
 const PREFIX = "/kv/";
@@ -109,7 +109,6 @@ export function kv(calls: KeyHandlers) {
       .get("/kv/*", get, { detail: GET_DOC })
       .delete("/kv/*", remove, { parse: "none", detail: DELETE_DOC })
       .put("/kv", failWithoutKey, hidden)
-      .delete("/kv", failWithoutKey, hidden)
       // The path has an empty key, but `?key=` may supply one. The wildcard does not match these
       // paths, because the routes without a trailing slash take precedence.
       .put("/kv/", put, hidden)
@@ -190,8 +189,4 @@ function notFound(key: string, version: string | undefined): KvError {
     message: "There is no such key.",
     details: { key, ...(version === undefined ? {} : { version }) },
   });
-}
-
-function failWithoutKey(): never {
-  throw invalidRequest("The key is missing; put it in the path: /kv/{key}.", { field: "key" });
 }

@@ -1,20 +1,17 @@
-/** `GET /kv?prefix=&after=&limit=`: live keys in order, a page at a time. */
+/** `GET /kv?prefix=&after=&limit=&delimiter=&values=`: live keys in order, a page at a time. */
 import { Elysia } from "elysia";
 import type { KeyService, ListPage } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
-import { wholeNumberOf } from "../../base/json-text.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { LIST_DOC } from "../openapi/kv-docs.ts";
+import { LIST_DOC } from "../openapi/prefix-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
-import { invalidRequest } from "../request/body.ts";
-import { strictQuery } from "../request/query.ts";
+import { flagOf, strictQuery } from "../request/query.ts";
 import { jsonText, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
-
-const DEFAULT_LIMIT = 100;
-const MAX_LIMIT = 1000;
+import { readDelimiters, readLimit } from "./range-query.ts";
 
 /** A page ends early after this much text. A thousand values can take a gigabyte. */
 const PAGE_TEXT_BUDGET = 8 * 1024 * 1024;
@@ -24,7 +21,8 @@ export function list(parts: HttpParts) {
     "/kv",
     async ({ request }) => {
       const { service } = keysFor(request, parts);
-      return answerPage(await listPastEmptyPages(service, readOptions(request.url)));
+      const options = readOptions(request.url);
+      return answerPage(await listPastEmptyPages(service, options), options);
     },
     { detail: LIST_DOC },
   );
@@ -46,41 +44,38 @@ export async function listPastEmptyPages(
 }
 
 function readOptions(url: string): ListOptions {
-  const parameters = strictQuery(url, ["prefix", "after", "limit"]);
+  const query = strictQuery(url, ["prefix", "after", "limit", "delimiter", "values"], "delimiter");
   return {
-    prefix: parameters.get("prefix") ?? "",
-    after: parameters.get("after") ?? null,
-    limit: readLimit(parameters.get("limit")),
+    prefix: query.get("prefix") ?? "",
+    after: query.get("after") ?? null,
+    limit: readLimit(query.get("limit")),
+    delimiters: readDelimiters(url),
+    values: flagOf(query, "values"),
   };
 }
 
-function answerPage(page: ListPage): Response {
+function answerPage(page: ListPage, { delimiters }: ListOptions): Response {
   const items: string[] = [];
+  const prefixes: string[] = [];
   let size = 0;
   let next = page.next;
   for (const entry of page.items) {
-    const item =
-      `{"key":${quote(entry.key)},${valueField(entry)},"version":"${formatVersion(entry)}"` +
-      `${ttlField(entry)}}`;
-    items.push(item);
-    size += item.length;
-    if (size > PAGE_TEXT_BUDGET && items.length < page.items.length) {
+    const text = entry.isPrefix ? quote(entry.key) : itemText(entry);
+    (entry.isPrefix ? prefixes : items).push(text);
+    size += text.length;
+    if (size > PAGE_TEXT_BUDGET && entry !== page.items.at(-1)) {
       next = entry.key;
       break;
     }
   }
+  const groups = delimiters === undefined ? "" : `,"prefixes":[${prefixes.join(",")}]`;
   const whose = page.partitions && `,"partitions":${JSON.stringify(page.partitions)}`;
   const nextText = next === null ? "null" : quote(next);
-  return jsonText(`{"items":[${items.join(",")}],"next":${nextText}${whose ?? ""}}`);
+  return jsonText(`{"items":[${items.join(",")}]${groups},"next":${nextText}${whose ?? ""}}`);
 }
 
-function readLimit(text: string | undefined): number {
-  if (text === undefined) return DEFAULT_LIMIT;
-  const limit = wholeNumberOf(text) ?? 0;
-  if (limit < 1 || limit > MAX_LIMIT) {
-    throw invalidRequest(`The limit must be a whole number from 1 to ${MAX_LIMIT}.`, {
-      field: "limit",
-    });
-  }
-  return limit;
+function itemText(entry: ReadEntry): string {
+  const { key, valueBytes } = entry;
+  const value = valueBytes === undefined ? valueField(entry) : `"bytes":${valueBytes}`;
+  return `{"key":${quote(key)},${value},"version":"${formatVersion(entry)}"${ttlField(entry)}}`;
 }

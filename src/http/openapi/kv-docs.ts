@@ -1,4 +1,4 @@
-/** The OpenAPI descriptions of the single-key endpoints and the key list. */
+/** The OpenAPI descriptions of the single-key endpoints. */
 import type { Deleted, Entry, Written } from "../../api/answers.ts";
 import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
 import { IF_MATCH, PRECONDITION_ERRORS, PRECONDITION_HEADERS, TTL } from "./precondition-docs.ts";
@@ -69,7 +69,7 @@ export const PUT_DOC = describeRoute({
   ],
 });
 
-const LISTED = { key: "greeting", value: "hello", version: "1.42" } satisfies Entry;
+export const LISTED = { key: "greeting", value: "hello", version: "1.42" } satisfies Entry;
 const READ = { ...LISTED, node: "leader" };
 
 export const GET_DOC = describeRoute({
@@ -179,41 +179,4 @@ export const DELETE_DOC = describeRoute({
     ...UNAVAILABLE,
     ...INDETERMINATE,
   ],
-});
-
-export const LIST_DOC = describeRoute({
-  tag: "keys",
-  summary: "List keys in order",
-  description:
-    "A page may contain fewer than `limit` keys. Pass `next` as `after` until `next` is " +
-    "null. A worker lists all partitions, reading each from its primary.",
-  parameters: [
-    { name: "prefix", in: "query", description: "Only keys with this prefix.", example: "user:" },
-    { name: "after", in: "query", description: "Only keys after this one.", example: "user:7" },
-    {
-      name: "limit",
-      in: "query",
-      description: "The maximum number of keys in the page.",
-      example: 100,
-      schema: { type: "integer", minimum: 1, maximum: 1000, default: 100 },
-    },
-  ],
-  answers: {
-    200: {
-      description: "A page of live keys in code point order.",
-      schema: {
-        type: "object",
-        required: ["items", "next"],
-        properties: {
-          items: {
-            type: "array",
-            items: schemaOf(LISTED, ["key", "version"], { ...STORED, version: VERSION }),
-          },
-          next: { type: "string", nullable: true },
-        },
-      },
-      example: { items: [LISTED], next: null },
-    },
-  },
-  errors: ["invalid_request", "recovering", "overloaded", "storage_failed"],
 });

@@ -13,10 +13,17 @@ export function queryOf(url: string, names: readonly string[]): ReadonlyMap<stri
   return parametersOf(url, (name) => names.includes(name));
 }
 
-/** Returns the parameters of a native endpoint. An unknown name throws `invalid_request`. */
-export function strictQuery(url: string, allowed: readonly string[]): ReadonlyMap<string, string> {
+/**
+ * Returns the parameters of a native endpoint. An unknown name throws `invalid_request`. The one
+ * that is `repeatable` is left to `allValuesOf`.
+ */
+export function strictQuery(
+  url: string,
+  allowed: readonly string[],
+  repeatable?: string,
+): ReadonlyMap<string, string> {
   return parametersOf(url, (name) => {
-    if (allowed.includes(name)) return true;
+    if (allowed.includes(name)) return name !== repeatable;
     const known =
       allowed.length === 0 ? "this endpoint takes none" : `known: ${allowed.join(", ")}`;
     throw invalidRequest(
@@ -26,16 +33,36 @@ export function strictQuery(url: string, allowed: readonly string[]): ReadonlyMa
   });
 }
 
-function parametersOf(url: string, isRead: (name: string) => boolean): ReadonlyMap<string, string> {
+/** Returns every value of a parameter that may be repeated. */
+export function allValuesOf(url: string, name: string): string[] {
+  return pairsOf(url, (other) => other === name).map(([, value]) => value);
+}
+
+/** Reads a parameter that is `true` or `false`. */
+export function flagOf(query: ReadonlyMap<string, string>, name: string): boolean | undefined {
+  const text = query.get(name);
+  if (text === undefined) return undefined;
+  if (text === "true" || text === "false") return text === "true";
+  throw invalidRequest(`The query parameter ${name} must be true or false.`, { field: name });
+}
+
+function pairsOf(url: string, isRead: (name: string) => boolean): [string, string][] {
   const start = url.indexOf("?");
-  if (start === -1 || start === url.length - 1) return NONE;
-  const parameters = new Map<string, string>();
+  const pairs: [string, string][] = [];
+  if (start === -1) return pairs;
   for (const pair of url.slice(start + 1).split("&")) {
     if (pair === "") continue;
     const equals = pair.indexOf("=");
     const name = decodeWords(equals === -1 ? pair : pair.slice(0, equals));
-    if (!isRead(name)) continue;
-    const value = equals === -1 ? "" : decodeWords(pair.slice(equals + 1));
+    if (isRead(name)) pairs.push([name, equals === -1 ? "" : decodeWords(pair.slice(equals + 1))]);
+  }
+  return pairs;
+}
+
+function parametersOf(url: string, isRead: (name: string) => boolean): ReadonlyMap<string, string> {
+  if (!url.includes("?")) return NONE;
+  const parameters = new Map<string, string>();
+  for (const [name, value] of pairsOf(url, isRead)) {
     if ((parameters.get(name) ?? value) !== value) {
       throw invalidRequest(
         `The query parameter ${name} appears twice with different values; specify it only once.`,

@@ -1,5 +1,6 @@
 /** Assembles the service of a group member. */
 import type { LeaderForward } from "../../api/forward-port.ts";
+import type { UsageStep } from "../../api/prefixes.ts";
 import type { KvService, ListPage } from "../../api/service.ts";
 import type { WatchOptions } from "../../api/watch.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -8,6 +9,8 @@ import type { ListOptions } from "../../entries/replica.ts";
 import type { Node } from "../../replication/node.ts";
 import { cutOffError } from "../../replication/watching/contact.ts";
 import { listPage } from "../list-page.ts";
+import { measureUsage } from "../prefixes/usage.ts";
+import { usagePage } from "../prefixes/usage-page.ts";
 import { type PullMap, pull } from "../pull.ts";
 import { keysOf } from "../replicas.ts";
 import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
@@ -80,6 +83,7 @@ export function createRedirectingService(
   return Object.assign(createGroupService(node), {
     execute: (transaction) => forWrites().execute(transaction),
     settle: (request) => forWrites().settle(request),
+    deletePrefix: (options) => forWrites().deletePrefix(options),
   } satisfies Partial<KvService>);
 }
 
@@ -89,11 +93,17 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     if (options.requireLeader && group.cutOff) throw cutOffError();
     return group.watch(options);
   }
+  const walks = [group.walk.bind(group)];
+  async function read(step: UsageStep) {
+    topology.checkReadable();
+    return [usagePage(walks, step, clock)];
+  }
   return {
     watch,
+    usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
     list(options) {
       topology.checkReadable();
-      return listPage(group.walk(options), options.limit, clock);
+      return listPage(walks, options, clock);
     },
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.

@@ -31,6 +31,10 @@ export class GroupTopology implements Topology {
     return this.partitionOf();
   }
 
+  partitionsWith(): readonly number[] {
+    return [this.partitionOf()];
+  }
+
   /** A removed node's data is frozen. The code makes clients try another node. */
   checkMember(): void {
     if (!this.#node.removed) return;

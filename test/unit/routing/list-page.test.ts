@@ -19,7 +19,7 @@ function pagesOf(values: readonly (string | undefined)[], limit: number, keyMs: 
   let after: string | null = null;
   do {
     const beganAtMs = clock.nowMs();
-    const { items, next } = listPage(walk(after), limit, clock);
+    const { items, next } = listPage([() => walk(after)], { prefix: "", after, limit }, clock);
     pages.push({ keys: items.map(({ key }) => Number(key)), tookMs: clock.nowMs() - beganAtMs });
     after = next;
   } while (after !== null);

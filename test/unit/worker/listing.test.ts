@@ -144,7 +144,7 @@ describe("merging", () => {
         yield { key: `${String(index).padStart(3, "0")}-${source}` };
       }
     }
-    const merged = mergeOrdered([counted(0), counted(1), counted(2)]);
+    const merged = mergeOrdered([counted(0), counted(1), counted(2)])[Symbol.iterator]();
     for (let index = 0; index < 6; index++) {
       merged.next();
     }

@@ -58,6 +58,9 @@ export function createForwardPort(
         return liveOf(entries).map(asOverHttp);
       });
     },
+    usagePage: (to, step) =>
+      send(to, async (_service, { worker }) => worker.service.partitioned.usagePage(step)),
+    deleteBatch: (to, step) => send(to, async (service) => service.deleteBatch(step)),
     hold: (to, call) =>
       send(to, async (_service, { worker }) => worker.service.partitioned.hold(call)),
     watch: () => {

@@ -1,0 +1,101 @@
+/** `DELETE /kv?prefix=`: deletes all keys with a prefix. */
+import { Elysia } from "elysia";
+import type { KvError } from "../../base/errors.ts";
+import { noteAudited, noteOutcome } from "../access/audit.ts";
+import { DELETE_PREFIX_DOC } from "../openapi/prefix-docs.ts";
+import { type HttpParts, keysFor } from "../parts.ts";
+import { invalidRequest } from "../request/body.ts";
+import { clientGone } from "../request/client-gone.ts";
+import { flagOf, queryOf, strictQuery } from "../request/query.ts";
+import { errorFields, jsonOf, NO_STORE, toKvError } from "../response/answers.ts";
+import { failWithoutKey } from "./keys.ts";
+
+/** The shortest time between two lines of progress. */
+const PROGRESS_EVERY_MS = 200;
+
+const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
+
+export function deletePrefix(parts: HttpParts) {
+  async function remove(request: Request): Promise<Response> {
+    const { prefix, progress } = readOptions(request);
+    noteAudited(request, { prefix });
+    parts.connections?.disableTimeout(request);
+    const { service } = keysFor(request, parts);
+    const options = { prefix, signal: clientGone(request) };
+    if (!progress) return jsonOf({ deleted: await service.deletePrefix(options) });
+    const lines = new ProgressLines(options.signal);
+    const onProgress = (deleted: number) => lines.progress(deleted);
+    const deleting = service.deletePrefix({ ...options, onProgress });
+    // A refusal still gets its own status.
+    await Promise.race([lines.started, deleting]);
+    const ended = deleting.then(
+      (deleted) => lines.end({ deleted, done: true }, "done"),
+      (thrown) => {
+        const error: KvError = toKvError(thrown, parts.logger, request);
+        return lines.end(errorFields(error), error.code);
+      },
+    );
+    noteOutcome(request, ended);
+    return new Response(lines.body, { headers: HEADERS });
+  }
+
+  return new Elysia({ name: "delete-prefix" }).delete("/kv", ({ request }) => remove(request), {
+    parse: "none",
+    detail: DELETE_PREFIX_DOC,
+  });
+}
+
+function readOptions({ url, headers }: Request) {
+  if (queryOf(url, ["prefix", "all"]).size === 0) failWithoutKey();
+  const query = strictQuery(url, ["prefix", "all", "progress"]);
+  const prefix = query.get("prefix") ?? "";
+  if (flagOf(query, "all") !== true && prefix === "") {
+    throw invalidRequest("An empty prefix matches every key; add all=true to delete them all.", {
+      field: "prefix",
+    });
+  }
+  if (headers.has("idempotency-key")) {
+    throw invalidRequest("A prefix delete is not atomic; send it without Idempotency-Key.");
+  }
+  return { prefix, progress: flagOf(query, "progress") };
+}
+
+/** A response with one JSON object per line, which keeps clients and proxies from timing out. */
+class ProgressLines {
+  readonly body: ReadableStream<string>;
+  readonly #started = Promise.withResolvers<void>();
+  #controller: ReadableStreamDefaultController<string> | undefined;
+  #dueAtMs = performance.now() + PROGRESS_EVERY_MS;
+
+  constructor(gone: AbortSignal) {
+    const forget = () => {
+      this.#controller = undefined;
+    };
+    gone.addEventListener("abort", forget);
+    this.body = new ReadableStream({
+      start: (controller) => {
+        this.#controller = controller;
+      },
+      cancel: forget,
+    });
+  }
+
+  /** Resolves when there is a first line. */
+  get started(): Promise<void> {
+    return this.#started.promise;
+  }
+
+  progress(deleted: number): void {
+    if (performance.now() < this.#dueAtMs) return;
+    this.#dueAtMs = performance.now() + PROGRESS_EVERY_MS;
+    this.#controller?.enqueue(`{"deleted":${deleted}}\n`);
+    this.#started.resolve();
+  }
+
+  /** Sends the last line, and returns `outcome`. */
+  end(last: object, outcome: string): string {
+    this.#controller?.enqueue(`${JSON.stringify(last)}\n`);
+    this.#controller?.close();
+    return outcome;
+  }
+}
