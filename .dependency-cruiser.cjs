@@ -200,7 +200,7 @@ module.exports = {
       comment: "src/http must use the services of src/api, not their implementations",
       from: { path: inside("http") },
       to: [
-        inside("http", "engine/types", "compat", "security", "api", "entries", "base"),
+        inside("http", "diagnosis", "engine/types", "compat", "security", "api", "entries", "base"),
         // The console's styles are served as they are, and its script as a bundle.
         "^src/ui/.+\\.(css|svg)$",
         // The address of a new member is parsed like those in MEMBERS.
@@ -233,7 +233,7 @@ module.exports = {
       comment: "src/cli and src/lab reach nodes over HTTP and must not import server code",
       from: { path: inside("cli", "lab") },
       to: [
-        inside("cli", "lab", "client", "base", "config", "linearizability"),
+        inside("cli", "lab", "diagnosis", "client", "base", "config", "linearizability"),
         // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
@@ -253,6 +253,17 @@ module.exports = {
       from: { path: inside("cli") },
       to: { path: inside("lab", "linearizability") },
     },
+    ...only({
+      name: "diagnosis-only-interprets",
+      comment: "src/diagnosis serves both the CLI and the console, and must not make requests",
+      from: { path: inside("diagnosis") },
+      to: [
+        inside("diagnosis"),
+        "^src/base/(arrays|loopback|words)\\.ts$",
+        "^src/api/quorum-risk\\.ts$",
+      ],
+      toTypes: [inside("api")],
+    }),
     ...only({
       name: "the-checker-knows-no-store",
       comment: "src/linearizability must be independent of the store that it checks",

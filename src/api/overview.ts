@@ -8,9 +8,17 @@ export interface Finding {
   readonly sentence: string;
 }
 
+/** Something that needs attention, and what to do about it. */
+export interface Note {
+  readonly message: string;
+  /** To be run in this order, exactly as they are. */
+  readonly commands: readonly string[];
+}
+
 /** Counters since a node started. Requests are counted by the node that the client called. */
 export interface Traffic {
-  readonly reads: number;
+  /** HTTP requests on keys, and Redis commands. */
+  readonly requests: number;
   readonly writes: number;
   /** The total time that those writes took. */
   readonly writeMs: number;
@@ -28,7 +36,6 @@ export interface OverviewNode {
     | "learner"
     | "read-only"
     | "controller"
-    | "standby"
     | "worker"
     | null;
   /** A node is `down` if it does not respond, and no leader or controller hears from it. */
@@ -58,7 +65,7 @@ export interface Overview {
   /** The most serious condition. */
   readonly headline: Finding;
   /** Everything else that needs attention. */
-  readonly warnings: readonly Finding[];
+  readonly warnings: readonly Note[];
   /** In an order that a failover does not change. */
   readonly nodes: readonly OverviewNode[];
   readonly links: readonly OverviewLink[];

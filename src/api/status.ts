@@ -5,6 +5,7 @@
 import type { ClusterIdentity } from "./assignment.ts";
 import type { DiskStatus } from "./disk.ts";
 import type { MemoryStatus } from "./memory.ts";
+import type { Traffic } from "./overview.ts";
 import type { StallStatus } from "./stalls.ts";
 
 /** The status of a group member. */
@@ -166,6 +167,8 @@ export type StatusAnswer<Status extends Delays = NodeStatus> = Omit<Status, keyo
   readonly reason: string | null;
   /** Absent on earlier releases. */
   readonly stalls?: StallStatus;
+  /** Absent on earlier releases. */
+  readonly traffic?: Traffic;
 };
 
 interface Delays {

@@ -68,3 +68,13 @@ export function clockTime(at: number): string {
 export function isoTime(timeOfDayMs: number): string {
   return new Date(timeOfDayMs).toISOString();
 }
+
+/** Quotes a string for a shell, if necessary. */
+export function shellWord(text: string): string {
+  return isPlainWord(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** Whether the string needs no quoting in a shell. */
+export function isPlainWord(text: string): boolean {
+  return /^[\w%+,./:@-]+$/.test(text);
+}

@@ -1,5 +1,6 @@
 /** Requests that only the leader can serve. Commands follow a follower's redirect to it. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { shellWord } from "../base/words.ts";
 import { isAccessError } from "./call-errors.ts";
 import { type ClientOptions, clientOf } from "./client-options.ts";
 import {
@@ -9,7 +10,7 @@ import {
   refusal,
   requestKeys,
 } from "./node-client.ts";
-import { printLine, printNote, shellWord } from "./output.ts";
+import { printLine, printNote } from "./output.ts";
 import { clientForAddress } from "./reach.ts";
 
 /** The most redirects to follow. The leader may change in between, but not indefinitely. */

@@ -1,6 +1,7 @@
 /** `kvnode check`: verifies that all nodes hold the same keys, values and versions. */
 import { type Command, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { type Group, type Member, nameOf } from "../diagnosis/group.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseWait } from "./client-options.ts";
 import { countDifferences, type Differences } from "./compare-dumps.ts";
 import {
@@ -11,7 +12,7 @@ import {
   type Replica,
   showCounts,
 } from "./compare-replicas.ts";
-import { findGroup, type Group, type Member, nameOf } from "./group.ts";
+import { findGroup } from "./group.ts";
 import { type NodeClient, pollUntil } from "./node-client.ts";
 import { colors, count, printJson, printLine, printTable } from "./output.ts";
 import { checkCluster } from "./partitioned/check-cluster.ts";

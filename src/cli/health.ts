@@ -3,14 +3,8 @@ import type { Command } from "commander";
 import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
 import { withHttps } from "../base/loopback.ts";
 import { readSettings } from "../config/read-settings.ts";
-import {
-  addTlsOptions,
-  firstGiven,
-  readPair,
-  readTls,
-  readToken,
-  type TlsFlags,
-} from "./access/credentials.ts";
+import type { TlsFlags } from "../diagnosis/advised-commands.ts";
+import { addTlsOptions, firstGiven, readPair, readTls, readToken } from "./access/credentials.ts";
 import { ClientTransport, useTransport } from "./access/transport.ts";
 import { exampleHelp, nodeOption, timeoutOption } from "./client-options.ts";
 import { NodeClient } from "./node-client.ts";

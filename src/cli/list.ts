@@ -1,10 +1,11 @@
 /** `kvnode list`: keys and values in key order. */
 import type { Command } from "commander";
 import { memberTexts } from "../base/json-text.ts";
+import { isPlainWord } from "../base/words.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
 import { type NodeClient, refusal, requestKeys } from "./node-client.ts";
-import { count, isPlainWord, onClosedOutput, printLine, printNote } from "./output.ts";
+import { count, onClosedOutput, printLine, printNote } from "./output.ts";
 
 interface ListOptions extends ClientOptions {
   readonly prefix: string;

@@ -59,16 +59,6 @@ export function showKey(key: string): string {
   return plain ? key : printable(JSON.stringify(key));
 }
 
-/** Quotes a string for a shell, if necessary. */
-export function shellWord(text: string): string {
-  return isPlainWord(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
-
-/** Whether the string needs no quoting in a shell. */
-export function isPlainWord(text: string): boolean {
-  return /^[\w%+,./:@-]+$/.test(text);
-}
-
 /** Formats a TTL from a response (`25752ms`) for display (`25.8 s`). */
 export function showTtl(ttl: string): string {
   const { amount, unit = "ms" } = readDuration(ttl) ?? { amount: 0 };

@@ -16,6 +16,7 @@ import { setGet, statusData } from "./compat/set-get.ts";
 import { COMPAT_TAGS } from "./compat/tags.ts";
 import { writeRead } from "./compat/write-read.ts";
 import { leaderProxy } from "./forwarding/leader-proxy.ts";
+import { createVia, via } from "./forwarding/via.ts";
 import { backup } from "./kv/backup.ts";
 import { contents } from "./kv/contents.ts";
 import { deletePrefix } from "./kv/delete-prefix.ts";
@@ -29,6 +30,8 @@ import { countWrites } from "./kv/writes.ts";
 import { createMetrics, type Metrics } from "./metrics/metrics.ts";
 import { metricsRoute } from "./metrics/metrics-route.ts";
 import { addStaleWarning } from "./metrics/requests.ts";
+import { memberDirectory, workerDirectory } from "./overview/directories.ts";
+import { overview } from "./overview/overview.ts";
 import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
 import { writeTrace } from "./pages/write-trace.ts";
@@ -55,6 +58,7 @@ export function createApp(options: NodeAppOptions) {
   });
   const { partitioned } = service;
   const calls = keyHandlers(parts);
+  const directory = partitioned ? workerDirectory(parts, partitioned) : memberDirectory(parts);
   const features = [
     list(parts),
     kv(calls),
@@ -67,6 +71,8 @@ export function createApp(options: NodeAppOptions) {
     partitioned === undefined
       ? status(parts, statusData(service))
       : workerStatus(parts, partitioned),
+    overview(directory.look),
+    via(createVia(directory.find, options.forwardTimeoutMs), "node"),
     config(parts),
     writeTrace(parts),
     promote(parts),
@@ -104,7 +110,7 @@ export function createApp(options: NodeAppOptions) {
       version: options.version,
       description: "A replicated key-value store, and a lab for learning replication.",
       tags: TAGS,
-      templates: { "/members/*": "/members/{node}" },
+      templates: { "/members/*": "/members/{node}", "/via/*": "/via/{node}/{path}" },
     },
   });
   return { ...app, fetch: addStaleWarning(service, app.fetch) };

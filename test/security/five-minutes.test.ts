@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { shellWord } from "../../src/cli/output.ts";
+import { shellWord } from "../../src/base/words.ts";
 import { freePorts } from "../support/free-port.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";

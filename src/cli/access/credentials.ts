@@ -1,4 +1,5 @@
 /** Reads a command's token, client certificate and trusted CA from its flags and environment. */
+
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
@@ -6,13 +7,7 @@ import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { trimAll, withoutQuotes } from "../../config/clean-value.ts";
 import { parseFile } from "../../config/secret.ts";
 import { type Environment, NotAllowed } from "../../config/setting.ts";
-
-/** The values are file paths. */
-export interface TlsFlags {
-  readonly ca?: string;
-  readonly cert?: string;
-  readonly key?: string;
-}
+import type { TlsFlags } from "../../diagnosis/advised-commands.ts";
 
 /** A value, and the name of the flag or variable that it came from. */
 export interface Given {

@@ -3,7 +3,7 @@ import type { MemberChange, MemberList, MemberStatus } from "../../api/members.t
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { isSamePlace, withoutHttps } from "../../base/loopback.ts";
 import { count } from "../../base/words.ts";
-import { memberRemoveCommand } from "../advised-commands.ts";
+import { memberRemoveCommand } from "../../diagnosis/advised-commands.ts";
 import type { ClientOptions } from "../client-options.ts";
 import { printJson, printLine, printNote } from "../output.ts";
 import { awaitCatchUp, labelOf } from "./catch-up.ts";

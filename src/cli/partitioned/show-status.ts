@@ -1,12 +1,13 @@
 /** The output of `kvnode status` for a partitioned cluster. */
 import type { ControllerStatus, MemberView, PartitionView, WorkerView } from "../../api/status.ts";
+import type { WorkerReports } from "../../diagnosis/cluster-notes.ts";
+import { adviceOf, warningsOf } from "../../diagnosis/cluster-notes.ts";
+import { incompleteUpgrade } from "../../diagnosis/group-advice.ts";
+import { note } from "../../diagnosis/note.ts";
 import { colors, count, printable, printJson, printLine, printTable } from "../output.ts";
-import { incompleteUpgrade } from "../status/advice.ts";
-import { note, printNotes } from "../status/notes.ts";
+import { printNotes } from "../status/notes.ts";
 import { printResources, resourcesJson } from "../status/resources.ts";
-import { adviceOf, warningsOf } from "./cluster-notes.ts";
 import type { PartitionedCluster } from "./cluster-status.ts";
-import type { WorkerReports } from "./worker-reports.ts";
 
 /** The most partitions that are listed without --partitions. */
 const PARTITIONS_SHOWN = 10;

@@ -1,15 +1,9 @@
 /** Fetches the workers' own status, which has figures that the controller does not know. */
 import type { StatusAnswer, WorkerStatus } from "../../api/status.ts";
 import { CommandError } from "../../base/exit-code.ts";
+import type { WorkerReports } from "../../diagnosis/cluster-notes.ts";
 import { LoadingError } from "../call-errors.ts";
 import { type PartitionedCluster, reachWorkers } from "./cluster-status.ts";
-
-export interface WorkerReports {
-  /** The workers that responded, by ID. */
-  readonly statuses: ReadonlyMap<string, StatusAnswer<WorkerStatus>>;
-  /** The IDs of the workers that are loading their data directories. */
-  readonly loading: readonly string[];
-}
 
 /** Also asks the workers that the controller considers down, because they may be loading. */
 export async function workerReports(cluster: PartitionedCluster): Promise<WorkerReports> {

@@ -2,19 +2,13 @@
 import { votingFollowers } from "../../api/quorum-risk.ts";
 import type { FollowerStatus, StatusAnswer } from "../../api/status.ts";
 import { duration } from "../../base/words.ts";
+import { type Group, type Member, nameOf } from "../../diagnosis/group.ts";
+import { notesOf } from "../../diagnosis/group-advice.ts";
+import { votersOf } from "../../diagnosis/recovery.ts";
 import type { ClientOptions } from "../client-options.ts";
-import { type Group, type Member, nameOf } from "../group.ts";
 import { colors, printJson, printLine, printTable } from "../output.ts";
-import {
-  quorumWarning,
-  recoveryAdvice,
-  slowLeaderAdvice,
-  upgradeNote,
-  withJoinCommand,
-} from "./advice.ts";
-import { type Note, notReady, printNotes, reportsOf } from "./notes.ts";
-import { votersOf } from "./recovery.ts";
-import { printResources, resourcesJson, resourceWarnings } from "./resources.ts";
+import { printNotes } from "./notes.ts";
+import { printResources, resourcesJson } from "./resources.ts";
 
 const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
 
@@ -41,23 +35,6 @@ export function showGroup(group: Group, options: ClientOptions): void {
   );
   printResources(group.members.flatMap(({ status }) => status ?? []));
   printNotes(notes);
-}
-
-/** The next step comes last, where the eye ends up. */
-function notesOf(group: Group, options: ClientOptions): Note[] {
-  const nodes = group.members.flatMap(({ status }) => status ?? []);
-  const removed = group.removed?.status;
-  return [
-    ...reportsOf([...nodes, ...(removed ? [removed] : [])], notReady).map((each) =>
-      withJoinCommand(each, options),
-    ),
-    upgradeNote(group),
-    ...resourceWarnings(nodes),
-    ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
-    quorumWarning(group, options),
-    slowLeaderAdvice(group, options),
-    recoveryAdvice(group, options),
-  ].filter((note) => note !== undefined);
 }
 
 function rowOf(member: Member, group: Group): string[] {

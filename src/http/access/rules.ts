@@ -26,7 +26,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [
     { needs: "read", namesNodes: true },
     ...["GET /status", "GET /lab/write", "GET /map", "GET /workers", "GET /events"],
-    "GET /members",
+    ...["GET /members", "GET /overview"],
   ],
   [
     { needs: "read" },
@@ -38,14 +38,14 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     { needs: "write", withPrefix: true },
     ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv"],
     ...["POST /batch", "POST /settle", "POST /set", "POST /write", "PUT /put/*", "POST /put/*"],
-    ...["PUT /via/leader/kv/*", "DELETE /via/leader/kv/*"],
+    ...["PUT /via/leader/kv/*", "DELETE /via/leader/kv/*", "DELETE /via/leader/kv"],
   ],
   [{ needs: "write", withPrefix: true, audited: true }, "DELETE /kv"],
   [{ needs: "write" }, "PUT /via/*", "DELETE /via/*"],
   [
     { needs: "admin", audited: true, namesNodes: true },
     ...["PATCH /config", "POST /admin/set_quorum", "POST /admin/promote", "POST /admin/drain"],
-    ...["POST /restore", "POST /via/*", "POST /members", "DELETE /members/*"],
+    ...["POST /restore", "POST /via/*", "PATCH /via/*", "POST /members", "DELETE /members/*"],
   ],
   [{ needs: "admin or node" }, "POST /replicate", "POST /replicate/*", "POST /pull"],
   [

@@ -1,7 +1,7 @@
 /** `GET /status`: this node's state and its view of the group. */
 import { Elysia } from "elysia";
 import type { Readiness } from "../../api/service.ts";
-import type { NodeStatus } from "../../api/status.ts";
+import type { NodeStatus, StatusAnswer } from "../../api/status.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { describeRoute, schemaOf } from "../openapi/openapi.ts";
@@ -17,17 +17,26 @@ export interface StatusExtra {
 }
 
 /** The status route, extended with the fields of another feature. */
-export function status({ service, address, stalls }: HttpParts, extra: StatusExtra) {
+export function status(parts: HttpParts, extra: StatusExtra) {
   return new Elysia({ name: "status" }).get(
     "/status",
     ({ request }) => {
       const withData = readFlag(strictQuery(request.url, ["data"]).get("data"));
-      const fields = { ...statusFields(service.status(), address), stalls: stalls?.() };
-      const canonical = JSON.stringify({ ...fields, ...readinessFields(service.readiness()) });
+      const canonical = JSON.stringify(ownStatus(parts));
       return jsonText(`${canonical.slice(0, -1)},${extra.members({ withData })}}`);
     },
     { detail: docOf(extra) },
   );
+}
+
+/** This group member's status. */
+export function ownStatus({ service, address, stalls, metrics }: HttpParts): StatusAnswer {
+  return {
+    ...statusFields(service.status(), address),
+    ...(stalls && { stalls: stalls() }),
+    traffic: metrics.traffic(),
+    ...readinessFields(service.readiness()),
+  };
 }
 
 /** The status fields of the native API. */
@@ -62,6 +71,9 @@ export const STALLS_FIELD = {
     "How often and how long the process has answered nobody for 100 ms or longer. `longestMs` " +
     "covers the last minute.",
 };
+
+/** An example of the field `traffic`. */
+export const TRAFFIC_EXAMPLE = { requests: 1_200, writes: 400, writeMs: 212.5 };
 
 /** An example of the field `stalls`. */
 export const STALLS_EXAMPLE = { count: 1, totalMs: 130, longestMs: 0 };
@@ -176,6 +188,7 @@ const EXAMPLE = {
   upgraded: true,
   memory: MEMORY_EXAMPLE,
   stalls: STALLS_EXAMPLE,
+  traffic: TRAFFIC_EXAMPLE,
   ready: true,
   reason: null,
   minDelay: "0.1ms",

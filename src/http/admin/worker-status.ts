@@ -12,13 +12,14 @@ import {
   readinessFields,
   STALLS_EXAMPLE,
   STALLS_FIELD,
+  TRAFFIC_EXAMPLE,
   UPKEEP_EXAMPLE,
   WHY_NOT_READY,
 } from "./status.ts";
 
 /** The cost grows with the number of replicas, not with the number of keys. */
 export function workerStatus(
-  { address, service, stalls }: HttpParts,
+  { address, service, stalls, metrics }: HttpParts,
   partitioned: PartitionedService,
 ) {
   return new Elysia({ name: "worker-status" }).get(
@@ -35,6 +36,7 @@ export function workerStatus(
         keys,
         ...rest,
         stalls: stalls?.(),
+        traffic: metrics.traffic(),
         ...readinessFields(service.readiness()),
         minDelay: formatDuration(minDelayMs),
         maxDelay: formatDuration(maxDelayMs),
@@ -89,6 +91,7 @@ const EXAMPLE = {
   upgraded: true,
   memory: MEMORY_EXAMPLE,
   stalls: STALLS_EXAMPLE,
+  traffic: TRAFFIC_EXAMPLE,
   ready: true,
   reason: null,
   minDelay: "0ms",

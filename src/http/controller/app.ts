@@ -4,7 +4,10 @@ import type { ControllerService } from "../../api/controller-service.ts";
 import { controllerHealth } from "../admin/health.ts";
 import { MEMBERS_ELSEWHERE } from "../admin/members.ts";
 import { controllerRoot } from "../admin/root.ts";
+import { createVia, via } from "../forwarding/via.ts";
 import { controllerMetricsRoute } from "../metrics/metrics-route.ts";
+import { controllerDirectory } from "../overview/directories.ts";
+import { overview } from "../overview/overview.ts";
 import { stories } from "../pages/stories.ts";
 import { ui } from "../pages/ui.ts";
 import type { AppOptions } from "../parts.ts";
@@ -17,7 +20,6 @@ import { map } from "./map.ts";
 import { type ControllerMetrics, createControllerMetrics } from "./metrics.ts";
 import { presence } from "./presence.ts";
 import { status } from "./status.ts";
-import { VIA_TEMPLATE, via } from "./worker-proxy.ts";
 import { workers } from "./workers.ts";
 
 /** Builds the app without opening a port. Serve it through its `fetch`. */
@@ -25,6 +27,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
   const { metrics = createControllerMetrics() } = options;
   const atLeader = createAtLeader(options.service, options.forwardTimeoutMs);
   const parts = { ...options, metrics, atLeader, bodies: new BodyBudget(options.pendingBytes) };
+  const directory = controllerDirectory(parts);
   const features = [
     controllerRoot(parts),
     ui({ kind: "controller", node: options.service.nodeId, reads: "/via/any", writes: "/via/any" }),
@@ -36,7 +39,8 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     presence(parts),
     status(parts),
     drain(parts),
-    via(parts),
+    overview(directory.look),
+    via(createVia(directory.find, options.forwardTimeoutMs), "worker"),
     controllerMetricsRoute(parts),
   ];
   return composeApp({
@@ -48,7 +52,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
       version: options.version,
       description: "The controller of a partitioned cluster. It assigns partitions to workers.",
       tags: TAGS,
-      templates: { "/via/*": VIA_TEMPLATE },
+      templates: { "/via/*": "/via/{worker}/{path}" },
     },
   });
 }

@@ -1,15 +1,15 @@
 /**
- * `/via/leader/kv/{key}`: proxies a write to the leader for a follower's web page. The browser does
+ * `/via/leader/kv/{key}`: proxies a write to the leader for a follower's console. The browser does
  * not let that page call other nodes, and may have no route to the leader.
  */
 
 import { Elysia } from "elysia";
-import { refusal } from "../../base/errors.ts";
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
 import { keyOfPath } from "../kv/keys.ts";
 import { INDETERMINATE, PUT_BODY, UNAVAILABLE } from "../openapi/kv-docs.ts";
 import { describeRoute } from "../openapi/openapi.ts";
+import { leaderAt, noLeader } from "../overview/directories.ts";
 import type { HttpParts } from "../parts.ts";
 import { createProxy } from "./proxy.ts";
 
@@ -23,18 +23,10 @@ export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
     const token = tokenOf(request);
     if (token !== undefined) checkScope(token, keyOfPath(request.url, `${PREFIX}kv/`));
     const { leader } = service.status();
-    if (leader === null) {
-      throw refusal("recovering", "This node currently knows of no leader; try again soon.");
-    }
-    const target = {
-      address: leader,
-      name: "The leader",
-      details: { leader },
-      unreachable: "leader_unreachable",
-    } as const;
+    if (leader === null) throw noLeader();
     // Pass the path on without decoding it: a key's escapes must be kept.
     const { url } = request;
-    return proxy(request, target, url.slice(url.indexOf(PREFIX) + PREFIX.length));
+    return proxy(request, leaderAt(leader), url.slice(url.indexOf(PREFIX) + PREFIX.length));
   };
   return new Elysia({ name: "leader-proxy" })
     .put(ROUTE, pass, { parse: "none", detail: docOf("Proxy a write to the leader", PUT_BODY) })
@@ -47,7 +39,7 @@ function docOf(summary: string, body?: typeof PUT_BODY) {
     summary,
     description:
       "The request is sent to the current leader, and its response, including errors, is " +
-      "relayed unchanged. A follower's web page uses this because the browser can't call " +
+      "relayed unchanged. A follower's console uses this because the browser can't call " +
       "the leader directly.",
     parameters: [
       { name: "key", in: "path", required: true, description: "The key.", example: "greeting" },

@@ -6,7 +6,7 @@ import { NO_STORE } from "../response/answers.ts";
 const CONNECT_MS_MAX = 1_000;
 
 const REQUEST_HEADERS = [
-  ...["content-type", "content-encoding", "if-match", "if-none-match", "accept"],
+  ...["content-type", "content-encoding", "if-match", "if-none-match", "accept", "last-event-id"],
   // The target checks the client's token. A proxied request gets none of this node's privileges.
   ...["idempotency-key", "authorization"],
 ];

@@ -21,6 +21,11 @@ export class DurationHistogram {
     this.#counts = [...options.bucketsSeconds.map(() => 0), 0];
   }
 
+  /** The total of all durations. */
+  get sumSeconds(): number {
+    return this.#sumSeconds;
+  }
+
   /** Counts one duration. */
   count(seconds: number): void {
     let bucket = 0;

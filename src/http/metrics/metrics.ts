@@ -4,6 +4,7 @@
  */
 
 import { Registry } from "prom-client";
+import type { Traffic } from "../../api/overview.ts";
 import type { RedisCounts, WriteMeter } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
 import type { EventCounts } from "../../base/log.ts";
@@ -27,6 +28,8 @@ const LATENCY_BUCKETS_SECONDS = [
   0.05, 0.1, 0.25, 0.5, 1, 2, 5,
 ];
 
+const KEY_ROUTES = ["/kv", "/batch", "/set", "/get", "/write", "/read", "/put"];
+
 const WRITE_OUTCOMES = ["acknowledged", "refused", "indeterminate", "failed"] as const;
 
 export interface Metrics extends RequestCounter, WriteMeter {
@@ -34,6 +37,8 @@ export interface Metrics extends RequestCounter, WriteMeter {
   readonly links: LinkMeter;
   /** Starts exporting the metrics of the node's Redis port. */
   addRedis(count: () => RedisCounts): void;
+  /** The counters from which the console draws throughput and latency. */
+  traffic(): Traffic;
   /** Renders all metrics in the Prometheus text format. */
   render(state: NodeState): Promise<string>;
   readonly contentType: string;
@@ -60,6 +65,7 @@ export function createMetrics(options: MetricsOptions = {}): Metrics {
   const source = options.role === "worker" ? "worker" : "node";
   const events = options.events && defineEvents(registry, source, options.events);
   let setRedis: (() => void) | undefined;
+  let countRedis: (() => RedisCounts) | undefined;
 
   return {
     contentType: registry.contentType,
@@ -67,6 +73,7 @@ export function createMetrics(options: MetricsOptions = {}): Metrics {
     links,
     addRedis(count) {
       setRedis = defineRedis(registry, count);
+      countRedis = count;
     },
     writeAcknowledged(elapsedMs, acks) {
       outcomes.acknowledged += 1;
@@ -79,6 +86,11 @@ export function createMetrics(options: MetricsOptions = {}): Metrics {
       if (outcome !== "refused") flow.latency.count(elapsedMs / 1000);
     },
     requestAnswered: requests.requestAnswered,
+    traffic: () => ({
+      requests: requests.countOf(KEY_ROUTES) + (countRedis?.().commands ?? 0),
+      writes: outcomes.acknowledged + outcomes.indeterminate + outcomes.failed,
+      writeMs: 1_000 * flow.latency.sumSeconds,
+    }),
     async render(now) {
       flow.writes.reset();
       for (const outcome of WRITE_OUTCOMES) flow.writes.inc({ outcome }, outcomes[outcome]);

@@ -55,7 +55,11 @@ export interface RequestCounter {
 }
 
 /** Defines the request counter. `set` copies the counts to the registry. */
-export function defineRequests(registry: Registry): RequestCounter & { set(): void } {
+export function defineRequests(registry: Registry): RequestCounter & {
+  set(): void;
+  /** How many requests these routes have answered. */
+  countOf(routes: readonly string[]): number;
+} {
   const counted = new Map<string, Map<number, number>>();
   const requests = metricsIn(registry).counter(
     "kvnode_http_requests_total",
@@ -71,6 +75,10 @@ export function defineRequests(registry: Registry): RequestCounter & { set(): vo
       }
       statuses.set(status, (statuses.get(status) ?? 0) + 1);
     },
+    countOf: (routes) =>
+      routes
+        .flatMap((route) => [...(counted.get(route)?.values() ?? [])])
+        .reduce((sum, count) => sum + count, 0),
     set() {
       requests.reset();
       for (const [route, statuses] of counted) {

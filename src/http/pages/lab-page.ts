@@ -1,11 +1,14 @@
 /**
- * The page for injecting faults into a local cluster. Only a browser on this machine may use it,
- * and only from this page. In a DNS rebinding attack `Host` holds another site's name, so the
+ * The console of `kvnode cluster`, which can inject faults. Only a browser on this machine may use
+ * it, and only from its page. In a DNS rebinding attack `Host` holds another site's name, so the
  * request is rejected. See also server/cross-site.ts.
  */
-import { refusal } from "../../base/errors.ts";
+import type { Session } from "../../api/session.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import { createVia, splitVia } from "../forwarding/via.ts";
 import type { Fetch } from "../metrics/requests.ts";
-import { errorAnswer } from "../response/answers.ts";
+import { type LabNodes, labDirectory } from "../overview/directories.ts";
+import { errorAnswer, jsonOf } from "../response/answers.ts";
 import { refuseCrossSiteWrites } from "../server/cross-site.ts";
 import { STORY_PARTS, storiesDocument } from "./stories.ts";
 import { CONSOLE_DOCUMENT, CONSOLE_PARTS, PAGE_HEADERS, type PagePart, part } from "./ui.ts";
@@ -21,34 +24,42 @@ const PARTS: Readonly<Record<string, PagePart>> = {
 /** Handles a request, or returns undefined if the request is not for this handler. */
 export type LabHandler = (request: Request) => Promise<Response | undefined>;
 
-/** Serves the page, its assets and the routes of the given handlers. */
-export function labPage(handlers: readonly LabHandler[]): Fetch {
-  const answer = refuseCrossSiteWrites(async (request) => {
-    const { pathname } = new URL(request.url);
+/** These concern the whole group or cluster, so the leader or controller answers them. */
+const AT_LEADER = /^\/(members|status|map|events|admin\/drain|swagger)(\/|$)/;
+/** Longer than a write or an election takes. A frozen node never responds. */
+const FORWARD_TIMEOUT_MS = 9_000;
+
+/** Serves the console for these nodes, and the routes of the given handlers. */
+export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
+  const { look, find } = labDirectory(lab);
+  const send = createVia(find, FORWARD_TIMEOUT_MS);
+  const keys = lab.partitioned ? "/via/any" : "/via/leader";
+  const session: Session = { kind: "lab", node: "lab", reads: keys, writes: keys, token: null };
+  const stories = storiesDocument({ parts: "/ui/", home: "/" });
+
+  async function route(request: Request): Promise<Response> {
+    const { pathname, search } = new URL(request.url);
     const known = PARTS[pathname];
     if (known !== undefined) return part(request, known);
-    if (pathname === "/") {
-      return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
-    }
-    if (pathname === "/ui/session") {
-      return Response.json({
-        kind: "lab",
-        node: "lab",
-        reads: "/via/leader",
-        writes: "/via/leader",
-        token: null,
-      });
-    }
-    if (pathname === "/stories") {
-      const stories = storiesDocument({ parts: "/ui/", home: "/" });
-      return new Response(stories, { headers: PAGE_HEADERS });
-    }
+    if (pathname === "/") return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
+    if (pathname === "/stories") return new Response(stories, { headers: PAGE_HEADERS });
+    if (pathname === "/ui/session") return jsonOf(session);
+    if (pathname === "/overview") return jsonOf(await look(request));
+    if (pathname.startsWith("/via/")) return send(request, ...splitVia(request.url));
+    if (AT_LEADER.test(pathname)) return send(request, "leader", pathname.slice(1) + search);
     for (const handler of handlers) {
       const answered = await handler(request);
       if (answered !== undefined) return answered;
     }
-    return errorAnswer(refusal("not_found", "This path does not exist; the page is at /."));
-  });
+    throw refusal("not_found", "This path does not exist; the console is at /.");
+  }
+
+  const answer = refuseCrossSiteWrites((request) =>
+    route(request).catch((error: unknown) => {
+      if (error instanceof KvError) return errorAnswer(error);
+      throw error;
+    }),
+  );
   return (request) => {
     const host = request.headers.get("host") ?? "";
     if (THIS_MACHINE.test(host)) return answer(request);

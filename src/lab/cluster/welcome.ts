@@ -3,7 +3,8 @@
 import { dirname } from "node:path";
 import type { ControllerStatus } from "../../api/status.ts";
 import { formatDuration } from "../../base/duration.ts";
-import { colors, count, printLine, printTable, shellWord } from "../../cli/output.ts";
+import { shellWord } from "../../base/words.ts";
+import { colors, count, printLine, printTable } from "../../cli/output.ts";
 import { commandForUser } from "../../cli/self-command.ts";
 import type { CommonSettings, ControllerSettings } from "../../config/settings.ts";
 import type { ChildNode } from "./child-node.ts";

@@ -11,6 +11,7 @@ import type { LocalLab } from "./local-lab.ts";
 /** Builds a request handler from the page's assets and these handlers, with its access checks. */
 export type LabPage = (
   handlers: readonly LabHandler[],
+  lab: Pick<LocalLab, "partitioned" | "nodes">,
 ) => (request: Request) => Response | Promise<Response>;
 
 /** The page is only reachable from this machine, regardless of where the nodes listen. */
@@ -47,7 +48,7 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
     return { url: undefined, stop: async () => {} };
   }
   const ended = new AbortController();
-  const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })]);
+  const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })], lab);
   const server = listen(above + lab.nodes.length, options.nodes, fetch);
   if (server === undefined) {
     printNote("kvnode cluster: no port is free for the faults page. The nodes run without it.");

@@ -1,8 +1,9 @@
 /** The nodes that `kvnode prove` tests: the members of a group, or the workers of a cluster. */
 import { type Random, randomBelow } from "../../base/random.ts";
-import { findGroup, nameOf } from "../../cli/group.ts";
+import { findGroup } from "../../cli/group.ts";
 import type { NodeClient, Reply } from "../../cli/node-client.ts";
 import { findPartitioned, reachWorkers } from "../../cli/partitioned/cluster-status.ts";
+import { nameOf } from "../../diagnosis/group.ts";
 
 /** A node and the client that reaches it from this machine. */
 export interface TestedNode {

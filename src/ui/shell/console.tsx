@@ -8,6 +8,7 @@ import { KeysView } from "../keys/keys-view.tsx";
 import { LabView } from "../lab/lab-view.tsx";
 import { usePoll } from "../net/use-poll.ts";
 import { OverviewView } from "../overview/overview-view.tsx";
+import { TrafficHistory } from "../overview/traffic.ts";
 import { ConfirmProvider } from "../parts/confirm.tsx";
 import { Banner, failureNote } from "../parts/note.tsx";
 import { LiveContext, OverviewContext, SessionContext, useDenial, useSession } from "./contexts.ts";
@@ -58,7 +59,12 @@ function Frame(props: { paused: boolean; onPause(paused: boolean): void; rejecte
   // A token with a prefix may not see the nodes, but the console must still notice a dead server.
   const { data, failure, refresh } = usePoll<Overview>(seesNodes ? "/overview" : "/ui/session");
   const overview = seesNodes ? data : undefined;
-  const state = useMemo(() => ({ overview, refresh }), [overview, refresh]);
+  const isStale = rejected || failure !== undefined;
+  const [traffic] = useState(() => new TrafficHistory());
+  const state = useMemo(() => {
+    if (overview !== undefined && !isStale) traffic.add(overview.nodes, performance.now());
+    return { overview, isStale, rates: traffic.rates, refresh };
+  }, [overview, isStale, traffic, refresh]);
   const trouble = rejected ? INVALID_TOKEN : failure && unresponsive(session);
   const health = trouble ?? overview?.headline;
 

@@ -3,6 +3,7 @@ import { createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { Overview } from "../../api/overview.ts";
 import type { Session } from "../../api/session.ts";
+import type { Rate } from "../overview/traffic.ts";
 import { denialOf, type Permission } from "./permissions.ts";
 
 export const SessionContext = createContext<Session | undefined>(undefined);
@@ -37,12 +38,18 @@ export function useLive(): Live {
 export interface OverviewState {
   /** Undefined before the first response, and for a token with a prefix. */
   readonly overview: Overview | undefined;
+  /** The server has stopped responding, so this is the last known state. */
+  readonly isStale: boolean;
+  /** The traffic of the last two minutes, as far as this page has seen it. */
+  readonly rates: readonly Rate[];
   /** Fetches it now, for example after a change. */
   readonly refresh: () => Promise<void>;
 }
 
 export const OverviewContext = createContext<OverviewState>({
   overview: undefined,
+  isStale: false,
+  rates: [],
   refresh: async () => {},
 });
 

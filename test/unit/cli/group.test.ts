@@ -1,9 +1,10 @@
 /** How commands discover a group's members from any one node. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { requestAtLeader } from "../../../src/cli/at-leader.ts";
-import { findGroup, type Group } from "../../../src/cli/group.ts";
+import { findGroup } from "../../../src/cli/group.ts";
 import { NodeClient } from "../../../src/cli/node-client.ts";
 import { candidateUrls } from "../../../src/cli/reach.ts";
+import type { Group } from "../../../src/diagnosis/group.ts";
 import { type ScriptedNode, startScriptedNode, statusOf } from "../../support/scripted-node.ts";
 
 const running: ScriptedNode[] = [];

@@ -2,14 +2,14 @@
 import { expect, test } from "bun:test";
 import { quorumRisk } from "../../../src/api/quorum-risk.ts";
 import type { ControllerStatus, StatusAnswer } from "../../../src/api/status.ts";
-import type { Member } from "../../../src/cli/group.ts";
-import { adviceOf } from "../../../src/cli/partitioned/cluster-notes.ts";
+import { adviceOf } from "../../../src/diagnosis/cluster-notes.ts";
+import type { Member } from "../../../src/diagnosis/group.ts";
 import {
   quorumWarning,
   recoveryAdvice,
   slowLeaderAdvice,
   upgradeNote,
-} from "../../../src/cli/status/advice.ts";
+} from "../../../src/diagnosis/group-advice.ts";
 
 const ADDRESSES = ["http://a", "http://b", "http://c"];
 type Own = Partial<StatusAnswer> | undefined;

@@ -3,9 +3,9 @@
  * lost nodes. Each command must succeed, and the group must accept writes afterwards.
  */
 import { expect, test } from "bun:test";
-import type { Group, Member as Seen } from "../../../src/cli/group.ts";
-import { recoveryAdvice } from "../../../src/cli/status/advice.ts";
-import { rolledBackOf, votersOf } from "../../../src/cli/status/recovery.ts";
+import type { Group, Member as Seen } from "../../../src/diagnosis/group.ts";
+import { recoveryAdvice } from "../../../src/diagnosis/group-advice.ts";
+import { rolledBackOf, votersOf } from "../../../src/diagnosis/recovery.ts";
 import { readinessFields, statusFields } from "../../../src/http/admin/status.ts";
 import { Disk } from "../../simulation/world/disk.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";

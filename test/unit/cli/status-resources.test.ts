@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { MemoryStatus } from "../../../src/api/memory.ts";
 import { size } from "../../../src/base/words.ts";
-import { type NodeResources, resourceWarnings } from "../../../src/cli/status/resources.ts";
+import { type NodeResources, resourceWarnings } from "../../../src/diagnosis/resources.ts";
 
 function memory(change: Partial<MemoryStatus> = {}): MemoryStatus {
   const counts = { residentBytes: 0, evictedKeys: 0, refusedWrites: 0 };

@@ -1,9 +1,14 @@
 /** The partition map: geometry, kinds of replicas, and screen reader labels. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { indexReplicas, layoutStrip, partitionAt, strip } from "../../../src/ui/partition-map.ts";
-import { toControllerStatus } from "../../../src/ui/status/controller-status.ts";
-import { findAll } from "../../../src/ui/tree.ts";
+import type { PartitionView } from "../../../src/api/status.ts";
+import {
+  describeReplicas,
+  indexReplicas,
+  layoutStrip,
+  partitionAt,
+  squares,
+} from "../../../src/ui/overview/partition-map.ts";
 
 const DESKTOP = 816;
 const PHONE = 315;
@@ -58,46 +63,32 @@ describe("the layout of a strip", () => {
 });
 
 describe("a strip", () => {
-  const status = toControllerStatus({
-    cluster: { name: "kvnode", partitions: 4, replicas: 3, writeQuorum: 2 },
-    partitions: [
-      {
-        partition: 0,
-        state: "ok",
-        members: [member("a", "primary"), member("b", "replica")],
-      },
-      {
-        partition: 1,
-        state: "taking over",
-        members: [member("b", "primary"), member("a", "replica", "down")],
-      },
-      { partition: 2, state: "moving", members: [member("a", "learner", "catching up")] },
-      { partition: 3, state: "ok", members: [member("a", "away", "unknown")] },
-    ],
-  });
-  const copies = indexReplicas(status);
+  const partitions = [
+    {
+      partition: 0,
+      state: "ok",
+      members: [member("a", "primary"), member("b", "replica")],
+    },
+    {
+      partition: 1,
+      state: "taking over",
+      members: [member("b", "primary"), member("a", "replica", "down")],
+    },
+    { partition: 2, state: "moving", members: [member("a", "learner", "catching up")] },
+    { partition: 3, state: "ok", members: [member("a", "away", "unknown")] },
+  ] as unknown as PartitionView[];
+  const copies = indexReplicas({ partitions });
   const layout = layoutStrip(4, PHONE);
 
   test.each([
-    ["a", "a: primary: 1 partition, catching up: 1 partition, away or down: 2 partitions"],
-    ["b", "b: primary, taking over: 1 partition, replica: 1 partition"],
-    ["c", "c: no replicas"],
+    ["a", "primary: 1 partition, catching up: 1 partition, away or down: 2 partitions"],
+    ["b", "primary, taking over: 1 partition, replica: 1 partition"],
+    ["c", "no replicas"],
   ])("for worker %p has a screen reader label", (worker, label) => {
-    const shown = strip({ worker, layout, copies, look: undefined });
-    expect(shown.attributes["aria-label"]).toBe(label);
+    expect(describeReplicas(copies.get(worker) ?? new Map())).toBe(label);
   });
 
-  test("has one path for each kind of replica, with a square for each", () => {
-    const shown = strip({ worker: "a", layout, copies, look: 2 });
-    const paths = findAll(shown, ({ tag }) => tag === "path");
-    expect(paths.map(({ key }) => key)).toEqual(["primary", "learner", "gone"]);
-    const gone = paths.find(({ key }) => key === "gone");
-    expect(gone?.attributes.d?.match(/M/g)).toHaveLength(2);
-    expect(findAll(shown, ({ key }) => key === "ring")).toHaveLength(1);
-  });
-
-  test("does not highlight a partition that does not exist", () => {
-    const shown = strip({ worker: "a", layout, copies, look: 4 });
-    expect(findAll(shown, ({ key }) => key === "ring")).toEqual([]);
+  test("has a square for each replica of a kind", () => {
+    expect(squares(layout, "gone", copies.get("a")?.get("gone") ?? []).match(/M/g)).toHaveLength(2);
   });
 });

@@ -2,10 +2,10 @@
  * Works out what it takes for a group to accept writes again. It counts nodes as elections
  * (vote-count.ts) and admissions (admission.ts) do, so that the advised commands succeed.
  */
-import { votingFollowers } from "../../api/quorum-risk.ts";
-import type { StatusAnswer } from "../../api/status.ts";
-import { minOf } from "../../base/arrays.ts";
-import type { Member } from "../group.ts";
+import { votingFollowers } from "../api/quorum-risk.ts";
+import type { StatusAnswer } from "../api/status.ts";
+import { minOf } from "../base/arrays.ts";
+import type { Member } from "./group.ts";
 
 /** A member that responded. */
 export type Answering = Member & { readonly status: StatusAnswer };

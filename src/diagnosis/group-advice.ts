@@ -1,11 +1,14 @@
-/** The advice of `kvnode status` for a group. Every command in it succeeds as printed. */
-import { quorumRisk, safestQuorum, votingFollowers } from "../../api/quorum-risk.ts";
-import { anyOf, list } from "../../base/words.ts";
-import type { TlsFlags } from "../access/credentials.ts";
-import { memberAddCommand, promoteCommand, quorumCommand } from "../advised-commands.ts";
-import type { Group } from "../group.ts";
-import { type Note, note } from "./notes.ts";
+/** The advice for a group. Every command in it succeeds as printed. */
+
+import type { Note } from "../api/overview.ts";
+import { quorumRisk, safestQuorum, votingFollowers } from "../api/quorum-risk.ts";
+import { anyOf, list } from "../base/words.ts";
+import type { TlsFlags } from "./advised-commands.ts";
+import { memberAddCommand, promoteCommand, quorumCommand } from "./advised-commands.ts";
+import type { Group } from "./group.ts";
+import { note, notReady, reportsOf } from "./note.ts";
 import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
+import { resourceWarnings } from "./resources.ts";
 
 const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
 
@@ -182,4 +185,21 @@ export function incompleteUpgrade(awaited: readonly string[]): string {
     `Not all nodes have connected with this release yet${who}. Until then, the nodes keep the ` +
     "old file format and can be downgraded."
   );
+}
+
+/** Everything that needs attention. The next step comes last, where the eye ends up. */
+export function notesOf(group: Group, flags: TlsFlags): Note[] {
+  const nodes = group.members.flatMap(({ status }) => status ?? []);
+  const removed = group.removed?.status;
+  return [
+    ...reportsOf([...nodes, ...(removed ? [removed] : [])], notReady).map((each) =>
+      withJoinCommand(each, flags),
+    ),
+    upgradeNote(group),
+    ...resourceWarnings(nodes),
+    ...reportsOf(nodes, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
+    quorumWarning(group, flags),
+    slowLeaderAdvice(group, flags),
+    recoveryAdvice(group, flags),
+  ].filter((note) => note !== undefined);
 }

@@ -1,19 +1,13 @@
-/** The one-line summary of a cluster's health at the top of the page. */
+/** The one-line summary of a cluster's health. */
 
+import type { Finding } from "../api/overview.ts";
+import type { ControllerStatus } from "../api/status.ts";
 import { count, list } from "../base/words.ts";
-import type { ControllerStatus } from "./status/controller-status.ts";
-
-export interface Headline {
-  readonly tone: "ok" | "warn" | "bad";
-  readonly title: string;
-  /** What the title means or what to do. May be empty. */
-  readonly sentence: string;
-}
 
 /** Reports the most serious condition. */
-export function clusterHeadline(status: ControllerStatus): Headline {
+export function clusterHeadline(status: ControllerStatus): Finding {
   const { workers, partitions, problem, refused } = status;
-  if (problem !== undefined) {
+  if (problem !== null) {
     return { tone: "bad", title: "The controller can't make decisions.", sentence: problem };
   }
   const [refusal] = refused;
@@ -25,7 +19,7 @@ export function clusterHeadline(status: ControllerStatus): Headline {
     return {
       tone: "warn",
       title: "No worker has registered yet.",
-      sentence: "Start workers with CONTROLLER set to this page's address.",
+      sentence: "Start workers with CONTROLLER set to the controller's address.",
     };
   }
   const stuck = partitions.filter(({ needed }) => needed > 0);
@@ -34,7 +28,7 @@ export function clusterHeadline(status: ControllerStatus): Headline {
       tone: "bad",
       title: `${count(stuck.length, "partition")} can't accept writes.`,
       sentence:
-        `More replicas are missing than the write quorum tolerates. ${status.advice}`.trim(),
+        `More replicas are missing than the write quorum tolerates. ${status.advice ?? ""}`.trim(),
     };
   }
   const down = workers.filter((worker) => worker.status === "down").map((worker) => worker.id);
@@ -55,7 +49,7 @@ export function clusterHeadline(status: ControllerStatus): Headline {
 /** For example, `all 64 partitions have 3 replicas on 4 workers`. */
 function replicasInWords({ partitions, cluster, workers }: ControllerStatus): string {
   const up = workers.filter((worker) => worker.status !== "down").length;
-  const copies = count(Math.min(cluster.replicas, up), "replica");
+  const copies = count(Math.min(cluster?.replicas ?? 0, up), "replica");
   return `all ${count(partitions.length, "partition")} have ${copies} on ${count(up, "worker")}`;
 }
 

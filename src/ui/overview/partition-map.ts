@@ -6,10 +6,8 @@
  * primary is a large square and another replica a small one, so the map is readable without color.
  */
 
-import type { MemberView, PartitionView } from "../api/status.ts";
-import { count } from "../base/words.ts";
-import type { ControllerStatus } from "./status/controller-status.ts";
-import { h, type TreeElement } from "./tree.ts";
+import type { ControllerStatus, MemberView, PartitionView } from "../../api/status.ts";
+import { count } from "../../base/words.ts";
 
 /** The kinds of replicas that the map distinguishes, in the order of the legend. */
 export const REPLICA_KINDS = ["primary", "opening", "replica", "learner", "gone"] as const;
@@ -72,7 +70,7 @@ export function partitionAt(layout: StripLayout, x: number, y: number): number |
 export type ReplicaIndex = ReadonlyMap<string, ReadonlyMap<ReplicaKind, readonly number[]>>;
 
 /** Groups the replicas once for all strips. */
-export function indexReplicas(status: ControllerStatus): ReplicaIndex {
+export function indexReplicas(status: Pick<ControllerStatus, "partitions">): ReplicaIndex {
   const index = new Map<string, Map<ReplicaKind, number[]>>();
   for (const partition of status.partitions) {
     for (const member of partition.members) {
@@ -94,36 +92,6 @@ function kindOf(partition: PartitionView, member: MemberView): ReplicaKind {
   return "replica";
 }
 
-/** Renders one worker's strip. `look` is the selected partition. */
-export function strip(options: {
-  readonly worker: string;
-  readonly layout: StripLayout;
-  readonly copies: ReplicaIndex;
-  readonly look: number | undefined;
-}): TreeElement {
-  const { worker, layout, look } = options;
-  const kinds = options.copies.get(worker) ?? new Map<ReplicaKind, readonly number[]>();
-  const { width, height, cell } = layout;
-  return h(
-    "svg",
-    {
-      class: "strip",
-      role: "img",
-      "aria-label": `${worker}: ${describeReplicas(kinds)}`,
-      "data-strip": worker,
-      viewBox: `0 0 ${width} ${height}`,
-      width,
-      height,
-    },
-    h("rect", { class: "strip-track", width, height, rx: Math.min(3, cell / 3) }),
-    REPLICA_KINDS.map((kind) => {
-      const path = squares(layout, kind, kinds.get(kind) ?? []);
-      return path !== "" && h("path", { key: kind, class: `copy copy-${kind}`, d: path });
-    }),
-    look !== undefined && look < layout.partitions && ring(layout, look),
-  );
-}
-
 /** Describes a strip for screen readers: `primary: 16 partitions, replica: 32 partitions`. */
 export function describeReplicas(kinds: ReadonlyMap<ReplicaKind, readonly number[]>): string {
   const parts = REPLICA_KINDS.flatMap((kind) => {
@@ -142,7 +110,12 @@ const SIDE: Readonly<Record<ReplicaKind, number>> = {
   gone: 0.5,
 };
 
-function squares(layout: StripLayout, kind: ReplicaKind, partitions: readonly number[]): string {
+/** The SVG path of the squares of one kind. */
+export function squares(
+  layout: StripLayout,
+  kind: ReplicaKind,
+  partitions: readonly number[],
+): string {
   const { columns, cell } = layout;
   const gap = cell >= 8 ? 2 : 1;
   const side = tenth(Math.max(1.5, (cell - gap) * SIDE[kind]));
@@ -156,17 +129,11 @@ function squares(layout: StripLayout, kind: ReplicaKind, partitions: readonly nu
   return path;
 }
 
-function ring(layout: StripLayout, partition: number): TreeElement {
-  const { columns, cell } = layout;
-  return h("rect", {
-    key: "ring",
-    class: "strip-ring",
-    x: tenth((partition % columns) * cell - 1),
-    y: tenth(Math.floor(partition / columns) * cell - 1),
-    width: cell + 2,
-    height: cell + 2,
-    rx: 2,
-  });
+/** The frame around a selected partition's cell. */
+export function ringOf({ columns, cell }: StripLayout, partition: number) {
+  const x = tenth((partition % columns) * cell - 1);
+  const y = tenth(Math.floor(partition / columns) * cell - 1);
+  return { x, y, width: cell + 2, height: cell + 2 };
 }
 
 function tenth(number: number): number {

@@ -1,6 +1,12 @@
 /** Builds the commands that messages suggest, with the TLS flags of the running command. */
-import type { TlsFlags } from "./access/credentials.ts";
-import { shellWord } from "./output.ts";
+import { shellWord } from "../base/words.ts";
+
+/** The values are file paths. */
+export interface TlsFlags {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
 
 /** The node that a command goes to, and the TLS flags of the running command. */
 export interface Target extends TlsFlags {

@@ -1,0 +1,88 @@
+/** Turns the status of a controller and its workers into the console's overview. */
+import type { Finding, Overview, OverviewNode } from "../api/overview.ts";
+import type { ControllerName, ControllerStatus, WorkerView } from "../api/status.ts";
+import { clusterHeadline } from "./cluster-headline.ts";
+import { adviceOf, type WorkerReports, warningsOf } from "./cluster-notes.ts";
+import { note } from "./note.ts";
+import { figuresOf, plainNote } from "./overview-parts.ts";
+
+export interface SeenCluster {
+  /** The leading controller, or the last one known. */
+  readonly controller: ControllerName;
+  /** Undefined if no controller responds. */
+  readonly status: ControllerStatus | undefined;
+  readonly workers: readonly Pick<WorkerView, "id" | "address">[];
+  readonly reports: WorkerReports;
+}
+
+const NO_CONTROLLER: Finding = {
+  tone: "warn",
+  title: "The controller is not responding.",
+  sentence: "Reads and writes continue, but a failed worker is not replaced until you start it.",
+};
+
+const NO_FIGURES = { epoch: null, lagEntries: null, partitions: null, ...figuresOf(undefined) };
+
+/** Describes the cluster. Without a controller, it goes by what the workers report. */
+export function clusterOverview(seen: SeenCluster): Overview {
+  const { controller, status, reports } = seen;
+  const workers = seen.workers.toSorted((one, other) =>
+    one.id.localeCompare(other.id, "en", { numeric: true }),
+  );
+  const lags = lagsOf(status);
+  const views = new Map(status?.workers.map((view) => [view.id, view]));
+  const nodes = workers.map(({ id, address }): OverviewNode => {
+    const [view, own] = [views.get(id), reports.statuses.get(id)];
+    const counts = own && { primaries: own.primaries, replicas: own.partitions.length };
+    return {
+      ...{ name: id, address, role: "worker", epoch: null, lagEntries: lags.get(id) ?? null },
+      state: stateOf(view, own),
+      partitions: view
+        ? { primaries: view.primaries, replicas: view.partitions }
+        : (counts ?? null),
+      ...figuresOf(own),
+    };
+  });
+  const advice = status && adviceOf(status, reports);
+  const { id: name, address } = controller;
+  return {
+    partitioned: true,
+    leader: status ? name : null,
+    writeQuorum: status?.cluster?.writeQuorum ?? null,
+    headline: status ? clusterHeadline(status) : NO_CONTROLLER,
+    warnings: [
+      ...(status ? warningsOf(status, reports) : []),
+      ...(status?.refused ?? []).map(({ id, message }) =>
+        note(`The worker ${id} was rejected: ${message}`),
+      ),
+      ...(advice ? [note(advice)] : []),
+    ].map(plainNote),
+    nodes: [
+      { name, address, role: "controller", state: status ? "up" : "down", ...NO_FIGURES },
+      ...nodes,
+    ],
+    links: workers.map(({ id }) => {
+      return { from: name, to: id, up: (views.get(id)?.status ?? "down") !== "down" };
+    }),
+  };
+}
+
+function stateOf(
+  view: WorkerView | undefined,
+  own: { readonly ready: boolean } | undefined,
+): OverviewNode["state"] {
+  if (view?.status === "draining") return "draining";
+  if (own !== undefined) return own.ready ? "up" : "not ready";
+  return view?.status ?? "down";
+}
+
+/** Sums the lag of each worker's replicas, in entries. Replicas that are down are left out. */
+function lagsOf(status: ControllerStatus | undefined): ReadonlyMap<string, number> {
+  const lags = new Map<string, number>();
+  for (const { members } of status?.partitions ?? []) {
+    for (const { id, state, lagEntries } of members) {
+      if (state !== "down") lags.set(id, (lags.get(id) ?? 0) + (lagEntries ?? 0));
+    }
+  }
+  return lags;
+}

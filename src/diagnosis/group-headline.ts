@@ -1,0 +1,50 @@
+/** The one-line summary of a group's health. */
+import type { Finding } from "../api/overview.ts";
+import { quorumRisk, votingFollowers } from "../api/quorum-risk.ts";
+import type { StatusAnswer } from "../api/status.ts";
+import { count, list } from "../base/words.ts";
+import type { Group } from "./group.ts";
+
+/** Reports the most serious condition. The notes say what to do about it. */
+export function groupHeadline({ members, leader, removed }: Group): Finding {
+  const statuses = members.flatMap(({ status }) => status ?? []);
+  if (removed !== undefined) {
+    return { tone: "bad", title: "Not a member.", sentence: removed.status?.reason ?? "" };
+  }
+  if (leader?.status === undefined) return withoutLeader(statuses);
+  const { ready, reason } = leader.status;
+  if (ready === false) return { tone: "bad", title: "Writes are refused.", sentence: reason ?? "" };
+  if (statuses.some(({ possibleLoss }) => possibleLoss.length > 0)) {
+    const sentence = "The warnings below say which.";
+    return { tone: "bad", title: "Writes may have been lost.", sentence };
+  }
+  return withLeader(leader.status);
+}
+
+function withoutLeader(statuses: readonly StatusAnswer[]): Finding {
+  const following = statuses.find(({ role, ready }) => role === "follower" && ready);
+  if (following !== undefined) {
+    const sentence = `${following.node} still follows ${following.leader}.`;
+    return { tone: "warn", title: "The leader is not responding.", sentence };
+  }
+  const isElecting = statuses.some(({ role }) => role === "candidate");
+  const title = isElecting ? "An election is in progress." : "There is no leader.";
+  return { tone: "bad", title, sentence: "Writes are refused until a node leads." };
+}
+
+function withLeader(status: StatusAnswer): Finding {
+  const { node, followers, members, automaticFailover = false } = status;
+  const writeQuorum = status.writeQuorum ?? 0;
+  const all = count(votingFollowers(status).length, "follower");
+  const sentence = `${node} leads, and a write waits for ${writeQuorum} of ${all}.`;
+  const down = followers.filter(({ connected }) => !connected);
+  const missing = down.length > 0 ? down : followers.filter(({ synced }) => !synced);
+  if (missing.length > 0) {
+    const who = `${list(missing.map((one) => one.node))} ${missing.length === 1 ? "is" : "are"}`;
+    const title = `${who} ${down.length > 0 ? "not connected" : "catching up"}.`;
+    return { tone: "warn", title, sentence };
+  }
+  const isRisky = quorumRisk({ nodes: members.length, writeQuorum, automaticFailover });
+  if (isRisky) return { tone: "warn", title: "No safe failover.", sentence };
+  return { tone: "ok", title: "Healthy.", sentence };
+}

@@ -1,0 +1,77 @@
+/** Warnings about memory, tombstones, disks and stalls. */
+import type { MemoryStatus } from "../api/memory.ts";
+import type { Note } from "../api/overview.ts";
+import type { StatusAnswer } from "../api/status.ts";
+import { maxOf } from "../base/arrays.ts";
+import { note, reportsOf } from "./note.ts";
+
+/** The fields that group members and workers have in common. Earlier releases lack most. */
+export const RESOURCE_FIELDS = [
+  ...(["memory", "disk", "stalls"] as const),
+  ...(["tombstones", "tombstoneBytes", "catchingUp", "rebuilding", "rolledBack"] as const),
+];
+
+export type NodeResources = Pick<
+  StatusAnswer,
+  "node" | "durable" | (typeof RESOURCE_FIELDS)[number]
+>;
+
+// The alert rules in deploy/monitoring use the same thresholds.
+const MEMORY_HIGH = 0.8;
+const TOMBSTONES_HIGH = 0.1;
+export const STALL_LONG_MS = 1_000;
+
+/** Returns the warnings. They leave the figures to the table, so that nodes can share one. */
+export function resourceWarnings(nodes: readonly NodeResources[]): Note[] {
+  const warnings = reportsOf(nodes, (node) => warningsOf(node).map((text) => `warning: ${text}`));
+  const limits = nodes.flatMap(({ memory }) => memory?.limitBytes ?? []);
+  // The default limits of similar machines differ a little.
+  if (limits.some((limit) => limit < 0.95 * maxOf(limits))) {
+    warnings.push(
+      note("warning: The nodes differ in MAX_MEMORY, so the smallest fills first. Use one value."),
+    );
+  }
+  return warnings;
+}
+
+function warningsOf(resources: NodeResources): string[] {
+  const { memory, disk, stalls } = resources;
+  return [
+    memory !== undefined && isHigh(memory) && memoryWarning(memory),
+    hasManyTombstones(resources) &&
+      "Tombstones take over a tenth of MAX_MEMORY. Start the nodes that are down, or lower " +
+        "TOMBSTONE_MAX_BYTES.",
+    disk?.slow === true && "The disk is slow, which delays writes. Check or replace it.",
+    (stalls?.longestMs ?? 0) >= STALL_LONG_MS &&
+      "The process stalled for over a second, which can cause an election. Check the machine's " +
+        "CPU, swap and disk.",
+  ].filter((warning) => warning !== false);
+}
+
+function memoryWarning(memory: MemoryStatus): string {
+  const effect =
+    memory.eviction === "none"
+      ? "writes that add data are refused"
+      : "keys with a TTL are evicted, or writes are refused if there are none";
+  // A node that evicts hovers just below its limit.
+  const state =
+    percentOf(memory) >= 100
+      ? `MAX_MEMORY is reached, so ${effect}.`
+      : `Memory is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
+  return `${state} Delete keys or raise the limit.`;
+}
+
+/** How much of MAX_MEMORY is used. */
+export function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {
+  return Math.round((100 * usedBytes) / limitBytes);
+}
+
+/** Whether memory is close to its limit. */
+export function isHigh({ usedBytes, limitBytes }: MemoryStatus): boolean {
+  return usedBytes > MEMORY_HIGH * limitBytes;
+}
+
+/** Whether tombstones take a notable part of the limit. */
+export function hasManyTombstones({ memory, tombstoneBytes = 0 }: NodeResources): boolean {
+  return memory !== undefined && tombstoneBytes > TOMBSTONES_HIGH * memory.limitBytes;
+}

@@ -1,0 +1,34 @@
+/** Runs an administrative request after a confirmation, and keeps its result for display. */
+import { useState } from "preact/hooks";
+import { ask } from "../net/ask.ts";
+import type { Call, Reply } from "../net/reply.ts";
+import { type Question, useConfirm } from "../parts/confirm.tsx";
+import { failureNote, type Note } from "../parts/note.tsx";
+import { useOverview } from "../shell/contexts.ts";
+
+/** A removal waits for a handover and for several commits. */
+const TIMEOUT_MS = 60_000;
+
+export interface AdminAction {
+  readonly question?: Question | undefined;
+  readonly call: Call;
+  /** What to show while it runs, and when it has succeeded. */
+  readonly busy: string;
+  readonly done: string;
+}
+
+/** `run` resolves to undefined if the user cancels. */
+export function useAdmin() {
+  const confirm = useConfirm();
+  const { refresh } = useOverview();
+  const [note, setNote] = useState<Note>();
+  async function run({ question, call, busy, done }: AdminAction): Promise<Reply | undefined> {
+    if (question !== undefined && !(await confirm(question))) return undefined;
+    setNote({ tone: "busy", title: busy, sentence: "" });
+    const reply = await ask({ ...call, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    setNote(reply.ok ? { tone: "ok", title: done, sentence: "" } : failureNote(reply));
+    await refresh();
+    return reply;
+  }
+  return { note, run, isBusy: note?.tone === "busy" };
+}
