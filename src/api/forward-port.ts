@@ -8,7 +8,14 @@ import type { Entry } from "../entries/entry.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "./prefixes.ts";
-import type { FoundEntry, LabConfig, ListPage, ReadLevel } from "./service.ts";
+import type {
+  ConfigureOptions,
+  CurrentConfig,
+  FoundEntry,
+  LabConfig,
+  ListPage,
+  ReadLevel,
+} from "./service.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
@@ -62,6 +69,6 @@ export interface LeaderForward extends ForwardPort {
   configure(
     to: string,
     change: Partial<LabConfig>,
-    options: { readonly force: boolean },
-  ): Promise<Sent<LabConfig>>;
+    options: ConfigureOptions,
+  ): Promise<Sent<CurrentConfig>>;
 }

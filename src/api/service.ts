@@ -63,6 +63,28 @@ export interface LabConfig {
   readonly maxDelayMs: number;
 }
 
+/** The settings that a temporary change will restore. The others are undefined. */
+export interface PendingRevert {
+  /** Undefined on a follower, which does not know the deadline. 0 while it is being retried. */
+  readonly afterMs: number | undefined;
+  readonly writeQuorum: number | undefined;
+  readonly minDelayMs?: number | undefined;
+  readonly maxDelayMs?: number | undefined;
+}
+
+export interface CurrentConfig extends LabConfig {
+  readonly revert?: PendingRevert | undefined;
+}
+
+export interface ConfigureOptions {
+  readonly force?: boolean;
+  /**
+   * Makes the change temporary, and sets the deadline of all temporary changes. With an empty
+   * change it only renews them, and 0 ends them.
+   */
+  readonly revertAfterMs?: number | undefined;
+}
+
 export interface ListPage {
   readonly items: readonly ListedEntry[];
   /** The `after` of the next page, or null on the last one. Any page may be short or empty. */
@@ -153,14 +175,14 @@ export interface KvService {
   traceWrite?(): WriteTrace | undefined;
   /** Absent on workers, whose replicas the controller assigns. */
   readonly members?: MemberService;
-  config(): LabConfig;
+  config(): CurrentConfig;
   /**
    * Leader only (else `not_leader`). The change is atomic; `invalid_request` names an invalid
    * field. A lower quorum takes effect once it is committed under the old one. If that is
    * impossible, `not_enough_replicas` lists the missing members. With `force` it takes effect
    * immediately, and is logged as possible data loss.
    */
-  configure(change: Partial<LabConfig>, options?: { readonly force: boolean }): Promise<LabConfig>;
+  configure(change: Partial<LabConfig>, options?: ConfigureOptions): Promise<CurrentConfig>;
   /**
    * Starts an election and resolves once this node is leader (immediately if it already is).
    * Rejects with `unsafe` if an acknowledged write could be lost; `missing` lists the members whose

@@ -131,6 +131,11 @@ const OF_NODES_AND_WORKERS = {
     "A follower is sent no data, because it would exceed its MAX_MEMORY. Raise that to at least " +
     "`neededBytes`, or delete keys.",
   "follower.resumed": "The data fits in a paused follower again, and it is catching up.",
+  "config.reverted":
+    "A temporary write quorum or delay has ended. The fields are the restored values and `cause`.",
+  "config.revert_delayed":
+    "A temporary write quorum has ended, but too few followers can confirm the lower one. The " +
+    "leader keeps trying, and `reason` says what to do.",
   "member.promoted": "A new member has caught up and becomes a voter.",
   "member.demoted": "A member that is being removed stops being a voter.",
   "member.moved": "A member has returned at another address.",

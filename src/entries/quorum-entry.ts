@@ -23,7 +23,15 @@ import type { Membership } from "./membership.ts";
 /** Clients can't address it, as keys are never empty. Listings, counts and digests exclude it. */
 export const QUORUM_KEY = "";
 
-export interface QuorumState {
+/** What both entries of a change say besides their numbers. */
+export interface QuorumTerms {
+  /** Set while the target is temporary: the quorum that the leader will restore. */
+  readonly revert?: { readonly target: number; readonly defaultQuorum: boolean } | undefined;
+  /** Set if a revert has restored the default quorum. A membership's own field overrides it. */
+  readonly defaultQuorum?: boolean | undefined;
+}
+
+export interface QuorumState extends QuorumTerms {
   /** Followers that must acknowledge a write that is accepted now. */
   readonly writes: number;
   /** Every acknowledged write is held by at least this many followers. At most `writes`. */
@@ -36,7 +44,7 @@ export interface QuorumState {
 
 /** The names in the entry's value, which are part of the file format and the protocol. */
 type StoredQuorum = Record<"writes" | "takeovers" | "target", number> &
-  Pick<QuorumState, "membership">;
+  Pick<QuorumState, "revert" | "defaultQuorum" | "membership">;
 
 /** A quorum that is not being changed. */
 export function stableQuorum(followers: number): QuorumState {
@@ -66,11 +74,14 @@ export function isStable({ writes, elections, target }: QuorumState): boolean {
 }
 
 /** Encodes the value of the entry at QUORUM_KEY. */
-export function quorumToValue({ writes, elections, target, membership }: QuorumState): string {
+export function quorumToValue(quorum: QuorumState): string {
+  const { writes, elections, target, revert, defaultQuorum, membership } = quorum;
   return JSON.stringify({
     writes,
     takeovers: elections,
     target,
+    revert: revert && { target: revert.target, defaultQuorum: revert.defaultQuorum },
+    defaultQuorum: (defaultQuorum && membership === undefined) || undefined,
     membership,
   } satisfies StoredQuorum);
 }
@@ -80,6 +91,6 @@ export function quorumOf(entry: Entry | undefined, firstQuorum: number): QuorumS
   if (entry?.value === undefined) {
     return stableQuorum(firstQuorum);
   }
-  const { writes, takeovers, target, membership } = JSON.parse(entry.value) as StoredQuorum;
-  return { writes, elections: takeovers, target, ...(membership && { membership }) };
+  const { takeovers, ...others } = JSON.parse(entry.value) as StoredQuorum;
+  return { ...others, elections: takeovers };
 }

@@ -19,6 +19,7 @@ import type { Cancel, Clock } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
+import { ConfigRevert } from "./config-revert.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
 import { type Follower, Leaderless } from "./follower/leaderless.ts";
 import { Group } from "./group.ts";
@@ -99,6 +100,7 @@ export class Node {
   readonly settings: NodeSettings;
   readonly clock: Clock;
   readonly lab: LabSettings;
+  readonly configRevert: ConfigRevert;
   readonly journal: Journal;
   readonly disk: DiskMonitor;
   readonly memory: Memory;
@@ -133,6 +135,10 @@ export class Node {
     this.settings = settings;
     this.clock = parts.clock;
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
+    this.configRevert = new ConfigRevert({
+      ...{ lab: this.lab, clock: parts.clock, logger: parts.logger },
+      leader: () => (role === "worker" ? undefined : this.group.leader),
+    });
     this.durable = storage.durable;
     this.memory = new Memory(settings, parts.logger, parts.residentBytes);
     const instance = instanceOf(randomId(parts.random));
@@ -408,6 +414,7 @@ export class Node {
     for (const group of this.#groups.values()) {
       group.tick();
     }
+    this.configRevert.tick();
     this.memory.tick();
     this.#pool.tick();
     this.#lookForLeader();

@@ -1,5 +1,6 @@
-/** Validates the simulated delays of `PATCH /config`. */
-import type { LabConfig } from "../api/service.ts";
+/** Validates the parts of `PATCH /config` that group members and workers share. */
+import type { ConfigureOptions, LabConfig } from "../api/service.ts";
+import { refusal } from "../base/errors.ts";
 import { invalid } from "./refusals.ts";
 
 /** The longest simulated delay. A larger value is probably a mistake in the unit. */
@@ -7,8 +8,22 @@ const DELAY_MS_MAX = 60_000;
 
 type Delays = Pick<LabConfig, "minDelayMs" | "maxDelayMs">;
 
-/** Returns the delays after the change. Throws `invalid_request` if they can't be simulated. */
-export function changedDelays(current: Delays, change: Partial<Delays>): Delays {
+/** Throws `upgrade_first` for a temporary change that a node of an earlier release can't revert. */
+export function checkRevertible(node: { readonly upgraded: boolean }, options: ConfigureOptions) {
+  if (options.revertAfterMs === undefined || node.upgraded) return;
+  throw refusal(
+    "upgrade_first",
+    "A change can be temporary only after all nodes have run this release at the same time; " +
+      "start the ones that are down, and upgrade the rest.",
+  );
+}
+
+/**
+ * Returns the delays after the change, or undefined if it names neither. Throws `invalid_request`
+ * if they can't be simulated.
+ */
+export function changedDelays(current: Delays, change: Partial<Delays>): Delays | undefined {
+  if (change.minDelayMs === undefined && change.maxDelayMs === undefined) return undefined;
   const { minDelayMs, maxDelayMs } = { ...current, ...change };
   for (const [name, ms] of Object.entries({ minDelay: minDelayMs, maxDelay: maxDelayMs })) {
     if (!(ms >= 0 && ms <= DELAY_MS_MAX)) {

@@ -28,7 +28,7 @@ import { isValidBody } from "../entries/body.ts";
 import type { Entry } from "../entries/entry.ts";
 import { isMembership, type Membership } from "../entries/membership.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
-import { QUORUM_KEY, type QuorumState } from "../entries/quorum-entry.ts";
+import { QUORUM_KEY, type QuorumState, type QuorumTerms } from "../entries/quorum-entry.ts";
 import type { Provenance, VoteState } from "../replication/election/vote-count.ts";
 import type { Building } from "../replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
@@ -94,8 +94,16 @@ function isQuorum(value: string | undefined): boolean {
   return match !== null && Number(match[2]) <= Number(match[1]) && hasValidMembers;
 }
 
-const QUORUM_VALUE =
-  /^\{"writes":(\d{1,2}),"takeovers":(\d{1,2}),"target":(\d{1,2})(?:,"membership":(.+))?\}$/s;
+const QUORUM_VALUE = new RegExp(
+  [
+    /^\{"writes":(\d{1,2}),"takeovers":(\d{1,2}),"target":(\d{1,2})/,
+    /(?:,"revert":\{"target":[1-9]?\d,"defaultQuorum":(?:true|false)\})?/,
+    /(?:,"defaultQuorum":true|,"membership":(.+))?\}$/,
+  ]
+    .map(({ source }) => source)
+    .join(""),
+  "s",
+);
 
 function membershipIn(json: string): Membership | undefined {
   try {
@@ -214,7 +222,10 @@ const VOTE_FIELDS = {
 export const OLD_VOTE_STATE = fields<Omit<VoteState, "horizon" | "provenance">>(VOTE_FIELDS);
 export const VOTE_STATE = fields<VoteState>({
   ...VOTE_FIELDS,
-  quorum: fields<QuorumState>({ ...QUORUM_FIELDS, membership: MEMBERSHIP }),
+  quorum: fields<Omit<QuorumState, keyof QuorumTerms>>({
+    ...QUORUM_FIELDS,
+    membership: MEMBERSHIP,
+  }),
   horizon: NEW_COUNT,
   provenance: optional(PROVENANCE),
 });

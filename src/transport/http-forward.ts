@@ -2,7 +2,7 @@
 
 import type { KeyForward, LeaderForward, Sent } from "../api/forward-port.ts";
 import { prefixEntry } from "../api/prefixes.ts";
-import type { LabConfig, ListPage } from "../api/service.ts";
+import type { CurrentConfig, ListPage } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
@@ -19,8 +19,9 @@ export function createHttpForward(
   const post = (to: string, path: string, call: object) =>
     http.sendIfSupported(to, { method: "POST", path, body: JSON.stringify(call) }, JSON.parse);
   return {
-    configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, { force }) => {
-      const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...(force && { force }) });
+    configure: (to, { writeQuorum, minDelayMs: minDelay, maxDelayMs: maxDelay }, options) => {
+      const how = { force: options.force || undefined, revertAfter: options.revertAfterMs };
+      const body = JSON.stringify({ writeQuorum, minDelay, maxDelay, ...how });
       return http.send(to, { method: "PATCH", path: "/config", body }, readConfig);
     },
     list: (to, options) => list(http, to, options),
@@ -32,9 +33,15 @@ export function createHttpForward(
   };
 }
 
-function readConfig(body: string): LabConfig {
-  const { writeQuorum, minDelay, maxDelay } = JSON.parse(body);
-  return { writeQuorum, minDelayMs: readMs(minDelay), maxDelayMs: readMs(maxDelay) };
+function readConfig(body: string): CurrentConfig {
+  const { writeQuorum, minDelay, maxDelay, revert } = JSON.parse(body);
+  const config = { writeQuorum, minDelayMs: readMs(minDelay), maxDelayMs: readMs(maxDelay) };
+  if (revert === undefined) return config;
+  const [afterMs, minDelayMs, maxDelayMs] = [revert.after, revert.minDelay, revert.maxDelay].map(
+    (text) => (text === undefined ? undefined : readMs(text)),
+  );
+  const pending = { afterMs, writeQuorum: revert.writeQuorum, minDelayMs, maxDelayMs };
+  return { ...config, revert: pending };
 }
 
 function readMs(text: string): number {

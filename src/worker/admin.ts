@@ -1,6 +1,6 @@
 /** The requests about a worker itself. */
 import { refusal } from "../base/errors.ts";
-import { changedDelays } from "../routing/lab-config.ts";
+import { changedDelays, checkRevertible } from "../routing/lab-config.ts";
 import { invalid } from "../routing/refusals.ts";
 import { countersOf, digestOf, sumOver } from "../routing/replicas.ts";
 import type { Admin } from "../routing/service.ts";
@@ -12,7 +12,11 @@ import type { WorkerTopology } from "./topology.ts";
 export function workerAdmin(parts: ReadinessOptions, topology: WorkerTopology): Admin {
   const { node, map } = parts;
   const { settings, lab, durable } = node;
-  const config = () => ({ ...lab, writeQuorum: map.cluster?.writeQuorum ?? settings.writeQuorum });
+  const config = () => {
+    const revert = node.configRevert.pending();
+    const writeQuorum = map.cluster?.writeQuorum ?? settings.writeQuorum;
+    return { ...lab, writeQuorum, ...(revert && { revert }) };
+  };
   return {
     readiness: () => readinessOf(parts),
     config,
@@ -46,14 +50,15 @@ export function workerAdmin(parts: ReadinessOptions, topology: WorkerTopology): 
       return digestOf(node);
     },
 
-    async configure(change) {
+    async configure(change, options = {}) {
       if (change.writeQuorum !== undefined) {
         throw invalid(
           "writeQuorum",
           "The write quorum of a partitioned cluster is fixed when the cluster is created.",
         );
       }
-      Object.assign(lab, changedDelays(lab, change));
+      checkRevertible(node, options);
+      await node.configRevert.apply({ ...options, delays: changedDelays(lab, change) });
       return config();
     },
 

@@ -134,6 +134,12 @@ const CANONICAL: readonly Row[] = [
   ],
   ["a delay below 0", "PATCH", "/config", '{"maxDelay":-1}', 400, "invalid_request"],
   ["minDelay above maxDelay", "PATCH", "/config", '{"minDelay":"2ms"}', 400, "invalid_request"],
+  ...[
+    '{"revertAfter":"soon"}',
+    '{"revertAfter":"25h"}',
+    '{"revertAfter":0,"writeQuorum":2}',
+    '{"revertAfter":"1s","writeQuorum":2,"force":true}',
+  ].map((body): Row => [body, "PATCH", "/config", body, 400, "invalid_request"]),
   ["config with a query", "GET", "/config?writeQuorum=2", undefined, 400, "invalid_request"],
   ["an unknown route", "GET", "/nowhere", undefined, 404, "not_found"],
   ["a path above the root", "GET", "/../../etc/passwd", undefined, 404, "not_found"],

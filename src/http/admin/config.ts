@@ -1,7 +1,8 @@
 /** `GET` and `PATCH /config`: the settings that can be changed on the leader at run time. */
 
 import { Elysia } from "elysia";
-import type { LabConfig } from "../../api/service.ts";
+import type { ConfigAnswer } from "../../api/config.ts";
+import type { CurrentConfig, LabConfig } from "../../api/service.ts";
 import { durationMs, formatDuration, readDuration } from "../../base/duration.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { noteAudited } from "../access/audit.ts";
@@ -12,7 +13,9 @@ import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 
 const FIELDS = ["writeQuorum", "minDelay", "maxDelay"] as const;
-const PATCH_FIELDS = [...FIELDS, "force"] as const;
+const PATCH_FIELDS = [...FIELDS, "force", "revertAfter"] as const;
+/** A longer time is probably a mistake in the unit. */
+const REVERT_AFTER_HOURS_MAX = 24;
 const EXAMPLE = { writeQuorum: 3, minDelay: "0.1ms", maxDelay: "1ms" };
 const DURATION = {
   oneOf: [{ type: "string" }, { type: "number" }],
@@ -28,6 +31,21 @@ const SCHEMA = {
   },
 };
 
+const ANSWER_SCHEMA = {
+  ...SCHEMA,
+  properties: {
+    ...SCHEMA.properties,
+    revert: {
+      ...SCHEMA,
+      description: "Present while a change is temporary: the values that will be restored.",
+      properties: {
+        after: { type: "string", description: "The time left. A follower omits it." },
+        ...SCHEMA.properties,
+      },
+    },
+  },
+};
+
 const PATCH_SCHEMA = {
   ...SCHEMA,
   properties: {
@@ -37,6 +55,12 @@ const PATCH_SCHEMA = {
       description:
         "Applies a lower writeQuorum immediately, even if the change can't be committed " +
         "under the old quorum. This is logged as possible data loss.",
+    },
+    revertAfter: {
+      ...DURATION,
+      description:
+        "Restores the previous values after this time. On its own, it renews a temporary " +
+        "change, and 0 ends it. Setting a value without revertAfter makes that value permanent.",
     },
   },
 };
@@ -58,27 +82,36 @@ export function config(parts: HttpParts) {
       async ({ request }) => {
         strictQuery(request.url, []);
         const fields = parseFields(await readBody(request, parts));
-        const { change, force } = readChange(fields);
-        noteAudited(request, { ...change, force });
+        const { change, options } = readChange(fields);
+        noteAudited(request, { ...change, ...options });
         const { service: asked } = partsFor(request, parts);
-        return answer(await asked.configure(change, { force }));
+        return answer(await asked.configure(change, options));
       },
       { parse: "none", detail: PATCH_DOC },
     );
 }
 
-function answer(config: LabConfig): Response {
+function answer(config: CurrentConfig): Response {
+  const { revert } = config;
+  const format = (ms: number | undefined) => (ms === undefined ? undefined : formatDuration(ms));
   return jsonOf({
     writeQuorum: config.writeQuorum,
     minDelay: formatDuration(config.minDelayMs),
     maxDelay: formatDuration(config.maxDelayMs),
-  });
+    revert: revert && {
+      after: format(revert.afterMs),
+      writeQuorum: revert.writeQuorum,
+      minDelay: format(revert.minDelayMs),
+      maxDelay: format(revert.maxDelayMs),
+    },
+  } satisfies ConfigAnswer);
 }
 
 function readChange(fields: ReadonlyMap<string, string>) {
   onlyFields(fields, PATCH_FIELDS);
   const force = readForce(fields);
-  if (!FIELDS.some((field) => fields.has(field))) {
+  const revertAfterMs = readRevertAfterMs(fields, force);
+  if (revertAfterMs === undefined && !FIELDS.some((field) => fields.has(field))) {
     throw invalidRequest(
       `The body contains no setting; send at least one of ${FIELDS.join(", ")}.`,
     );
@@ -96,7 +129,24 @@ function readChange(fields: ReadonlyMap<string, string>) {
     ...(minDelay === undefined ? {} : { minDelayMs: readDelayMs(minDelay, "minDelay") }),
     ...(maxDelay === undefined ? {} : { maxDelayMs: readDelayMs(maxDelay, "maxDelay") }),
   };
-  return { change, force };
+  return { change, options: { force, ...(revertAfterMs !== undefined && { revertAfterMs }) } };
+}
+
+function readRevertAfterMs(fields: ReadonlyMap<string, string>, force: boolean) {
+  const field = "revertAfter";
+  const text = fields.get(field);
+  if (text === undefined) return undefined;
+  const ms = readDelayMs(text, field, "30s");
+  if (!(ms <= REVERT_AFTER_HOURS_MAX * 3_600_000)) {
+    throw invalidRequest(`revertAfter must be at most ${REVERT_AFTER_HOURS_MAX}h.`, { field });
+  }
+  if (force) {
+    throw invalidRequest("A forced change can't be temporary; remove revertAfter.", { field });
+  }
+  if (ms === 0 && FIELDS.some((name) => fields.has(name))) {
+    throw invalidRequest("A revertAfter of 0 ends a temporary change; send it alone.", { field });
+  }
+  return ms;
 }
 
 /** Reads the field `force`, which defaults to false. */
@@ -118,13 +168,14 @@ export function readQuorum(text: string, field: string): number {
   );
 }
 
-function readDelayMs(text: string, field: string): number {
+function readDelayMs(text: string, field: string, example = "0.1ms"): number {
   const value: unknown = JSON.parse(text);
   if (typeof value === "number" && Number.isFinite(value) && value >= 0) return value;
   const duration = typeof value === "string" ? readDuration(value) : undefined;
   if (duration === undefined) {
     throw invalidRequest(
-      `${field} must be a duration such as "0.1ms", or milliseconds, not ${text.slice(0, 40)}.`,
+      `${field} must be a duration such as "${example}", or milliseconds, ` +
+        `not ${text.slice(0, 40)}.`,
       { field },
     );
   }
@@ -134,7 +185,9 @@ function readDelayMs(text: string, field: string): number {
 const GET_DOC = describeRoute({
   tag: "cluster",
   summary: "Get the run-time settings",
-  answers: { 200: { description: "The current settings.", schema: SCHEMA, example: EXAMPLE } },
+  answers: {
+    200: { description: "The current settings.", schema: ANSWER_SCHEMA, example: EXAMPLE },
+  },
   errors: ["invalid_request"],
 });
 
@@ -145,14 +198,16 @@ const PATCH_DOC = describeRoute({
     "Leader only. The change is atomic: if one value is invalid, nothing changes. A lower " +
     "quorum takes effect once the change is committed under the old quorum. If too few " +
     "followers are available for that, the response is 503 `not_enough_replicas` and lists " +
-    "the missing ones. Use `force` to proceed without them.",
+    "the missing ones. Use `force` to proceed without them. With `revertAfter` the change is " +
+    "temporary, and a new leader restores the previous quorum at once.",
   body: { schema: PATCH_SCHEMA, example: { writeQuorum: 5 } },
   answers: {
-    200: { description: "The settings after the change.", schema: SCHEMA, example: EXAMPLE },
+    200: { description: "The settings after the change.", schema: ANSWER_SCHEMA, example: EXAMPLE },
   },
   errors: [
     "invalid_request",
     "not_leader",
+    "upgrade_first",
     "too_large",
     "not_enough_replicas",
     "storage_failed",

@@ -15,7 +15,7 @@ import { Handover } from "../election/handover.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
 import type { PendingWrite, ReleasedWrite } from "./pending-writes.ts";
-import { QuorumChange } from "./quorum-change.ts";
+import { QuorumChange, type WantedQuorum } from "./quorum-change.ts";
 import { Reads } from "./reads.ts";
 import {
   handingOver,
@@ -142,8 +142,8 @@ export class Clients implements Proposer {
   }
 
   /** See GroupLeader. */
-  changeQuorum(target: number, force: boolean): Promise<void> {
-    return this.#quorumChange.ask({ target, force, deadlineMs: this.deadlineMs() });
+  changeQuorum(wanted: WantedQuorum): Promise<void> {
+    return this.#quorumChange.ask(wanted, this.deadlineMs());
   }
 
   /** The reason why writes are rejected right now, if they are. */

@@ -29,6 +29,7 @@ import { Joining } from "./joining.ts";
 import { Leader } from "./leader.ts";
 import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
 import { PageSender } from "./page-sender.ts";
+import type { WantedQuorum } from "./quorum-change.ts";
 import { Sender } from "./sender.ts";
 
 /** Approximate size of one catch-up page, in UTF-16 code units. */
@@ -174,14 +175,27 @@ export class GroupLeader {
   /**
    * Changes the write quorum (see quorum-entry.ts) and resolves when it applies to writes. Rejects
    * with `not_enough_replicas` or `overloaded` if a lower quorum cannot be committed and `force` is
-   * not set.
+   * not set. A temporary change records the last permanent quorum for `revertQuorum`.
    */
-  changeQuorum(target: number, force: boolean): Promise<void> {
+  changeQuorum(target: number, how: { force: boolean; temporary: boolean }): Promise<void> {
+    const { force, temporary } = how;
     const { changing } = this.memberChanges;
     if (changing !== undefined && !force) {
       throw memberIsChanging(changing);
     }
-    const changed = this.#clients.changeQuorum(target, force);
+    const defaultQuorum = this.#leader.hasDefaultQuorum(this.leadership.identity.defaultQuorum);
+    const revert = this.quorum.revert ?? { target: this.quorum.target, defaultQuorum };
+    return this.#askQuorum({ target, force, ...(temporary && { revert }) });
+  }
+
+  /** Ends a temporary quorum, if there is one. It resolves and rejects like `changeQuorum`. */
+  async revertQuorum(): Promise<void> {
+    const { revert } = this.quorum;
+    if (revert !== undefined) await this.#askQuorum({ ...revert, force: false });
+  }
+
+  #askQuorum(wanted: WantedQuorum): Promise<void> {
+    const changed = this.#clients.changeQuorum(wanted);
     this.memberChanges.relink();
     return changed;
   }

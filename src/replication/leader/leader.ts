@@ -23,6 +23,7 @@ import {
   jointQuorum,
   QUORUM_KEY,
   type QuorumState,
+  type QuorumTerms,
   quorumToValue,
   stableQuorum,
 } from "../../entries/quorum-entry.ts";
@@ -182,8 +183,10 @@ export class Leader<Waiter> {
     return this.#acceptEntry(quorum, nowMs);
   }
 
-  get hasQuorumEntry(): boolean {
-    return this.#quorumSequence > 0;
+  /** Whether the quorum follows the number of voters, given whether the group's first one did. */
+  hasDefaultQuorum(firstIsDefault = false): boolean {
+    const { membership, defaultQuorum = false } = this.#quorum;
+    return membership?.defaultQuorum ?? (this.#quorumSequence > 0 ? defaultQuorum : firstIsDefault);
   }
 
   /** Whether everything up to the last quorum entry is committed. */
@@ -239,17 +242,17 @@ export class Leader<Waiter> {
    * Accepts the entry that starts a quorum change (see quorum-entry.ts). With `force`, accepts the
    * final entry right away, even though an election may then miss writes.
    */
-  changeQuorum(change: { target: number; force: boolean; nowMs: number }): Entry {
-    const { target, force, nowMs } = change;
+  changeQuorum(change: { target: number; force: boolean; nowMs: number } & QuorumTerms): Entry {
+    const { target, force, nowMs, ...terms } = change;
     const members = this.#followers.filter(({ learner }) => !learner).length;
     invariant(
       target >= 0 && target <= members,
       "the quorum does not exceed the number of followers",
     );
     if (force || INJECTED_BUG === "quorum-early") {
-      return this.#completeChangeTo(target, nowMs);
+      return this.#completeChangeTo(target, terms, nowMs);
     }
-    return this.#acceptQuorum(this.quorumTowards(target), nowMs);
+    return this.#acceptQuorum({ ...this.quorumTowards(target), ...terms }, nowMs);
   }
 
   /** Returns the joint quorum that would apply during a change to this target. */
@@ -260,7 +263,10 @@ export class Leader<Waiter> {
   /** Accepts and returns the final entry of a quorum change, if it is safe to do so now. */
   completeQuorumChange(nowMs: number): Entry | undefined {
     const isDue = !isStable(this.#quorum) && this.quorumCommitted && this.quorumHeld;
-    return isDue ? this.#completeChangeTo(this.#quorum.target, nowMs) : undefined;
+    if (!isDue) return undefined;
+    const { target, revert } = this.#quorum;
+    const defaultQuorum = this.hasDefaultQuorum() || undefined;
+    return this.#completeChangeTo(target, { revert, defaultQuorum }, nowMs);
   }
 
   /**
@@ -429,9 +435,9 @@ export class Leader<Waiter> {
     return lowest;
   }
 
-  #completeChangeTo(target: number, nowMs: number): Entry {
+  #completeChangeTo(target: number, terms: QuorumTerms, nowMs: number): Entry {
     this.#assumed = target;
-    return this.#acceptQuorum(stableQuorum(target), nowMs);
+    return this.#acceptQuorum({ ...stableQuorum(target), ...terms }, nowMs);
   }
 
   #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {
@@ -442,7 +448,8 @@ export class Leader<Waiter> {
       outgoing: undefined,
       revision: membership.revision + 1,
     };
-    const members = membership && { membership: { ...membership, ...ended, defaultQuorum: false } };
+    const { defaultQuorum = false } = quorum;
+    const members = membership && { membership: { ...membership, ...ended, defaultQuorum } };
     const entry = this.#acceptEntry({ ...quorum, ...members }, nowMs);
     // A quorum that is enough for a new write is also enough for the earlier pending ones.
     this.#pending.lower(quorum.writes);

@@ -1,7 +1,7 @@
 /** Changes the write quorum at a leader, and tracks the clients that wait for a change. */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
-import { isStable } from "../../entries/quorum-entry.ts";
+import { isStable, type QuorumTerms } from "../../entries/quorum-entry.ts";
 import { FORCED_QUORUM_RISK, tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 
@@ -15,6 +15,11 @@ interface Wait {
   reject(error: KvError): void;
 }
 
+export interface WantedQuorum extends QuorumTerms {
+  readonly target: number;
+  readonly force: boolean;
+}
+
 export class QuorumChange {
   readonly #parts: SendingParts;
   #waits: readonly Wait[] = [];
@@ -25,7 +30,7 @@ export class QuorumChange {
     this.#parts = parts;
   }
 
-  /** Whether a client is waiting for a lower quorum to take effect. */
+  /** Whether a client is waiting for a change to commit. */
   get busy(): boolean {
     return this.#waits.length > 0;
   }
@@ -34,11 +39,14 @@ export class QuorumChange {
    * Changes the write quorum and resolves when it applies to writes. Throws `not_enough_replicas`
    * or `overloaded` if a lower quorum cannot be committed and `force` is not set.
    */
-  async ask(wanted: { target: number; force: boolean; deadlineMs: number }): Promise<void> {
+  async ask(wanted: WantedQuorum, deadlineMs: number): Promise<void> {
     const { leader, links, clock, host, sender } = this.#parts;
-    const { target, force, deadlineMs } = wanted;
+    const { target, force } = wanted;
     const isJoint = leader.quorum.membership?.outgoing !== undefined;
-    if (target === leader.quorum.target && ((isStable(leader.quorum) && !isJoint) || !force)) {
+    const isSame =
+      target === leader.quorum.target && ((isStable(leader.quorum) && !isJoint) || !force);
+    const dropsRevert = leader.quorum.revert !== undefined && wanted.revert === undefined;
+    if (isSame && !dropsRevert) {
       return;
     }
     const { writes } = leader.quorumTowards(target);
@@ -52,13 +60,16 @@ export class QuorumChange {
       throw tooFewCanConfirm({ leader, links }, writes, FORCED_QUORUM_RISK);
     }
     const nowMs = clock.nowMs();
-    const entry = leader.changeQuorum({ target, force, nowMs });
+    const entry = leader.changeQuorum({ ...wanted, nowMs });
     const { sequence } = entry;
     this.#asked = sequence;
     sender.send([entry], nowMs);
-    if (lower && !isStable(leader.quorum)) {
+    const isFinal = isStable(leader.quorum);
+    // A quorum is kept for good only when the next leader will not find the revert either.
+    if (isFinal ? isSame && !force : lower) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
-      this.#waits = [...this.#waits, { sequence, deadlineMs, resolve, reject }];
+      const ended = isFinal && { endedBy: sequence };
+      this.#waits = [...this.#waits, { sequence, ...ended, deadlineMs, resolve, reject }];
       await promise;
     } else {
       await host.stored();

@@ -60,6 +60,8 @@ export class MemberChanges {
     if (changing !== undefined && INJECTED_BUG !== "two-changes") {
       throw refusals.memberIsChanging(changing);
     }
+    // The quorum to restore was chosen for these members.
+    if (leader.quorum.revert !== undefined) throw refusals.quorumIsTemporary();
     if (!isStable(leader.quorum)) throw refusals.quorumIsChanging();
     this.#checkQuorum();
   }
@@ -110,8 +112,8 @@ export class MemberChanges {
   /** The quorum entry as it is, or as it would be if the group had one. */
   get #current(): Configuration {
     const { leader, leadership } = this.#parts;
-    const { members, defaultQuorum = false } = leadership.identity;
-    const isDefault = defaultQuorum && !leader.hasQuorumEntry;
+    const { members, defaultQuorum } = leadership.identity;
+    const isDefault = leader.hasDefaultQuorum(defaultQuorum);
     return {
       ...leader.quorum,
       membership: leader.quorum.membership ?? founders(members, isDefault),

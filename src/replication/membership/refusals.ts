@@ -30,6 +30,14 @@ export function quorumIsChanging(): KvError {
   );
 }
 
+export function quorumIsTemporary(): KvError {
+  return refusal(
+    "change_in_progress",
+    "The write quorum is changed temporarily; wait until it reverts, or keep or revert it in the " +
+      "console's Lab view.",
+  );
+}
+
 export function noWorkingQuorum(down: readonly string[], writeQuorum: number): KvError {
   return refusal(
     "not_enough_replicas",

@@ -3,7 +3,7 @@ import type { KvService } from "../../api/service.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { Node } from "../../replication/node.ts";
-import { changedDelays } from "../lab-config.ts";
+import { changedDelays, checkRevertible } from "../lab-config.ts";
 import { invalid, stopping } from "../refusals.ts";
 import { countersOf, digestOf } from "../replicas.ts";
 import type { Admin } from "../service.ts";
@@ -18,7 +18,11 @@ export function groupAdmin(
 ): Admin & Required<Pick<KvService, "traceWrite" | "members">> {
   const { group, lab, settings, journal } = node;
   // The quorum that a write needs right now may differ from the target during a change.
-  const config = () => ({ ...lab, writeQuorum: group.quorum?.writes ?? settings.writeQuorum });
+  const config = () => {
+    const revert = node.configRevert.pending(group.quorum?.revert?.target);
+    const writeQuorum = group.quorum?.writes ?? settings.writeQuorum;
+    return { ...lab, writeQuorum, ...(revert && { revert }) };
+  };
   return {
     status: () => statusOf(node),
     readiness: () => readinessOf(node),
@@ -28,8 +32,9 @@ export function groupAdmin(
     members: new GroupMembers(node, topology),
     config,
 
-    async configure(change, { force } = { force: false }) {
-      const leader = topology.leader();
+    async configure(change, options = {}) {
+      topology.leader();
+      checkRevertible(node, options);
       const { writeQuorum } = { ...config(), ...change };
       const followers = Math.max(0, group.roster.voterAddresses.length - 1);
       if (!Number.isInteger(writeQuorum) || writeQuorum < 0 || writeQuorum > followers) {
@@ -38,9 +43,7 @@ export function groupAdmin(
           `writeQuorum must be a whole number from 0 to ${followers}, the number of followers.`,
         );
       }
-      const delays = changedDelays(lab, change);
-      if (change.writeQuorum !== undefined) await leader.changeQuorum(writeQuorum, force);
-      Object.assign(lab, delays);
+      await node.configRevert.apply({ ...change, ...options, delays: changedDelays(lab, change) });
       return config();
     },
 

@@ -41,7 +41,9 @@ export class GroupMembers implements MemberService {
       members: members.map((member) => this.#statusOf(member, leader)),
       writeQuorum: quorum.writes,
       defaultQuorum:
-        unmoved.defaultQuorum && (unmoved.revision > 0 || !this.#node.group.hasQuorumEntry),
+        quorum.membership?.defaultQuorum ??
+        quorum.defaultQuorum ??
+        (unmoved.defaultQuorum && (unmoved.revision > 0 || !this.#node.group.hasQuorumEntry)),
       changing: changing?.address ?? null,
     };
   }

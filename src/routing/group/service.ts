@@ -8,6 +8,7 @@ import { isLeaving } from "../../entries/membership.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import type { Node } from "../../replication/node.ts";
 import { cutOffError } from "../../replication/watching/contact.ts";
+import { checkRevertible } from "../lab-config.ts";
 import { listPage } from "../list-page.ts";
 import { measureUsage } from "../prefixes/usage.ts";
 import { usagePage } from "../prefixes/usage-page.ts";
@@ -48,10 +49,12 @@ export function createForwardingService(
     list: (page, atLeader) =>
       atLeader || here.readLevel === "linearizable" ? routed(list, page) : here.list(page),
     readBarrier: (reader) => node.group.barriers.request(reader),
-    configure(change, options = { force: false }) {
+    async configure(change, options = {}) {
       const local = () => here.configure(change, options);
       // A leader fails immediately instead of retrying, because no other node could succeed.
       if (node.group.leader !== undefined) return local();
+      // A leader of an earlier release would only call the field unknown.
+      checkRevertible(node, options);
       const there = (_port: unknown, to: string) => forward.configure(to, change, options);
       return routed({ writes: true, here: local, there }, undefined);
     },
