@@ -1,5 +1,87 @@
-import type { RouteParameters } from "../shell/route.ts";
+/** `#/keys?prefix=&key=`. `new=` opens New key; `node=` and `level=` control reads. */
+import { useCallback, useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { ask } from "../net/ask.ts";
+import { listen } from "../net/listen.ts";
+import { useLive, useSession } from "../shell/contexts.ts";
+import { hrefOf, type RouteParameters } from "../shell/route.ts";
+import { Changes } from "./changes.ts";
+import { ChangesCard } from "./changes-card.tsx";
+import { KeyPanel } from "./key-panel.tsx";
+import { KeyTree } from "./key-tree.ts";
+import { NewKeyPanel } from "./new-key-panel.tsx";
+import { commonPrefix, viaNode } from "./paths.ts";
+import { type Place, PlaceContext } from "./place.ts";
+import { Toolbar } from "./toolbar.tsx";
+import { TreeCard } from "./tree-card.tsx";
+import { UsagePanel } from "./usage-panel.tsx";
+import { useRedraw } from "./use-redraw.ts";
 
-export function KeysView(_props: { readonly parameters: RouteParameters }) {
-  return null;
+export function KeysView({ parameters }: { readonly parameters: RouteParameters }) {
+  const place = usePlaceOf(parameters);
+  const key = parameters.key || undefined;
+  const isNew = parameters.new !== undefined;
+  const { tree, reads } = place;
+  useEffect(() => {
+    if (key !== undefined) tree.reveal(key);
+  }, [tree, key]);
+  return (
+    <PlaceContext.Provider value={place}>
+      <div class={isNew || key !== undefined ? "keys keys-with-panel" : "keys"}>
+        <Toolbar parameters={parameters} />
+        <TreeCard selected={key} />
+        {isNew ? (
+          <NewKeyPanel start={parameters.new ?? ""} />
+        ) : key === undefined ? (
+          <UsagePanel />
+        ) : (
+          <KeyPanel key={`${reads} ${key}`} name={key} />
+        )}
+        <ChangesCard />
+      </div>
+    </PlaceContext.Provider>
+  );
+}
+
+function usePlaceOf(parameters: RouteParameters): Place {
+  const session = useSession();
+  const { running } = useLive();
+  const live = useRef(running);
+  live.current = running;
+  const isLive = useCallback(() => live.current, []);
+
+  const { node, key, prefix: searched = "" } = parameters;
+  const partitioned = session.kind === "worker" || session.reads === "/via/any";
+  const reads = node ? viaNode(node) : session.reads;
+  const writes = partitioned ? reads : session.writes;
+  const allowed = session.token?.prefix ?? "";
+  const prefix = allowed.startsWith(searched) ? allowed : searched;
+
+  const onChange = useRedraw(30);
+  const tree = useMemo(
+    () => new KeyTree(prefix, { ask, base: reads, isLive, onChange }),
+    [prefix, reads, isLive, onChange],
+  );
+  const changes = useMemo(() => new Changes(listen, reads), [reads]);
+  useLayoutEffect(() => {
+    tree.start();
+    const unsubscribe = changes.subscribe((changed) => tree.touch(changed));
+    return () => {
+      unsubscribe();
+      tree.stop();
+    };
+  }, [tree, changes]);
+
+  const watched = key ? commonPrefix(prefix, key) : prefix;
+  const watches = running && prefix.startsWith(allowed);
+  useEffect(() => {
+    if (watches) changes.start(watched);
+    return () => changes.stop();
+  }, [changes, watched, watches]);
+
+  const { level = partitioned ? "linearizable" : "local" } = parameters;
+  return {
+    ...{ reads, writes, partitioned, tree, changes, isLive },
+    level: level === "local" ? level : "linearizable",
+    hrefWith: (changed) => hrefOf("keys", { ...parameters, ...changed }),
+  };
 }

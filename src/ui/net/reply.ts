@@ -15,8 +15,8 @@ export interface Reply {
 export interface Call {
   readonly method?: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   readonly path: string;
-  /** The body as JSON. */
-  readonly body?: string;
+  /** The body as JSON, or bytes with a `content-type` in `headers`. */
+  readonly body?: string | Uint8Array<ArrayBuffer>;
   readonly headers?: Readonly<Record<string, string>>;
   /** Ends the request. It replaces the default timeout. */
   readonly signal?: AbortSignal;

@@ -1,0 +1,115 @@
+/** Edits a value, saves it on condition of its version, and resolves a conflict. */
+import { useState } from "preact/hooks";
+import { ask } from "../net/ask.ts";
+import type { Reply } from "../net/reply.ts";
+import { Button, Denied } from "../parts/button.tsx";
+import { Form } from "../parts/form.tsx";
+import { Answer, failureNote, type Note } from "../parts/note.tsx";
+import type { Draft } from "./drafts.ts";
+import { EditorFields } from "./editor-fields.tsx";
+import type { Entry } from "./entry.ts";
+import { problemOfKey } from "./paths.ts";
+import { usePlace } from "./place.ts";
+import { saveKey } from "./save.ts";
+import { takeValue } from "./typed.ts";
+import { ValueView } from "./value-view.tsx";
+
+interface EditorProps {
+  readonly draft: Draft;
+  readonly asksForKey?: boolean;
+  /** What the key holds now, as far as the page knows. */
+  readonly latest?: Entry | null | undefined;
+  onChange(draft: Draft): void;
+  onSaved(reply: Reply): unknown;
+  onCancel(): void;
+  onTakeTheirs(theirs: Entry | null): unknown;
+}
+
+const SAVING: Note = { tone: "busy", title: "Saving …", sentence: "" };
+
+export function Editor(props: EditorProps) {
+  const { draft, asksForKey = false, latest, onChange, onCancel, onTakeTheirs } = props;
+  const { note, conflict, save } = useSave(props);
+  const isBusy = note === SAVING;
+  const submit = () => save(conflict ? conflict.theirs : draft.original);
+  return (
+    // With a conflict, Enter in a field must not overwrite the other value.
+    <Form class="keys-editor" onSubmit={() => conflict || submit()}>
+      <div class={conflict?.theirs ? "keys-sides keys-both" : "keys-sides"}>
+        <EditorFields {...{ draft, asksForKey, onChange }} label={conflict ? "Yours" : "Value"} />
+        {conflict?.theirs && (
+          <div class="keys-theirs">
+            <p class="hint">Theirs, version {conflict.theirs.version}</p>
+            <ValueView value={conflict.theirs.value} label="Theirs" />
+          </div>
+        )}
+      </div>
+      <Answer
+        note={note ?? (conflict ? conflictNote(draft, conflict.theirs) : news(draft, latest))}
+      />
+      {conflict ? (
+        <div key="conflict" class="buttons">
+          <Button onClick={() => onTakeTheirs(conflict.theirs)}>
+            {conflict.theirs ? "Take theirs" : "Discard mine"}
+          </Button>
+          <Button look="danger" disabled={isBusy} onClick={submit}>
+            {conflict.theirs ? "Overwrite" : "Create again"}
+          </Button>
+        </div>
+      ) : (
+        <div key="usual" class="buttons">
+          <Button look="strong" needs="write" disabled={isBusy}>
+            Save
+          </Button>
+          <Button onClick={onCancel}>Cancel</Button>
+        </div>
+      )}
+      <Denied needs="write" />
+    </Form>
+  );
+}
+
+function useSave({ draft, onSaved }: EditorProps) {
+  const { writes } = usePlace();
+  const [note, setNote] = useState<Note>();
+  const [found, setFound] = useState<{ key: string; theirs: Entry | null }>();
+
+  async function save(replaced: Entry | null): Promise<void> {
+    const { key, ttl, original } = draft;
+    const value = takeValue(draft, original?.value);
+    const problem = problemOfKey(key) ?? ("problem" in value ? value.problem : undefined);
+    if (problem !== undefined || "problem" in value) {
+      return setNote({ tone: "failed", title: "Not sent.", sentence: problem ?? "" });
+    }
+    setNote(SAVING);
+    const version = replaced?.version ?? null;
+    const saved = await saveKey(ask, writes, { key, value, version, ttl: ttl.trim() });
+    if (saved.outcome === "conflict") {
+      setFound({ key, theirs: saved.theirs });
+      setNote(undefined);
+    } else if (saved.outcome === "not sent") {
+      setNote({ ...failureNote(saved.reply), title: "Not saved." });
+    } else if (saved.reply.ok) {
+      await onSaved(saved.reply);
+    } else {
+      setNote(failureNote(saved.reply, { isWrite: true }));
+    }
+  }
+
+  return { note, conflict: found?.key === draft.key ? found : undefined, save };
+}
+
+function conflictNote({ original }: Draft, theirs: Entry | null): Note {
+  const what = original === null ? "This key already exists." : whatHappened(theirs);
+  return { tone: "refused", title: "Conflict.", sentence: `${what} Nothing was saved.` };
+}
+
+function news({ original }: Draft, latest: Entry | null | undefined): Note | undefined {
+  if (latest === undefined || latest?.version === original?.version) return undefined;
+  const sentence = "Your text is kept, and Save lets you choose.";
+  return { tone: "uncertain", title: whatHappened(latest), sentence };
+}
+
+function whatHappened(now: Entry | null): string {
+  return `The key ${now === null ? "was deleted or expired" : "changed"} while you were editing.`;
+}

@@ -1,0 +1,81 @@
+/** The type, size, version and TTL of a key. */
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { size } from "../../base/words.ts";
+import { Button } from "../parts/button.tsx";
+import { Form } from "../parts/form.tsx";
+import type { Entry } from "./entry.ts";
+import { useNow } from "./use-redraw.ts";
+import { sizeOf, TYPE_NAMES } from "./values.ts";
+import { countdown } from "./wording.ts";
+
+/** Sets the TTL, or removes it with null. Resolves to whether that succeeded. */
+type SetTtl = (ttl: string | null) => Promise<boolean>;
+
+export function Facts(props: { entry: Entry; onSetTtl: SetTtl }) {
+  const { value, version, expiresAt } = props.entry;
+  const bytes = useMemo(() => sizeOf(value), [value]);
+  return (
+    <dl class="keys-facts">
+      <div>
+        <dt>Type</dt>
+        <dd>{TYPE_NAMES[value.type]}</dd>
+      </div>
+      <div>
+        <dt>Size</dt>
+        <dd>{size(bytes)}</dd>
+      </div>
+      <div>
+        <dt>Version</dt>
+        <dd>{version}</dd>
+      </div>
+      <div>
+        <dt>TTL</dt>
+        <dd>
+          <Ttl expiresAt={expiresAt} onSet={props.onSetTtl} />
+        </dd>
+      </div>
+    </dl>
+  );
+}
+
+function Ttl({ expiresAt, onSet }: { expiresAt: number | undefined; onSet: SetTtl }) {
+  const now = useNow(expiresAt !== undefined);
+  const [isOpen, setOpen] = useState(false);
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => void (isOpen && input.current?.focus()), [isOpen]);
+  const set = async (ttl: string | null) => setOpen(!(await onSet(ttl)));
+  const label = expiresAt === undefined ? "Set TTL" : "Change TTL";
+  return (
+    <div class="keys-line">
+      <span role="timer">{expiresAt === undefined ? "none" : countdown(expiresAt - now)}</span>
+      <Button
+        small
+        needs="write"
+        label={isOpen ? "Cancel" : label}
+        onClick={() => setOpen(!isOpen)}
+      >
+        {isOpen ? "Cancel" : label.replace(" TTL", "")}
+      </Button>
+      {isOpen && (
+        <Form class="keys-line" onSubmit={({ ttl = "" }) => ttl.trim() && set(ttl.trim())}>
+          <input
+            ref={input}
+            name="ttl"
+            aria-label="New TTL"
+            placeholder="e.g. 30s or 12h"
+            autocomplete="off"
+            autocapitalize="none"
+          />
+          <Button small look="strong">
+            Set
+          </Button>
+          {expiresAt !== undefined && (
+            <Button small onClick={() => set(null)}>
+              Remove TTL
+            </Button>
+          )}
+        </Form>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,54 @@
+/** The URLs of keys and prefixes, and where a key is in the tree. */
+
+/** A prefix in the tree ends with one of these. */
+const DELIMITERS = ["/", ":"];
+
+/** The path of a key under `base`, which is empty for the page's own node. */
+export function pathOfKey(base: string, key: string, query = ""): string {
+  // Browsers resolve dot segments before they send a path, even if the dots are escaped.
+  if (key === "." || key === "..") return `${base}/kv/?key=${key}${query && `&${query}`}`;
+  return `${base}/kv/${encodeURIComponent(key)}${query && `?${query}`}`;
+}
+
+/** The query that selects a prefix. */
+export function prefixQuery(prefix: string): string {
+  return `prefix=${encodeURIComponent(prefix)}`;
+}
+
+/** The query that selects one level of the tree. */
+export function levelQuery(prefix: string): string {
+  const delimiters = DELIMITERS.map((one) => `&delimiter=${encodeURIComponent(one)}`);
+  return prefixQuery(prefix) + delimiters.join("");
+}
+
+/** The base path for requests to a node. */
+export function viaNode(name: string): string {
+  return `/via/${encodeURIComponent(name)}`;
+}
+
+/** Returns why a key is invalid, or undefined if it is valid. */
+export function problemOfKey(key: string): string | undefined {
+  if (key === "") return "Enter a key.";
+  if (!key.isWellFormed()) return "The key is not valid Unicode.";
+  return undefined;
+}
+
+/** The prefixes that lead from `root` to a key, shortest first. */
+export function ancestorsOf(key: string, root: string): string[] {
+  if (!key.startsWith(root)) return [];
+  const ancestors: string[] = [];
+  for (let at = root.length; at < key.length; at++) {
+    if (DELIMITERS.includes(key.charAt(at))) ancestors.push(key.slice(0, at + 1));
+  }
+  return ancestors;
+}
+
+/** The longest prefix of both strings that does not split a character. */
+export function commonPrefix(a: string, b: string): string {
+  let common = "";
+  for (const character of a) {
+    if (!b.startsWith(character, common.length)) break;
+    common += character;
+  }
+  return common;
+}

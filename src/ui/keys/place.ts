@@ -1,0 +1,27 @@
+/** What all parts of the Keys view share. */
+import { createContext } from "preact";
+import { useContext } from "preact/hooks";
+import type { RouteParameters } from "../shell/route.ts";
+import type { Changes } from "./changes.ts";
+import type { KeyTree } from "./key-tree.ts";
+
+export interface Place {
+  /** The base paths for reads and writes. */
+  readonly reads: string;
+  readonly writes: string;
+  readonly partitioned: boolean;
+  readonly level: "local" | "linearizable";
+  readonly tree: KeyTree;
+  readonly changes: Changes;
+  readonly isLive: () => boolean;
+  /** The link to this view with some parameters changed. Undefined removes one. */
+  readonly hrefWith: (changed: RouteParameters) => string;
+}
+
+export const PlaceContext = createContext<Place | undefined>(undefined);
+
+export function usePlace(): Place {
+  const place = useContext(PlaceContext);
+  if (place === undefined) throw new Error("A part was rendered outside the Keys view.");
+  return place;
+}

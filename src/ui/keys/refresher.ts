@@ -1,0 +1,51 @@
+/** Repeats a request when its result may be out of date, without loading the node. */
+
+export interface RefresherOptions {
+  /** It must ignore its result if the signal has aborted. */
+  readonly run: (signal: AbortSignal) => Promise<void>;
+  /** How long to wait after a run that took this long. */
+  readonly restMs: (tookMs: number) => number;
+  /** While this is false, only `now` starts a run. */
+  readonly isLive: () => boolean;
+}
+
+export class Refresher {
+  readonly #options: RefresherOptions;
+  /** Defined during a run and the rest after it. */
+  #busy: AbortController | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isStale = false;
+
+  constructor(options: RefresherOptions) {
+    this.#options = options;
+  }
+
+  /** Runs once after the current run and its rest, however often it is called until then. */
+  soon(): void {
+    this.#isStale = true;
+    if (this.#busy === undefined && this.#options.isLive()) void this.now();
+  }
+
+  /** Aborts the current run and starts another. */
+  async now(): Promise<void> {
+    this.stop();
+    const busy = new AbortController();
+    this.#busy = busy;
+    const startedAt = performance.now();
+    await this.#options.run(busy.signal);
+    if (busy.signal.aborted) return;
+    const rested = () => {
+      this.#busy = undefined;
+      if (this.#isStale) this.soon();
+    };
+    this.#timer = setTimeout(rested, this.#options.restMs(performance.now() - startedAt));
+  }
+
+  /** Aborts the current run, and forgets calls of `soon`. */
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#busy?.abort();
+    this.#busy = undefined;
+    this.#isStale = false;
+  }
+}

@@ -1,0 +1,88 @@
+/** One line of the tree. */
+import { count, size } from "../../base/words.ts";
+import { explain } from "../net/reply.ts";
+import type { Row } from "./key-tree.ts";
+import { timeLeft } from "./wording.ts";
+
+interface TreeRowProps {
+  readonly id: string;
+  readonly row: Row;
+  readonly now: number;
+  readonly isCurrent: boolean;
+  readonly isSelected: boolean;
+  readonly onClick: () => void;
+  readonly onDelete: ((prefix: string) => unknown) | undefined;
+}
+
+/** Deeper rows are not indented further, so that their names stay visible. */
+const INDENTS_MAX = 10;
+
+export function TreeRow(props: TreeRowProps) {
+  const { id, row, isCurrent, isSelected, onClick } = props;
+  return (
+    // biome-ignore lint/a11y/useFocusableInteractive: the tree has the focus
+    // biome-ignore lint/a11y/useKeyWithClickEvents: the tree handles the keys
+    <div
+      id={id}
+      class={`keys-row keys-row-${row.kind}${isCurrent ? " is-current" : ""}`}
+      style={{ "--depth": Math.min(row.depth, INDENTS_MAX) }}
+      role="treeitem"
+      aria-level={row.depth + 1}
+      aria-expanded={row.kind === "prefix" ? row.isOpen : undefined}
+      aria-selected={isSelected}
+      onClick={onClick}
+    >
+      {contentOf(props)}
+    </div>
+  );
+}
+
+function contentOf({ row, now, onDelete }: TreeRowProps) {
+  switch (row.kind) {
+    case "key":
+      return (
+        <>
+          <Name {...row} />{" "}
+          {row.expiresAt !== undefined && (
+            <span class="keys-figure">{`${timeLeft(row.expiresAt - now)} left`}</span>
+          )}{" "}
+          <span class="keys-figure keys-size">{size(row.bytes)}</span>
+        </>
+      );
+    case "prefix":
+      return (
+        <>
+          <Name {...row} />{" "}
+          {onDelete && (
+            // For the pointer only. The Delete key does the same.
+            <span
+              class="keys-row-delete"
+              aria-hidden="true"
+              onClick={(event) => {
+                event.stopPropagation();
+                onDelete(row.path);
+              }}
+            >
+              Delete …
+            </span>
+          )}
+          <span class="keys-figure">{row.usage && count(row.usage.keys, "key")}</span>{" "}
+          <span class="keys-figure keys-size">{row.usage && size(row.usage.bytes)}</span>
+        </>
+      );
+    case "more":
+      return "Show more";
+    case "loading":
+      return "Loading …";
+    case "failure":
+      return explain(row.reply, { isWrite: false }).sentence;
+  }
+}
+
+function Name({ name, path }: { readonly name: string; readonly path: string }) {
+  return (
+    <span class="keys-name" title={path}>
+      {name}
+    </span>
+  );
+}

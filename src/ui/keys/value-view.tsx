@@ -1,0 +1,92 @@
+/** Shows a value. Only its start is laid out, so that a large one does not freeze the page. */
+import type { ComponentChildren } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { Button } from "../parts/button.tsx";
+import { useWidth } from "../parts/use-width.ts";
+import { hexDump } from "./hex.ts";
+import { formatJson, splitAtNames, whyNotJson } from "./json-format.ts";
+import type { Value } from "./values.ts";
+
+/** The characters shown at first, and added by each Show more. */
+const STEP = 32_768;
+/** The width in pixels that a dump of 16 bytes per line needs. */
+const WIDE_DUMP = 620;
+
+interface Shown {
+  readonly content: ComponentChildren;
+  readonly isCut: boolean;
+}
+
+export function ValueView({ value, label }: { readonly value: Value; readonly label: string }) {
+  const [most, setMost] = useState(STEP);
+  const [isRaw, setRaw] = useState(false);
+  const [measured, width] = useWidth();
+  const isWide = width >= WIDE_DUMP;
+  const isDocument = useMemo(() => holdsDocument(value), [value]);
+  const formats = isDocument && !isRaw;
+  const { content, isCut } = useMemo(
+    () => show(value, { most, formats, isWide }),
+    [value, most, formats, isWide],
+  );
+  return (
+    <div class="keys-value" ref={measured}>
+      {/* biome-ignore lint/a11y: it scrolls, so it needs the focus and a name */}
+      <pre class={`keys-value-${value.type}`} role="group" aria-label={label} tabIndex={0}>
+        {content}
+      </pre>
+      {(isDocument || isCut) && (
+        <div class="keys-line">
+          {isDocument && (
+            <Button small onClick={() => setRaw(!isRaw)}>
+              {isRaw ? "Show formatted" : "Show as stored"}
+            </Button>
+          )}
+          {isCut && (
+            <>
+              <Button small onClick={() => setMost(most + STEP)}>
+                Show more
+              </Button>
+              <span class="hint">This is only the start of the value.</span>
+            </>
+          )}
+        </div>
+      )}
+    </div>
+  );
+}
+
+/** Whether it is a JSON object or array. Redis clients store those as strings. */
+function holdsDocument(value: Value): boolean {
+  if (value.type === "bytes" || !/^\s*[[{]/.test(value.text)) return false;
+  return value.type === "json" || whyNotJson(value.text) === undefined;
+}
+
+function show(value: Value, how: { most: number; formats: boolean; isWide: boolean }): Shown {
+  const { most, formats, isWide } = how;
+  switch (value.type) {
+    case "string":
+    case "json": {
+      if (value.text === "") return { content: <i class="quiet">empty string</i>, isCut: false };
+      const whole = formats ? formatJson(value.text, most) : value.text;
+      const text = whole.slice(0, most);
+      return { content: formats ? withNames(text) : text, isCut: whole.length > most };
+    }
+    case "bytes": {
+      if (value.bytes.length === 0) return { content: <i class="quiet">no bytes</i>, isCut: false };
+      const start = value.bytes.subarray(0, most / 4);
+      return { content: hexDump(start, isWide ? 16 : 8), isCut: start.length < value.bytes.length };
+    }
+  }
+}
+
+function withNames(json: string): ComponentChildren {
+  return splitAtNames(json).map((piece, index) =>
+    index % 2 === 0 ? (
+      piece
+    ) : (
+      <span key={index} class="keys-field">
+        {piece}
+      </span>
+    ),
+  );
+}
