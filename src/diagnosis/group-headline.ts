@@ -3,7 +3,7 @@ import type { Finding } from "../api/overview.ts";
 import { quorumRisk, votingFollowers } from "../api/quorum-risk.ts";
 import type { StatusAnswer } from "../api/status.ts";
 import { count, list } from "../base/words.ts";
-import type { Group } from "./group.ts";
+import { type Group, type Member, uniqueName } from "./group.ts";
 
 /** Reports the most serious condition. The notes say what to do about it. */
 export function groupHeadline({ members, leader, removed }: Group): Finding {
@@ -18,7 +18,7 @@ export function groupHeadline({ members, leader, removed }: Group): Finding {
     const sentence = "The warnings below say which.";
     return { tone: "bad", title: "Writes may have been lost.", sentence };
   }
-  return withLeader(leader.status);
+  return withLeader(leader.status, members);
 }
 
 function withoutLeader(statuses: readonly StatusAnswer[]): Finding {
@@ -32,15 +32,15 @@ function withoutLeader(statuses: readonly StatusAnswer[]): Finding {
   return { tone: "bad", title, sentence: "Writes are refused until a node leads." };
 }
 
-function withLeader(status: StatusAnswer): Finding {
-  const { node, followers, members, automaticFailover = false } = status;
+function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
+  const { node, members, automaticFailover = false } = status;
   const writeQuorum = status.writeQuorum ?? 0;
-  const all = count(votingFollowers(status).length, "follower");
-  const sentence = `${node} leads, and a write waits for ${writeQuorum} of ${all}.`;
-  const down = followers.filter(({ connected }) => !connected);
-  const missing = down.length > 0 ? down : followers.filter(({ synced }) => !synced);
+  const voters = count(votingFollowers(status).length, "follower");
+  const sentence = `${node} leads, and a write waits for ${writeQuorum} of ${voters}.`;
+  const down = all.filter(({ follower }) => follower?.connected === false);
+  const missing = down.length > 0 ? down : all.filter(({ follower }) => follower?.synced === false);
   if (missing.length > 0) {
-    const who = `${list(missing.map((one) => one.node))} ${missing.length === 1 ? "is" : "are"}`;
+    const who = `${list(missing.map((one) => uniqueName(one, all)))} ${missing.length === 1 ? "is" : "are"}`;
     const title = `${who} ${down.length > 0 ? "not connected" : "catching up"}.`;
     return { tone: "warn", title, sentence };
   }

@@ -1,11 +1,11 @@
 /** Turns the status of a group's nodes into the console's overview. */
 import type { Note, Overview, OverviewNode } from "../api/overview.ts";
 import { list } from "../base/words.ts";
-import { addressesOf, type Group, type Member, nameOf } from "./group.ts";
+import { addressesOf, type Group, type Member, uniqueName } from "./group.ts";
 import { notesOf } from "./group-advice.ts";
 import { groupHeadline } from "./group-headline.ts";
 import { note } from "./note.ts";
-import { figuresOf, hostOf, plainNote } from "./overview-parts.ts";
+import { figuresOf, plainNote } from "./overview-parts.ts";
 
 /** Describes the group. A leader that this server can't reach is shown as down. */
 export function groupOverview(group: Group): Overview {
@@ -33,12 +33,6 @@ export function groupOverview(group: Group): Overview {
     nodes,
     links,
   };
-}
-
-function uniqueName(member: Member, all: readonly Member[]): string {
-  const name = nameOf(member);
-  const isShared = all.some((other) => other !== member && nameOf(other) === name);
-  return name === "?" || isShared ? hostOf(member.address) : name;
 }
 
 function nodeOf(member: Member, witness: Member | undefined, name: string): OverviewNode {
@@ -76,7 +70,7 @@ function absenceNotes({ members, leader }: Group): Note[] {
   const cut = away.filter(({ status }) => status !== undefined);
   if (leader?.status?.ready === false) return [];
   return [
-    down.length > 0 && note(`Start ${names(down)}, or replace what is permanently lost.`),
+    down.length > 0 && note(`Start ${names(down)}. Replace or remove a member that is permanently lost.`),
     cut.length > 0 && note(`Check the network between the leader and ${names(cut)}.`),
   ].filter((one) => one !== false);
 }

@@ -28,6 +28,13 @@ export function nameOf({ address, status, follower, lastName }: Member): string 
   return status?.node ?? listed ?? lastName ?? "?";
 }
 
+/** Returns the node's name, or its host and port if the name is unknown or shared. */
+export function uniqueName(member: Member, all: readonly Member[]): string {
+  const name = nameOf(member);
+  const isShared = all.some((other) => other !== member && nameOf(other) === name);
+  return name === "?" || isShared ? member.address.replace(/^\w+:\/\//, "") : name;
+}
+
 export interface Group {
   /**
    * The leader first, if it responded, then the others in the order in which the nodes list them.
@@ -50,7 +57,7 @@ export function groupOf(entryNode: Member | undefined, nodes: readonly Member[])
   const others = members
     .filter((member) => member !== leader && !isListedByName(member, views))
     .map(({ address, ...member }) => {
-      return { address, ...member, follower: views.get(address), lastName: names.get(address) };
+      return { address, ...member, follower: views.get(address), lastName: names.get(address) ?? member.lastName };
     });
   return {
     members: leader === undefined ? others : [leader, ...others],

@@ -11,11 +11,6 @@ export function figuresOf(
   return { keys, memory: used ?? null, traffic };
 }
 
-/** The name of a node that has never told its own. */
-export function hostOf(address: string): string {
-  return address.replace(/^\w+:\/\//, "");
-}
-
 /** Drops the label that sets a warning apart in a terminal. */
 export function plainNote({ message, commands }: Note): Note {
   const text = message.replace(/^warning: /, "");

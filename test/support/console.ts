@@ -33,6 +33,12 @@ export function cardOf(page: Page, name: string): Locator {
   return page.getByRole("region", { name, exact: true });
 }
 
+/** A node's box in the picture. */
+export function boxOf(page: Page, name: string): Locator {
+  const has = page.getByTitle(name, { exact: true });
+  return page.getByRole("list", { name: "Nodes" }).getByRole("listitem").filter({ has });
+}
+
 /** Moves the focus to a control with the Tab key alone, and presses `key` there. */
 export async function pressByKeyboard(page: Page, control: Locator, key = "Enter"): Promise<void> {
   await control.waitFor();

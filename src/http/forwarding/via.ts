@@ -86,7 +86,9 @@ function docOf(method: string, parameter: "node" | "worker", body?: typeof BODY)
     parameters: [
       {
         ...{ ...inPath, name: parameter, example: "w1" },
-        description: "A node's ID. Also `leader` in a group, and `any` for any live worker.",
+        description:
+          "A node's ID. In a group also its host and port, or `leader` for the current leader. " +
+          "In a partitioned cluster also `any` for any live worker.",
       },
       {
         ...{ ...inPath, name: "path", example: "kv/greeting" },

@@ -23,7 +23,7 @@ export function memberDirectory(parts: HttpParts): Directory {
     look,
     async find(request, name) {
       const { role, leader } = service.status();
-      if (name === service.nodeId || (name === "leader" && role === "leader")) return "here";
+      if (name === "leader" ? role === "leader" : name === service.nodeId) return "here";
       if (name !== "leader") return named(name, survey.last, () => look(request));
       if (leader === null) throw noLeader();
       return { target: leaderAt(leader) };
@@ -129,7 +129,7 @@ async function named(
   last: Overview | undefined,
   look: () => Promise<Overview>,
 ): Promise<Destination> {
-  const find = (seen: Overview | undefined) => seen?.nodes.find((node) => node.name === name);
+  const find = (seen: Overview | undefined) => seen?.nodes.find((node) => node.name === name || node.address === `http://${name}`);
   const { address } = find(last) ?? find(await look()) ?? {};
   if (address === undefined) {
     throw refusal("not_found", `There is no node ${quoted(name)}; GET /overview lists them.`);

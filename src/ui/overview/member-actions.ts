@@ -1,5 +1,6 @@
 /** The requests and questions of the Members card. */
 import type { OverviewNode } from "../../api/overview.ts";
+import { viaOf } from "../net/via.ts";
 import type { AdminAction } from "./use-admin.ts";
 
 export function adding(address: string, readOnly: boolean): AdminAction {
@@ -26,7 +27,8 @@ export function removing({ name, address, role }: OverviewNode): AdminAction {
   };
 }
 
-export function promoting(name: string, force: boolean): AdminAction {
+export function promoting(node: OverviewNode, force: boolean): AdminAction {
+  const { name } = node;
   const question = force
     ? {
         title: `Force the promotion of ${name}?`,
@@ -38,7 +40,7 @@ export function promoting(name: string, force: boolean): AdminAction {
         text: "It becomes the leader. The current leader, if it is running, becomes a follower.",
         yes: `Promote ${name}`,
       };
-  const path = `/via/${encodeURIComponent(name)}/admin/promote`;
+  const path = `${viaOf(node)}/admin/promote`;
   return {
     question,
     call: { method: "POST", path, body: JSON.stringify({ force }) },

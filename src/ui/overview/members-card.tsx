@@ -17,10 +17,10 @@ const HEADINGS = ["Name", "Address", "Role", "State", "Epoch", "Keys", "Lag", "M
 export function MembersCard({ overview }: { readonly overview: Overview }) {
   const { note, run, isBusy } = useAdmin();
   /** The node whose promotion was refused, but would succeed if forced. */
-  const [forceable, setForceable] = useState<string>();
-  const promote = async (name: string, force: boolean) => {
-    const reply = await run(promoting(name, force));
-    if (reply !== undefined) setForceable(reply.body.forceHelps === true ? name : undefined);
+  const [forceable, setForceable] = useState<OverviewNode>();
+  const promote = async (node: OverviewNode, force: boolean) => {
+    const reply = await run(promoting(node, force));
+    if (reply !== undefined) setForceable(reply.body.forceHelps === true ? node : undefined);
   };
   const admin = { small: true, needs: "admin", disabled: isBusy } as const;
   return (
@@ -35,7 +35,7 @@ export function MembersCard({ overview }: { readonly overview: Overview }) {
                   <Button
                     {...admin}
                     label={`Promote ${node.name}`}
-                    onClick={() => promote(node.name, false)}
+                    onClick={() => promote(node, false)}
                   >
                     Promote
                   </Button>
@@ -71,7 +71,7 @@ export function MembersCard({ overview }: { readonly overview: Overview }) {
       {forceable !== undefined && overview.leader === null && (
         <div class="buttons">
           <Button look="danger" needs="admin" onClick={() => promote(forceable, true)}>
-            Force the promotion of {forceable}
+            Force the promotion of {forceable.name}
           </Button>
         </div>
       )}

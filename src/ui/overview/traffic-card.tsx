@@ -3,7 +3,7 @@ import { maxOf } from "../../base/arrays.ts";
 import { duration } from "../../base/words.ts";
 import { Card } from "../parts/card.tsx";
 import { useWidth } from "../parts/use-width.ts";
-import { axisTop, type Rate, WINDOW_MS } from "./traffic.ts";
+import { axisTop, type Rate, spanOf } from "./traffic.ts";
 
 interface Series {
   readonly name: string;
@@ -27,7 +27,7 @@ const perSecond = (value: number) => `${Math.round(value).toLocaleString("en")}/
 
 export function TrafficCard({ rates }: { readonly rates: readonly Rate[] }) {
   return (
-    <Card title="Traffic" actions={<span class="hint">last two minutes</span>}>
+    <Card title="Traffic" actions={<span class="hint">last {Math.round(spanOf(rates) / 1_000)} s</span>}>
       <Chart rates={rates} series={THROUGHPUT} least={10} format={perSecond} />
       <Chart rates={rates} series={LATENCY} least={1} format={duration} />
     </Card>
@@ -51,7 +51,7 @@ function Chart({ rates, series, least, format }: ChartProps) {
     rates.map((rate, index) => {
       const [value, before] = [one.valueOf(rate), rates[index - 1]];
       if (value === undefined || latest === undefined) return "";
-      const x = width * (1 - (latest.atMs - rate.atMs) / WINDOW_MS);
+      const x = width * (1 - (latest.atMs - rate.atMs) / spanOf(rates));
       const point = `${x.toFixed(1)} ${(HEIGHT - ((HEIGHT - TOP) * value) / top).toFixed(1)}`;
       // A single reading is drawn as a dot.
       return before && one.valueOf(before) !== undefined ? `L${point}` : `M${point}h0`;

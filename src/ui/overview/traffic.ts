@@ -2,7 +2,7 @@
 import type { OverviewNode, Traffic } from "../../api/overview.ts";
 
 /** How much history is kept. */
-export const WINDOW_MS = 120_000;
+const WINDOW_MS = 120_000;
 /** Readings that are closer together would give erratic rates. */
 const INTERVAL_MS_MIN = 500;
 
@@ -46,6 +46,12 @@ export class TrafficHistory {
     };
     this.rates = [...this.rates.filter((one) => atMs - one.atMs <= WINDOW_MS), rate];
   }
+}
+
+/** The time that the charts cover. It grows in steps, so that a new page's lines are readable. */
+export function spanOf(rates: readonly Rate[]): number {
+  const seenMs = (rates.at(-1)?.atMs ?? 0) - (rates[0]?.atMs ?? 0);
+  return [WINDOW_MS / 4, WINDOW_MS / 2].find((spanMs) => seenMs <= spanMs) ?? WINDOW_MS;
 }
 
 /** The top of a chart's axis: the next of 1, 2, 5, 10, 20 … that is at least `value`. */

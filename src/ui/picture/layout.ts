@@ -24,7 +24,7 @@ const LINKED_MAX = 10;
 /** Arranges boxes of the given height in a ring, two columns or a grid, whichever fits. */
 export function layOut(nodes: number, width: number, boxHeight: number): Layout {
   const isNarrow = width < NARROW_WIDTH;
-  const box = { width: isNarrow ? Math.min(132, (width - 2 * GAP) / 2) : 148, height: boxHeight };
+  const box = { width: isNarrow ? Math.min(120, (width - 2 * GAP) / 2) : 148, height: boxHeight };
   const showsLinks = nodes <= LINKED_MAX;
   const spacing = (boxHeight + (showsLinks ? 2 : 1) * GAP) | 0;
   const ring = ringOf(nodes);
@@ -92,11 +92,12 @@ export interface Curve {
 }
 
 /** Bends toward the middle of the picture, so that it passes no other box. */
-export function curveOf({ centers, width, height }: Layout, from: number, to: number): Curve {
+export function curveOf({ centers, width, height, box }: Layout, from: number, to: number): Curve {
   const middle = { x: width / 2, y: height / 2 };
   const [start = middle, end = middle] = [centers[from], centers[to]];
   const straight = between(start, end, 0.5);
-  const pull = start.x === end.x && Math.abs(from - to) > 1 ? 1 : 0.45;
+  const isCrowded = width < NARROW_WIDTH;
+  const pull = isCrowded && Math.abs(start.y - end.y) > 1.5 * box.height ? 1 : 0.45;
   const control = centers.length <= 3 ? straight : between(straight, middle, pull);
   return {
     path: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}`,

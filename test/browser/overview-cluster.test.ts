@@ -1,0 +1,82 @@
+/** The Overview of a partitioned cluster, in a real browser. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import type { Page } from "playwright-core";
+import { hasBrowser } from "../support/browser.ts";
+import { call } from "../support/call.ts";
+import { answerDialog, boxOf, cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { type Cluster, startCluster } from "./cluster-processes.ts";
+
+const PARTITIONS = 16;
+const makeDirectory = temporaryDirectories();
+let cluster: Cluster;
+
+function rowOf(page: Page, worker: string) {
+  const has = page.getByRole("heading", { name: worker });
+  return page.getByRole("list", { name: "Workers" }).getByRole("listitem").filter({ has });
+}
+
+describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
+  const open = consoleOpener();
+  beforeAll(async () => {
+    cluster = await startCluster({ workers: 4, partitions: PARTITIONS, makeDirectory });
+  });
+  afterAll(() => cluster?.stop());
+
+  test("finds a partition by key, by number and by pointing at the map", async () => {
+    const page = await open(cluster.url);
+    await page.getByText(`All ${PARTITIONS} partitions have 3 replicas on 4 workers.`).waitFor();
+    const map = cardOf(page, "Partitions");
+    const { partition } = (await call("GET", `${cluster.url}/map?key=demo`)).body;
+    const field = map.getByLabel("Partition number or key");
+    await field.fill("demo");
+    await field.press("Enter");
+    await map.getByText(`Partition ${partition} (for key demo)`).waitFor();
+    await field.fill("7");
+    await field.press("Enter");
+    await map.getByText("Partition 7 in generation").waitFor();
+    await pressByKeyboard(page, map.getByRole("button", { name: "Next partition" }));
+    await map.getByText("Partition 8 in generation").waitFor();
+    await rowOf(page, "worker1").getByRole("img").hover({ position: { x: 2, y: 2 } });
+    await map.getByText("Partition 0 in generation").waitFor();
+    expect(await map.locator(".looked li").count()).toBe(3);
+    expect(await map.locator(".strip-ring").count()).toBe(4);
+    await expectAccessible(page);
+  });
+
+  test("at a worker, drains another after a confirmation, and outlives the controller", async () => {
+    const { workers } = (await call("GET", `${cluster.url}/workers`)).body;
+    const page = await open(workers[0].address);
+    const drain = page.getByRole("button", { name: "Drain worker3" });
+    await pressByKeyboard(page, drain);
+    await answerDialog(page, "Cancel");
+    expect(await drain.and(page.locator(":focus")).count()).toBe(1);
+    await page.keyboard.press("Enter");
+    await answerDialog(page, "Drain worker3");
+    await boxOf(page, "worker3").getByText("draining").waitFor();
+    await rowOf(page, "worker3").getByText(", 0 primaries").waitFor();
+    await pressByKeyboard(page, page.getByRole("button", { name: "Stop draining worker3" }));
+    await rowOf(page, "worker3").getByText("up", { exact: true }).waitFor();
+
+    await cluster.kill("controller");
+    await page.getByText("The controller is not responding.").waitFor();
+    await boxOf(page, "controller").getByText("down").waitFor();
+    await boxOf(page, "worker2").getByText(/^leads \d+ of \d+$/).waitFor();
+    cluster.restart("controller");
+    await boxOf(page, "controller").getByText("down").waitFor({ state: "detached" });
+    await cluster.allWell();
+  });
+
+  test("shows a killed worker, and says when its own controller has stopped", async () => {
+    const page = await open(cluster.url);
+    await cluster.kill("worker2");
+    await boxOf(page, "worker2").getByText("down").waitFor();
+    await page.getByText(`all ${PARTITIONS} partitions have 3 replicas on 3 workers.`).waitFor();
+    await rowOf(page, "worker2").getByText(", 0 primaries").waitFor();
+
+    await cluster.kill("controller");
+    await page.getByText("failover needs a controller").waitFor();
+    cluster.restart("controller");
+    await page.getByText("worker2 is down.").waitFor();
+  });
+});
