@@ -70,7 +70,8 @@ function absenceNotes({ members, leader }: Group): Note[] {
   const cut = away.filter(({ status }) => status !== undefined);
   if (leader?.status?.ready === false) return [];
   return [
-    down.length > 0 && note(`Start ${names(down)}. Replace or remove a member that is permanently lost.`),
+    down.length > 0 &&
+      note(`Start ${names(down)}. Replace or remove a member that is permanently lost.`),
     cut.length > 0 && note(`Check the network between the leader and ${names(cut)}.`),
   ].filter((one) => one !== false);
 }

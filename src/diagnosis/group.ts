@@ -57,7 +57,12 @@ export function groupOf(entryNode: Member | undefined, nodes: readonly Member[])
   const others = members
     .filter((member) => member !== leader && !isListedByName(member, views))
     .map(({ address, ...member }) => {
-      return { address, ...member, follower: views.get(address), lastName: names.get(address) ?? member.lastName };
+      return {
+        address,
+        ...member,
+        follower: views.get(address),
+        lastName: names.get(address) ?? member.lastName,
+      };
     });
   return {
     members: leader === undefined ? others : [leader, ...others],

@@ -72,7 +72,7 @@ export function createApp(options: NodeAppOptions) {
       ? status(parts, statusData(service))
       : workerStatus(parts, partitioned),
     overview(directory.look),
-    via(createVia(directory.find, options.forwardTimeoutMs), "node"),
+    via(createVia(directory, options.forwardTimeoutMs), "node"),
     config(parts),
     writeTrace(parts),
     promote(parts),

@@ -3,7 +3,14 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { hasBrowser } from "../support/browser.ts";
 import { call } from "../support/call.ts";
-import { answerDialog, boxOf, cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
+import {
+  answerDialog,
+  boxOf,
+  cardOf,
+  consoleOpener,
+  expectAccessible,
+  pressByKeyboard,
+} from "../support/console.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { type Cluster, startCluster } from "./cluster-processes.ts";
 
@@ -37,7 +44,9 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await map.getByText("Partition 7 in generation").waitFor();
     await pressByKeyboard(page, map.getByRole("button", { name: "Next partition" }));
     await map.getByText("Partition 8 in generation").waitFor();
-    await rowOf(page, "worker1").getByRole("img").hover({ position: { x: 2, y: 2 } });
+    await rowOf(page, "worker1")
+      .getByRole("img")
+      .hover({ position: { x: 2, y: 2 } });
     await map.getByText("Partition 0 in generation").waitFor();
     expect(await map.locator(".looked li").count()).toBe(3);
     expect(await map.locator(".strip-ring").count()).toBe(4);
@@ -61,7 +70,9 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await cluster.kill("controller");
     await page.getByText("The controller is not responding.").waitFor();
     await boxOf(page, "controller").getByText("down").waitFor();
-    await boxOf(page, "worker2").getByText(/^leads \d+ of \d+$/).waitFor();
+    await boxOf(page, "worker2")
+      .getByText(/^leads \d+ of \d+$/)
+      .waitFor();
     cluster.restart("controller");
     await boxOf(page, "controller").getByText("down").waitFor({ state: "detached" });
     await cluster.allWell();

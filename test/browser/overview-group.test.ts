@@ -2,7 +2,14 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { hasBrowser } from "../support/browser.ts";
 import { call } from "../support/call.ts";
-import { answerDialog, boxOf, cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
+import {
+  answerDialog,
+  boxOf,
+  cardOf,
+  consoleOpener,
+  expectAccessible,
+  pressByKeyboard,
+} from "../support/console.ts";
 import { freePort } from "../support/free-port.ts";
 import { type Group, type GroupNode, startGroup, startNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -24,7 +31,8 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
 
   test("shows the nodes, their traffic and the first keys, which stay text", async () => {
     const key = "<img src=x onerror=alert(1)>";
-    const write = () => call("PUT", `${group.leader.url}/kv/${encodeURIComponent(key)}`, { value: 1 });
+    const write = () =>
+      call("PUT", `${group.leader.url}/kv/${encodeURIComponent(key)}`, { value: 1 });
     await write();
     const page = await open(group.leader.url);
     await page.getByText("a write waits for 1 of 2 followers").waitFor();
@@ -55,9 +63,12 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
     await waitUntil(() => call("GET", `${spare.url}/health`), { what: "the spare node" });
     await add(spare.url);
     await boxOf(page, "spare").getByText("follower").waitFor();
-    await waitUntil(async () => (await call("GET", `${spare.url}/members`)).body.changing === null, {
-      what: "the change to complete",
-    });
+    await waitUntil(
+      async () => (await call("GET", `${spare.url}/members`)).body.changing === null,
+      {
+        what: "the change to complete",
+      },
+    );
 
     await pressByKeyboard(page, members.getByRole("button", { name: "Remove spare" }));
     await answerDialog(page, "Remove spare");

@@ -31,14 +31,8 @@ test("the leader's errors are relayed unchanged", async () => {
   expect([answer.status, answer.body.field]).toEqual([400, "ttl"]);
 });
 
-test("only key requests are proxied, and no cross-site requests", async () => {
-  for (const path of [
-    "/config",
-    "/admin/promote",
-    "/kv",
-    "/kv/../admin/promote",
-    "/via/leader/kv/a",
-  ])
+test("only the console's requests are proxied, and no cross-site requests", async () => {
+  for (const path of ["/transact", "/restore", "/kv/../transact", "/via/leader/kv/a"])
     expect([path, (await call("PUT", via + path, {})).status]).toEqual([path, 404]);
   const foreign = { "sec-fetch-site": "cross-site", origin: "https://example.org" };
   const answer = await call("PUT", `${via}/kv/foreign`, { value: 1 }, foreign);

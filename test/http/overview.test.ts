@@ -32,7 +32,12 @@ describe("/via/{node} at a follower", () => {
     const answers = await Promise.all(
       names.map((name) => call("GET", `${follower.url}/via/${name}/status?data=false`)),
     );
-    expect(answers.map(({ body }) => body.node)).toEqual(["leader", "follower2", "follower2", "follower1"]);
+    expect(answers.map(({ body }) => body.node)).toEqual([
+      "leader",
+      "follower2",
+      "follower2",
+      "follower1",
+    ]);
   });
 
   test("changes the leader's settings and deletes a prefix", async () => {
@@ -69,7 +74,8 @@ describe("/overview at a follower", () => {
 
   test("keeps the name and place of a leader that is gone, and advises a promotion", async () => {
     await group.leader.stop();
-    const expected = "leader: null down, follower1: follower not ready, follower2: follower not ready";
+    const expected =
+      "leader: null down, follower1: follower not ready, follower2: follower not ready";
     const { leader, headline, warnings } = await untilOverview(expected);
     expect([leader, headline.title]).toEqual([null, "There is no leader."]);
     expect(warnings.at(-1)?.commands).toEqual([expect.stringMatching(/^kvnode promote --node /)]);

@@ -40,7 +40,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     status(parts),
     drain(parts),
     overview(directory.look),
-    via(createVia(directory.find, options.forwardTimeoutMs), "worker"),
+    via(createVia(directory, options.forwardTimeoutMs), "worker"),
     controllerMetricsRoute(parts),
   ];
   return composeApp({

@@ -19,8 +19,7 @@ export type FindNode = (request: Request, name: string) => Destination | Promise
 /** Only a node's client endpoints are allowed, so that the proxy can't reach other services. */
 const PROXIED_ROUTES = new Set([
   ...["kv", "keys", "status", "digest", "dump", "health", "ready", "metrics", "config", "pull"],
-  ...["replicate", "map", "usage", "watch", "slowlog", "clients", "events", "lab", "admin"],
-  ...["members", "swagger"],
+  ...["replicate", "map", "usage", "watch", "slowlog", "clients", "events"],
 ]);
 
 /** These take as long as the amount of data or a change of members requires. */
@@ -30,13 +29,20 @@ const LONG_MS = 3_600_000;
 /** Sends a request to `path`, which has no leading slash, at the node with this name. */
 export type SendVia = (request: Request, name: string, path: string) => Promise<Response>;
 
+/** The nodes that a server can proxy to. */
+export interface ViaTargets {
+  readonly find: FindNode;
+  /** The paths that the console needs at these nodes, besides PROXIED_ROUTES. */
+  readonly morePaths?: RegExp;
+}
+
 /** Bodies are streamed in both directions. A request for this node itself is redirected. */
-export function createVia(find: FindNode, forwardTimeoutMs: number): SendVia {
+export function createVia({ find, morePaths }: ViaTargets, forwardTimeoutMs: number): SendVia {
   const proxy = createProxy(forwardTimeoutMs);
   const patientProxy = createProxy(LONG_MS, { bodyMsMax: null });
   return async (request, name, path) => {
     const destination = await find(request, name);
-    if (!PROXIED_ROUTES.has(/^[^/?]*/.exec(path)?.[0] ?? "")) {
+    if (!PROXIED_ROUTES.has(/^[^/?]*/.exec(path)?.[0] ?? "") && !morePaths?.test(path)) {
       throw refusal(
         "not_found",
         "This path can't be proxied; use a client endpoint such as /via/w1/kv/greeting.",

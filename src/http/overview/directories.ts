@@ -4,14 +4,13 @@ import type { PartitionedService } from "../../api/service.ts";
 import { refusal } from "../../base/errors.ts";
 import { ownStatus } from "../admin/status.ts";
 import { PROXIED_HEADER, type Target } from "../forwarding/proxy.ts";
-import type { Destination, FindNode } from "../forwarding/via.ts";
+import type { Destination, ViaTargets } from "../forwarding/via.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import type { Look } from "./overview.ts";
 import { Survey } from "./survey.ts";
 
-export interface Directory {
+export interface Directory extends ViaTargets {
   readonly look: Look;
-  readonly find: FindNode;
 }
 
 /** The directory of a group member. */
@@ -21,6 +20,7 @@ export function memberDirectory(parts: HttpParts): Directory {
   const look: Look = (request) => survey.group(request, { own: ownStatus(parts) });
   return {
     look,
+    morePaths: /^(admin\/promote|lab\/write)$/,
     async find(request, name) {
       const { role, leader } = service.status();
       if (name === "leader" ? role === "leader" : name === service.nodeId) return "here";
@@ -42,6 +42,7 @@ export function workerDirectory(parts: HttpParts, partitioned: PartitionedServic
     });
   return {
     look,
+    morePaths: /^admin\/drain$/,
     find: (request, name) =>
       name === service.nodeId || name === "any"
         ? "here"
@@ -110,6 +111,7 @@ export function labDirectory(lab: LabNodes): Directory {
   };
   return {
     look,
+    morePaths: /^(admin|lab|members|swagger)(\/|$)/,
     async find(request, name) {
       const isRecent = performance.now() - lookedAtMs < RECENT_MS;
       const seen = (isRecent ? survey.last : undefined) ?? (await look(request));
@@ -129,7 +131,8 @@ async function named(
   last: Overview | undefined,
   look: () => Promise<Overview>,
 ): Promise<Destination> {
-  const find = (seen: Overview | undefined) => seen?.nodes.find((node) => node.name === name || node.address === `http://${name}`);
+  const find = (seen: Overview | undefined) =>
+    seen?.nodes.find((node) => node.name === name || node.address === `http://${name}`);
   const { address } = find(last) ?? find(await look()) ?? {};
   if (address === undefined) {
     throw refusal("not_found", `There is no node ${quoted(name)}; GET /overview lists them.`);

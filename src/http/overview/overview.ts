@@ -28,7 +28,9 @@ const EXAMPLE: Overview = {
     title: "db2 is not connected.",
     sentence: "db1 leads, and a write waits for 1 of 2 followers.",
   },
-  warnings: [{ message: "Start db2. Replace or remove a member that is permanently lost.", commands: [] }],
+  warnings: [
+    { message: "Start db2. Replace or remove a member that is permanently lost.", commands: [] },
+  ],
   nodes: [
     {
       ...{ name: "db1", address: "http://db1:5000", role: "leader", state: "up", epoch: 1 },

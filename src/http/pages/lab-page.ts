@@ -31,8 +31,8 @@ const FORWARD_TIMEOUT_MS = 9_000;
 
 /** Serves the console for these nodes, and the routes of the given handlers. */
 export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
-  const { look, find } = labDirectory(lab);
-  const send = createVia(find, FORWARD_TIMEOUT_MS);
+  const directory = labDirectory(lab);
+  const send = createVia(directory, FORWARD_TIMEOUT_MS);
   const keys = lab.partitioned ? "/via/any" : "/via/leader";
   const session: Session = { kind: "lab", node: "lab", reads: keys, writes: keys, token: null };
   const stories = storiesDocument({ parts: "/ui/", home: "/" });
@@ -44,7 +44,7 @@ export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
     if (pathname === "/") return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
     if (pathname === "/stories") return new Response(stories, { headers: PAGE_HEADERS });
     if (pathname === "/ui/session") return jsonOf(session);
-    if (pathname === "/overview") return jsonOf(await look(request));
+    if (pathname === "/overview") return jsonOf(await directory.look(request));
     if (pathname.startsWith("/via/")) return send(request, ...splitVia(request.url));
     if (AT_LEADER.test(pathname)) return send(request, "leader", pathname.slice(1) + search);
     for (const handler of handlers) {

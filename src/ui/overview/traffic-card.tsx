@@ -27,7 +27,10 @@ const perSecond = (value: number) => `${Math.round(value).toLocaleString("en")}/
 
 export function TrafficCard({ rates }: { readonly rates: readonly Rate[] }) {
   return (
-    <Card title="Traffic" actions={<span class="hint">last {Math.round(spanOf(rates) / 1_000)} s</span>}>
+    <Card
+      title="Traffic"
+      actions={<span class="hint">last {Math.round(spanOf(rates) / 1_000)} s</span>}
+    >
       <Chart rates={rates} series={THROUGHPUT} least={10} format={perSecond} />
       <Chart rates={rates} series={LATENCY} least={1} format={duration} />
     </Card>

@@ -92,13 +92,38 @@ describe("the headline of a group", () => {
     [`ok: Healthy. ${WAITS}`, leading(READY, READY), {}, {}],
     [`warn: c is not connected. ${WAITS}`, leading(READY, { connected: false }), {}, undefined],
     [`warn: b is catching up. ${WAITS}`, leading({ ...READY, synced: false }, READY), {}, {}],
-    ["ok: Healthy. a leads, and a write waits for 1 of 1 follower.", leading(READY, { ...READY, learner: true }), {}, {}],
-    ["warn: No safe failover. a leads, and a write waits for 0 of 2 followers.", leading(READY, READY, { writeQuorum: 0 }), {}, {}],
-    ["bad: Writes are refused. Why.", leading(READY, READY, { ready: false, reason: "Why." }), {}, {}],
-    ["bad: Writes may have been lost. The warnings below say which.", leading(READY, READY), { possibleLoss: ["Some."] }, {}],
+    [
+      "ok: Healthy. a leads, and a write waits for 1 of 1 follower.",
+      leading(READY, { ...READY, learner: true }),
+      {},
+      {},
+    ],
+    [
+      "warn: No safe failover. a leads, and a write waits for 0 of 2 followers.",
+      leading(READY, READY, { writeQuorum: 0 }),
+      {},
+      {},
+    ],
+    [
+      "bad: Writes are refused. Why.",
+      leading(READY, READY, { ready: false, reason: "Why." }),
+      {},
+      {},
+    ],
+    [
+      "bad: Writes may have been lost. The warnings below say which.",
+      leading(READY, READY),
+      { possibleLoss: ["Some."] },
+      {},
+    ],
     ["warn: The leader is not responding. b still follows http://a.", undefined, {}, {}],
     [`bad: There is no leader. ${REFUSED}`, undefined, ALONE, ALONE],
-    [`bad: An election is in progress. ${REFUSED}`, undefined, ALONE, { ...ALONE, role: "candidate" }],
+    [
+      `bad: An election is in progress. ${REFUSED}`,
+      undefined,
+      ALONE,
+      { ...ALONE, role: "candidate" },
+    ],
     ["bad: Not a member. Why.", leading(READY, READY), { removed: true, reason: "Why." }, {}],
   ])("%s", (expected, a, b, c) => {
     const members = [member("a", a), member("b", b), member("c", c)];
