@@ -1,5 +1,5 @@
 /** Edits a value, saves it on condition of its version, and resolves a conflict. */
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { ask } from "../net/ask.ts";
 import type { Reply } from "../net/reply.ts";
 import { Button, Denied } from "../parts/button.tsx";
@@ -72,6 +72,8 @@ export function Editor(props: EditorProps) {
 function useSave({ draft, onSaved }: EditorProps) {
   const { writes } = usePlace();
   const [note, setNote] = useState<Note>();
+  // A complaint about the input no longer applies once the user changes it.
+  useLayoutEffect(() => setNote((last) => (last?.tone === "failed" ? undefined : last)), [draft]);
   const [found, setFound] = useState<{ key: string; theirs: Entry | null }>();
 
   async function save(replaced: Entry | null): Promise<void> {

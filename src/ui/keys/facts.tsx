@@ -4,6 +4,7 @@ import { size } from "../../base/words.ts";
 import { Button } from "../parts/button.tsx";
 import { Form } from "../parts/form.tsx";
 import type { Entry } from "./entry.ts";
+import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
 import { sizeOf, TYPE_NAMES } from "./values.ts";
 import { countdown } from "./wording.ts";
@@ -11,9 +12,12 @@ import { countdown } from "./wording.ts";
 /** Sets the TTL, or removes it with null. Resolves to whether that succeeded. */
 type SetTtl = (ttl: string | null) => Promise<boolean>;
 
-export function Facts(props: { entry: Entry; onSetTtl: SetTtl }) {
+export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
   const { value, version, expiresAt } = props.entry;
-  const bytes = useMemo(() => sizeOf(value), [value]);
+  const { tree } = usePlace();
+  const measured = useMemo(() => sizeOf(value), [value]);
+  // Only a listing tells whether a string is stored with quotes, as HTTP does and Redis does not.
+  const bytes = (value.type === "string" && tree.bytesOf(props.name)) || measured;
   return (
     <dl class="keys-facts">
       <div>

@@ -42,7 +42,7 @@ export function KeyPanel({ name }: { readonly name: string }) {
   );
   return (
     <Panel label="Key" title={<span class="keys-title">{name}</span>} actions={actions}>
-      {entry && <Facts entry={entry} onSetTtl={setTtl} />}
+      {entry && <Facts name={name} entry={entry} onSetTtl={setTtl} />}
       {draft ? (
         <Editor
           draft={draft}

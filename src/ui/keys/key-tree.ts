@@ -63,6 +63,13 @@ export class KeyTree {
     }
   }
 
+  /** The stored size of a key, if it is in a loaded level. */
+  bytesOf(key: string): number | undefined {
+    const level = this.#levels.get(ancestorsOf(key, this.root.prefix).at(-1) ?? "") ?? this.root;
+    const child = level.children?.find(({ path }) => path === key);
+    return child?.kind === "key" ? child.bytes : undefined;
+  }
+
   /** The visible rows, from top to bottom. */
   rows(level = this.root, depth = 0): Row[] {
     const { prefix: parent, children, failure } = level;

@@ -24,9 +24,19 @@ export function KeysView({ parameters }: { readonly parameters: RouteParameters 
   useEffect(() => {
     if (key !== undefined) tree.reveal(key);
   }, [tree, key]);
+  const hasPanel = isNew || key !== undefined;
+  const element = useRef<HTMLDivElement>(null);
+  // A panel that closes would take the focus with it.
+  useEffect(() => {
+    if (!hasPanel) return undefined;
+    return () => {
+      const isLost = document.activeElement === document.body;
+      if (isLost) element.current?.querySelector<HTMLElement>("[role=tree]")?.focus();
+    };
+  }, [hasPanel]);
   return (
     <PlaceContext.Provider value={place}>
-      <div class={isNew || key !== undefined ? "keys keys-with-panel" : "keys"}>
+      <div ref={element} class={hasPanel ? "keys keys-with-panel" : "keys"}>
         <Toolbar parameters={parameters} />
         <TreeCard selected={key} />
         {isNew ? (

@@ -67,7 +67,7 @@ export class Level {
     const { isLive } = parts;
     this.#listing = new Refresher({
       run: (signal) => this.#list(signal),
-      restMs: (tookMs) => Math.min(5_000, Math.max(500, 5 * tookMs)),
+      restMs: (tookMs) => Math.min(3_000, Math.max(500, 3 * tookMs)),
       isLive,
     });
     // Counting visits every key below the prefix.

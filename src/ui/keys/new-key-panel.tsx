@@ -1,3 +1,4 @@
+import { useMemo } from "preact/hooks";
 import { navigate } from "../shell/use-route.ts";
 import { created, emptyDraft, useDraft } from "./drafts.ts";
 import { Editor } from "./editor.tsx";
@@ -8,7 +9,7 @@ import { usePlace } from "./place.ts";
 export function NewKeyPanel({ start }: { readonly start: string }) {
   const { hrefWith, tree } = usePlace();
   const [kept, setDraft] = useDraft("");
-  const draft = kept ?? emptyDraft(start);
+  const draft = useMemo(() => kept ?? emptyDraft(start), [kept, start]);
   const leave = (key: string | undefined) => {
     setDraft(undefined);
     navigate(hrefWith({ key, new: undefined }), { replace: true });

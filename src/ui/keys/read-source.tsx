@@ -1,6 +1,6 @@
 /** Where and how the open key was read, and what each node holds. */
 import { useState } from "preact/hooks";
-import { duration } from "../../base/words.ts";
+import { clockTime, duration } from "../../base/words.ts";
 import { ask } from "../net/ask.ts";
 import { explain } from "../net/reply.ts";
 import { Button } from "../parts/button.tsx";
@@ -16,17 +16,26 @@ import { previewOf } from "./values.ts";
 
 type Copy = Read & { readonly node: string };
 
+interface Compared {
+  readonly copies: readonly Copy[];
+  /** In Unix ms. */
+  readonly at: number;
+}
+
 const LEVELS = "A linearizable read returns the latest committed value. A local read may be stale.";
 
 export function ReadSource({ name, read }: { readonly name: string; readonly read: Read }) {
   const { reads, level, hrefWith } = usePlace();
   const nodes = storingNodes(useOverview().overview);
-  const [copies, setCopies] = useState<readonly Copy[]>();
+  const [compared, setCompared] = useState<Compared>();
   const copyAt = async (node: string) => ({
     node,
     ...(await readKey(ask, viaNode(node), name, "level=local")),
   });
-  const compare = async () => setCopies(await Promise.all(nodes.map((one) => copyAt(one.name))));
+  const compare = async () => {
+ const copies = await Promise.all(nodes.map((one) => copyAt(one.name)));
+ setCompared({ copies, at: Date.now() });
+ };
   const { ok, body, ms } = read.reply;
   return (
     <>
@@ -54,7 +63,7 @@ export function ReadSource({ name, read }: { readonly name: string; readonly rea
           </a>
         )}
       </div>
-      {copies && <Copies copies={copies} />}
+      {compared && <Copies {...compared} />}
     </>
   );
 }
@@ -65,11 +74,11 @@ function troubleOf({ reply }: Read): Note | undefined {
   return reply.ok || isAbsent(reply) ? undefined : failureNote(reply);
 }
 
-function Copies({ copies }: { readonly copies: readonly Copy[] }) {
+function Copies({ copies, at }: Compared) {
   return (
     <div class="keys-copies">
       <p class="hint" role="status">
-        {verdictOf(copies)}
+        Local reads at {clockTime(at)}. {verdictOf(copies)}
       </p>
       <Table label="Local reads" headings={["Sent to", "Value", "Version", "From"]}>
         {copies.map(({ node, entry, reply }) => (

@@ -1,12 +1,17 @@
 /** The search, the node to read from, and New key. */
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Overview } from "../../api/overview.ts";
+import { ask } from "../net/ask.ts";
 import { Button } from "../parts/button.tsx";
 import { Form } from "../parts/form.tsx";
 import { useOverview, useSession } from "../shell/contexts.ts";
 import type { RouteParameters } from "../shell/route.ts";
 import { navigate } from "../shell/use-route.ts";
+import { readKey } from "./entry.ts";
+import { problemOfKey } from "./paths.ts";
 import { usePlace } from "./place.ts";
+
+const TYPING_MS = 150;
 
 /** The nodes that store keys. */
 export function storingNodes(overview: Overview | undefined): Overview["nodes"] {
@@ -32,28 +37,41 @@ export function Toolbar({ parameters }: { readonly parameters: RouteParameters }
 }
 
 function Search({ prefix }: { readonly prefix: string | undefined }) {
-  const { tree, hrefWith } = usePlace();
   const { token } = useSession();
-  const shown = prefix ?? token?.prefix ?? "";
+  const place = usePlace();
   const input = useRef<HTMLInputElement>(null);
+  const state = useRef({ place, searched: undefined as string | undefined, timer: 0 }).current;
+  state.place = place;
   // The route follows the input with a delay, so it must not be written back while the user types.
-  const typed = useRef(new Set<string>()).current;
   useLayoutEffect(() => {
-    const isEcho = typed.has(prefix ?? "") && document.activeElement === input.current;
-    if (input.current && !isEcho) input.current.value = shown;
-    if (!isEcho || input.current?.value === (prefix ?? "")) typed.clear();
-  }, [prefix, shown, typed]);
-  const search = (text: string) => {
-    typed.add(text);
-    navigate(hrefWith({ prefix: text || undefined }), { replace: true });
-  };
-  // Enter opens the key with exactly this name.
-  const open = () => {
-    const text = input.current?.value;
-    const { children } = tree.root;
-    const exists = children?.some(({ kind, path }) => kind === "key" && path === text);
-    if (exists) navigate(hrefWith({ key: text, new: undefined }));
-  };
+    const isOwn = (prefix ?? "") === state.searched;
+    if (input.current && !isOwn) input.current.value = prefix ?? token?.prefix ?? "";
+    state.searched = undefined;
+  }, [prefix, token, state]);
+  useLayoutEffect(() => () => clearTimeout(state.timer), [state]);
+
+  function search(): string {
+    clearTimeout(state.timer);
+    state.searched = input.current?.value ?? "";
+    navigate(state.place.hrefWith({ prefix: state.searched || undefined }), { replace: true });
+    return state.searched;
+  }
+
+  function searchSoon(): void {
+    clearTimeout(state.timer);
+    state.timer = setTimeout(search, TYPING_MS);
+  }
+
+  /** Enter also opens the key with exactly this name. */
+  async function open(): Promise<void> {
+    const key = search();
+    if (problemOfKey(key) !== undefined) return;
+    const { entry } = await readKey(ask, place.reads, key, "level=local");
+    if (entry && input.current?.value === key) {
+      navigate(state.place.hrefWith({ prefix: key, key, new: undefined }));
+    }
+  }
+
   return (
     <Form class="keys-search" onSubmit={open}>
       <input
@@ -64,7 +82,7 @@ function Search({ prefix }: { readonly prefix: string | undefined }) {
         autocomplete="off"
         autocapitalize="none"
         spellcheck={false}
-        onInput={({ currentTarget }) => search(currentTarget.value)}
+        onInput={searchSoon}
       />
     </Form>
   );

@@ -53,21 +53,24 @@ function contentOf({ row, now, onDelete }: TreeRowProps) {
       return (
         <>
           <Name {...row} />{" "}
+          <span class="keys-figure">{row.usage && count(row.usage.keys, "key")}</span>{" "}
+          <span class="keys-figure keys-size">{row.usage && size(row.usage.bytes)}</span>
           {onDelete && (
             // For the pointer only. The Delete key does the same.
             <span
               class="keys-row-delete"
+              title="Delete this prefix (Delete key)"
               aria-hidden="true"
               onClick={(event) => {
                 event.stopPropagation();
                 onDelete(row.path);
               }}
             >
-              Delete …
+              <svg viewBox="0 0 16 16" aria-hidden="true">
+                <path d="M2.5 4h11M6 4V2h4v2M4 4l.5 10h7L12 4M6.5 7v4M9.5 7v4" />
+              </svg>
             </span>
           )}
-          <span class="keys-figure">{row.usage && count(row.usage.keys, "key")}</span>{" "}
-          <span class="keys-figure keys-size">{row.usage && size(row.usage.bytes)}</span>
         </>
       );
     case "more":

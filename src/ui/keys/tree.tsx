@@ -21,12 +21,12 @@ const ROWS_PER_PAGE_KEY = 15;
 
 export function Tree({ rows, selected, onDelete }: TreeProps) {
   const { tree, hrefWith } = usePlace();
-  const [cursor, setCursor] = useState({ id: `key ${selected}`, index: 0 });
+  const [cursor, setCursor] = useState({ id: "", index: 0 });
   const found = rows.findIndex(({ id }) => id === cursor.id);
   const at = found >= 0 ? found : Math.min(cursor.index, rows.length - 1);
   const now = useNow(rows.some((row) => row.kind === "key" && row.expiresAt !== undefined));
   const element = useRef<HTMLDivElement>(null);
-  const selectedAt = rows.findIndex(({ id }) => id === `key ${selected}`);
+  const selectedAt = rows.findIndex((row) => row.kind === "key" && row.path === selected);
   const shown = selectedAt >= 0 ? selected : undefined;
   // Show the open key when it first appears, but not whenever other rows come and go.
   useLayoutEffect(() => void (shown !== undefined && moveTo(selectedAt)), [shown]);

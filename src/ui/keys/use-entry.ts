@@ -26,7 +26,7 @@ export function useEntry(
       setRead((last) => ({ reply, entry: entry === undefined ? last?.entry : entry }));
       if (reply.status === 0 || reply.status >= 500) made.soon();
     }
-    const restMs = (tookMs: number) => Math.min(5_000, Math.max(300, 5 * tookMs));
+    const restMs = (tookMs: number) => Math.min(3_000, Math.max(300, 3 * tookMs));
     const made = new Refresher({ run, restMs, isLive });
     return made;
   }, [key, reads, level, isLive]);
