@@ -1,6 +1,7 @@
 /** Turns the status of a controller and its workers into the console's overview. */
 import type { Finding, Overview, OverviewNode } from "../api/overview.ts";
 import type { ControllerName, ControllerStatus, WorkerView } from "../api/status.ts";
+import { list } from "../base/words.ts";
 import { clusterHeadline } from "./cluster-headline.ts";
 import { adviceOf, type WorkerReports, warningsOf } from "./cluster-notes.ts";
 import { note } from "./note.ts";
@@ -44,6 +45,8 @@ export function clusterOverview(seen: SeenCluster): Overview {
     };
   });
   const advice = status && adviceOf(status, reports);
+  const down = nodes.filter(({ state }) => state === "down").map((node) => node.name);
+  const absent = `Start ${list(down)}, or start a new worker in place of one that is lost.`;
   const { id: name, address } = controller;
   return {
     partitioned: true,
@@ -55,7 +58,7 @@ export function clusterOverview(seen: SeenCluster): Overview {
       ...(status?.refused ?? []).map(({ id, message }) =>
         note(`The worker ${id} was rejected: ${message}`),
       ),
-      ...(advice ? [note(advice)] : []),
+      ...(advice ? [note(advice)] : down.length > 0 ? [note(absent)] : []),
     ].map(plainNote),
     nodes: [
       { name, address, role: "controller", state: status ? "up" : "down", ...NO_FIGURES },

@@ -15,7 +15,7 @@ const TYPING_MS = 150;
 
 /** The nodes that store keys. */
 export function storingNodes(overview: Overview | undefined): Overview["nodes"] {
-  return (overview?.nodes ?? []).filter(({ role }) => role !== "controller" && role !== "standby");
+  return (overview?.nodes ?? []).filter(({ role }) => role !== "controller");
 }
 
 export function Toolbar({ parameters }: { readonly parameters: RouteParameters }) {
