@@ -6,7 +6,7 @@ declare const KVNODE_PAGE_SCRIPTS: Readonly<Record<PageScript, string>> | undefi
 /** The entry point of each browser script. */
 const ENTRIES = {
   page: "ui/main.tsx",
-  stories: "ui/stories/main.ts",
+  stories: "ui/stories/main.tsx",
 } as const;
 
 export type PageScript = keyof typeof ENTRIES;

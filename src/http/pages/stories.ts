@@ -3,8 +3,6 @@ import { Elysia } from "elysia";
 import base from "../../ui/styles/base.css" with { type: "text" };
 import forms from "../../ui/styles/forms.css" with { type: "text" };
 import frame from "../../ui/styles/frame.css" with { type: "text" };
-import lab from "../../ui/styles/lab.css" with { type: "text" };
-import phone from "../../ui/styles/phone.css" with { type: "text" };
 import look from "../../ui/styles/stories.css" with { type: "text" };
 import { describeRoute } from "../openapi/openapi.ts";
 import { pageScript } from "./page-script.ts";
@@ -14,7 +12,7 @@ import { PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui
 export const STORY_PARTS = {
   "stories.js": { text: () => pageScript("stories"), type: SCRIPT_TYPE },
   "stories.css": {
-    text: () => [base, forms, frame, lab, phone, look].join("\n"),
+    text: () => [base, forms, frame, look].join("\n"),
     type: STYLE_TYPE,
   },
 } as const satisfies Record<string, PagePart>;
@@ -53,7 +51,7 @@ export function storiesDocument(where: { readonly parts: string; readonly home?:
   const { parts, home } = where;
   const back = home === undefined ? "" : ` data-home="${home}"`;
   return `<!doctype html>
-<html lang="en"${back}>
+<html lang="en" data-icon="${parts}icon.svg"${back}>
   <head>
     <meta charset="utf-8">
     <meta name="viewport" content="width=device-width, initial-scale=1">

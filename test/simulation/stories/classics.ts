@@ -1,7 +1,7 @@
 /**
- * The textbook scenarios of replication, which have no injected bug (*Designing Data-Intensive
- * Applications*, chapter 5). Each has its own text and schedule, because the simulator's schedules
- * are written to expose bugs.
+ * The textbook scenarios of replication, which have no injected bug (Martin Kleppmann, *Designing
+ * Data-Intensive Applications*, first edition, chapter 5). Each has its own text and schedule,
+ * because the simulator's schedules are written to expose bugs.
  */
 import type { Story } from "../../../src/ui/stories/story.ts";
 import type { StoryStage } from "./story-stage.ts";

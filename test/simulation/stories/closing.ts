@@ -1,7 +1,8 @@
 /**
  * The last sentence of a story: what a client reads, and which unacknowledged writes were dropped.
  */
-import { found } from "./client-words.ts";
+import type { NodeState } from "../../../src/ui/stories/story.ts";
+import { found, stateText } from "./client-words.ts";
 import { ABSENT, type Answer, type Question } from "./events.ts";
 import { listOf } from "./names.ts";
 
@@ -40,6 +41,17 @@ export class Closing {
     });
     const before = known.at(-1) ?? "";
     return `The client was told that ${before}, but a later read found that ${told}.`;
+  }
+
+  /** For a read, the last acknowledged write of its key, if no running node has that value. */
+  lostWrite({ parts }: Question, nodes: readonly NodeState[]): string | undefined {
+    const { key = "" } = parts.find(({ does }) => does === "read") ?? {};
+    const acknowledged = this.#answered.filter(({ answer }) => answer.outcome === "ok");
+    const write = acknowledged
+      .flatMap(({ question }) => question.parts)
+      .findLast((part) => part.key === key && part.does === "write");
+    const isHeld = nodes.some(({ role, shows }) => role !== "down" && shows[key] === write?.value);
+    return write === undefined || isHeld ? undefined : stateText(key, write.value);
   }
 
   /** The final values as the end of a sentence, or "" if there are none. */

@@ -66,6 +66,8 @@ class Editor {
   readonly #owed = new Set<string>();
   /** What has already been sent on each link, so that retransmissions are omitted. */
   readonly #said = new Set<string>();
+  /** A textbook scenario is not checked for violations, so a lost write needs its own sentence. */
+  readonly #isUnchecked: boolean;
   #healed = false;
   /**
    * Messages sent after the faults have ended. They are shown only if they change a node's values.
@@ -75,9 +77,10 @@ class Editor {
   /** The node that was promoted last. */
   #candidate: number | undefined;
 
-  constructor({ nodes, cast, events }: Recording) {
+  constructor({ nodes, cast, events, rule, values }: Recording) {
     const unknown: NodeState = { role: "follower", epoch: 0, blank: true, shows: {} };
     this.#cast = cast;
+    this.#isUnchecked = rule === undefined && values === undefined;
     this.#nodes = Array.from({ length: nodes }, () => unknown);
     const questions = events.flatMap((each) => (each.kind === "asked" ? each.question : []));
     const writes = questions.flatMap(({ parts }) => parts.filter(({ does }) => does !== "read"));
@@ -319,11 +322,16 @@ class Editor {
     const question = { ...asked, parts: matter.map(({ part }) => part) };
     const found = matter.map(({ index }) => told.found[index] ?? "");
     const answer = told.outcome === "ok" ? { ...told, found } : told;
-    const { label, tone } = responseWords(question, answer);
+    const lost = this.#isUnchecked ? this.#closing.lostWrite(question, this.#nodes) : undefined;
+    const { label, tone: usual } = responseWords(question, answer);
+    const tone = lost === undefined ? usual : "bad";
     const leaves = this.#beat({ kind: "hears", slot, question, answer }, tone);
     const arrow = { from: slot, to: CLIENT, tone, type: "hears", wasCut: false };
     this.arrows.push({ ...arrow, items: [label], leaves, arrives: leaves });
     this.#closing.answered(question, answer);
+    if (lost === undefined) return;
+    const text = `The write ${lost} is lost, although it was acknowledged. No running node has it.`;
+    this.#say(text, "bad", `lost: ${lost}`);
   }
 
   #partsThatMatter({ parts }: Question) {

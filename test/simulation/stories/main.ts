@@ -1,9 +1,8 @@
 /**
  * `npm run stories`: records all stories in the simulator and stores them for the page. It also
- * exports the page as static files, which work from any web server or a local folder.
+ * exports the page as static files.
  */
-import { mkdirSync } from "node:fs";
-import { STORY_PARTS, storiesDocument } from "../../../src/http/pages/stories.ts";
+import { exportPage } from "./export-page.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";
 
 const FOLDER = "dist/stories";
@@ -16,10 +15,5 @@ if (
     .catch(() => "")) !== text
 )
   await Bun.write(STORIES_FILE, text);
-mkdirSync(FOLDER, { recursive: true });
-await Bun.write(`${FOLDER}/index.html`, storiesDocument({ parts: "" }));
-for (const [name, part] of Object.entries(STORY_PARTS)) {
-  await Bun.write(`${FOLDER}/${name}`, await part.text());
-}
-await Bun.write(`${FOLDER}/icon.svg`, Bun.file("src/ui/icon.svg"));
+await exportPage(FOLDER);
 process.stdout.write(`${FOLDER}/index.html\n`);

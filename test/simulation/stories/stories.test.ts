@@ -102,6 +102,17 @@ describe("the stories", () => {
     expect(stories.map(ends)).toEqual(stories.map(() => [true, "bad", null]));
   });
 
+  test("name the acknowledged write that a quorum of 0 loses, and no loss in the others", () => {
+    const losses = all
+      .filter(({ withBug }) => withBug === undefined)
+      .flatMap(({ name, withoutBug }) => {
+        const { tone, text } = withoutBug.steps.at(-1) ?? {};
+        return tone === "bad" ? [[name, text]] : [];
+      });
+    const named = expect.stringContaining("k0 = w1 is lost, although it was acknowledged");
+    expect(losses).toEqual([["quorum-of-none", named]]);
+  });
+
   test("have no arrow that arrives before it leaves, and none without a row", () => {
     const odd = all.flatMap((story) =>
       runsOf(story).flatMap(({ steps, arrows }) =>
