@@ -99,7 +99,9 @@ describe.skipIf(!hasBrowser)("the stories", () => {
 
   test("end the quorum-0 story with the lost write in red, and name the book", async () => {
     const page = await openStories();
-    await pressByKeyboard(page, button(page, storyOf("quorum-of-none").title));
+    await button(page, storyOf("monotonic-reads").title).click();
+    await page.keyboard.press("ArrowDown");
+    await page.getByRole("article").getByText(storyOf("quorum-of-none").title).waitFor();
     await page.keyboard.press("End");
     await shows(page, "The write k0 = w1 is lost, although it was acknowledged.");
     expect(await page.getByRole("status").getAttribute("class")).toContain("caption-bad");

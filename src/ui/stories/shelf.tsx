@@ -24,6 +24,15 @@ export function Shelf({ stories, player }: ShelfProps) {
     if (shelf && entry) reveal(shelf, entry);
   }, [open]);
   const choose = (index: number) => player.go(startOf(stories[index] ?? open));
+  // The list is one stop for the Tab key, so that the controls are not thirty stops away.
+  const moveOn = (event: KeyboardEvent) => {
+    const offset = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    if (offset === undefined) return;
+    event.preventDefault();
+    const next = list.current?.querySelectorAll("button")[stories.indexOf(open) + offset];
+    next?.focus();
+    next?.click();
+  };
   return (
     <>
       <nav class="shelf" aria-label="Stories" ref={list}>
@@ -36,7 +45,9 @@ export function Shelf({ stories, player }: ShelfProps) {
                   <button
                     type="button"
                     aria-current={story === open || undefined}
+                    tabIndex={story === open ? 0 : -1}
                     onClick={() => player.go(startOf(story))}
+                    onKeyDown={moveOn}
                   >
                     {story.title}
                   </button>

@@ -49,7 +49,8 @@ function Footnotes({ story }: { readonly story: Story | Classic }) {
   return (
     <div class="hint footnotes">
       <p>
-        Recorded from the real code in the simulator, with {who}. Writes wait for {count(writeQuorum, "follower")}.{" "}
+        Recorded from the real code in the simulator, with {who}. Writes wait for{" "}
+        {count(writeQuorum, "follower")}.{" "}
         {story.withBug === undefined ? (
           <>
             See Martin Kleppmann, <cite>Designing Data-Intensive Applications</cite>, first edition,
@@ -68,6 +69,7 @@ function Footnotes({ story }: { readonly story: Story | Classic }) {
             , <kbd>M</kbd> toggles the bug
           </>
         )}
+        . In the list, <kbd>↑</kbd> <kbd>↓</kbd> choose a story.
       </p>
     </div>
   );
