@@ -125,7 +125,8 @@ module.exports = {
       name: "api-declares-interfaces",
       comment: "src/api declares interfaces and may import only entries and PURE_BASE",
       from: { path: inside("api") },
-      to: [inside("api", "entries"), PURE_BASE],
+      // The slow log formats its times.
+      to: [inside("api", "entries"), PURE_BASE, "^src/base/words\\.ts$"],
       // Each data type defines its own operations.
       toTypes: ["^src/engine/types/operations\\.ts$", "^src/base/clock\\.ts$"],
     }),

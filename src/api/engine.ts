@@ -4,6 +4,7 @@ import type { KvError } from "../base/errors.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Evictor } from "./memory.ts";
 import type { Proposer } from "./proposer.ts";
+import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 
 /** Decides what becomes of a request that has failed, such as a retry at the next leader. */
@@ -21,12 +22,13 @@ export interface Engine {
    */
   execute(
     transaction: Transaction,
+    timing?: Timing,
     recovery?: Recovery<TransactionAnswer>,
   ): Promise<TransactionAnswer>;
   /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
-  settle(request: InDoubtRequest): Promise<Settled>;
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled>;
   /** A linearizable read. A tombstone's value is undefined. */
-  read(key: string): Promise<ReadEntry | undefined>;
+  read(key: string, timing?: Timing): Promise<ReadEntry | undefined>;
 
   // Called by the leader.
 

@@ -1,12 +1,14 @@
 /**
  * What the engine needs from replication. The engine knows nothing about followers, links or disks.
  */
+
 import type { Cancel } from "../base/clock.ts";
 import type { KvError } from "../base/errors.ts";
 import type { Entry, Write } from "../entries/entry.ts";
 import type { GroupMetadata } from "../entries/group-metadata.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { MemoryPressure } from "./memory.ts";
+import type { CommitTimes } from "./timing.ts";
 
 /** Receives the outcome of a proposed batch, exactly once and never from within `propose`. */
 export interface Waiter {
@@ -58,6 +60,10 @@ export interface Proposer {
    * could at some time, so one that is offline does not count.
    */
   checkUpgraded(wereAll: boolean): void;
+  /** The disk commit that will store what is proposed now. */
+  readonly nextCommit: CommitTimes;
+  /** The node's own time, for timings only. */
+  monotonicMs(): number;
   /** The group clock in ms. */
   clockMs(): number;
   readonly downtime: Downtime;

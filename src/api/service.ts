@@ -1,6 +1,7 @@
 /**
  * The interface between a node and its HTTP and Redis listeners. Methods throw, or reject with, a
- * KvError for any failure that a client can cause.
+ * KvError for any failure that a client can cause. Those that take a `timing` record their waits
+ * in it.
  */
 
 import type { ErrorCode } from "../base/errors.ts";
@@ -23,6 +24,7 @@ import type {
   UsageStep,
 } from "./prefixes.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
+import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
 import type { WriteTrace } from "./write-trace.ts";
@@ -124,17 +126,17 @@ export interface KvService {
    * Leader only (else `not_leader`). Applies the transaction atomically, and resolves at the write
    * quorum. The error's outcome tells whether a failed transaction may have been applied.
    */
-  execute(transaction: Transaction): Promise<TransactionAnswer>;
+  execute(transaction: Transaction, timing?: Timing): Promise<TransactionAnswer>;
   /**
    * Leader only (else `not_leader`). Determines the final outcome of a request. `key` is any key
    * that the request used.
    */
-  settle(request: InDoubtRequest): Promise<Settled>;
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled>;
   /**
    * Returns this node's current entry. A tombstone's value is undefined. Throws `recovering` if the
    * node is empty. Returns a promise if the node has no replica for the key and must forward.
    */
-  readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined>;
+  readLocal(key: string, timing?: Timing): FoundEntry | undefined | Promise<FoundEntry | undefined>;
   /** Returns the stored bytes of the value. If undefined, call `readLocal` instead. */
   peekLocal?(key: string): BodyBytes | undefined;
   /**
@@ -143,7 +145,7 @@ export interface KvService {
    */
   readBarrier?(reader: BarrierReader): Freshness | undefined;
   /** Leader only. Returns the committed entry, after confirming that this node is still leader. */
-  readLinearizable(key: string): Promise<FoundEntry | undefined>;
+  readLinearizable(key: string, timing?: Timing): Promise<FoundEntry | undefined>;
   /**
    * Lists the live keys that start with `prefix` and follow `after`, in code point order. Returns a
    * promise if other nodes must be asked. `atLeader` asks the leader, if this node forwards.

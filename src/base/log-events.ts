@@ -93,6 +93,7 @@ const OF_NODES_AND_WORKERS = {
     "The leader sends this node no data, because it would exceed MAX_MEMORY. `reason` says how " +
     "much it needs.",
   "group.founded": "This node created a new, empty group.",
+  "quorum.changed": "The leader accepted a request to change the write quorum (`from`, `to`).",
   "takeover.waits":
     "The node is a candidate but can't win the election yet. `reason` says which nodes must " +
     "come back.",

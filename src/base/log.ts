@@ -1,5 +1,7 @@
 /** The logging interface. A log line is an event name plus fields; callers depend on no library. */
+
 import type { LogEvent } from "./log-events.ts";
+import { RecentEvents } from "./recent-events.ts";
 
 export type LogFields = Readonly<Record<string, unknown>>;
 
@@ -24,19 +26,24 @@ export type EventCounts = ReadonlyMap<LogEvent, number>;
 export interface CountingLogger extends Logger {
   /** Includes the events that LOG_LEVEL filters out. */
   readonly counts: EventCounts;
+  /** Includes them too. */
+  readonly recent: RecentEvents;
 }
 
-/** A logger that counts its events, for `/metrics`, and passes each on to `logger`. */
+/** A logger that keeps what `/metrics` and `/events` report, and passes each event to `logger`. */
 export function countingLogger(logger: Logger): CountingLogger {
   const counts = new Map<LogEvent, number>();
+  const recent = new RecentEvents();
   const counted = (level: keyof Logger): Logger[typeof level] => {
     return (event, fields) => {
       counts.set(event, (counts.get(event) ?? 0) + 1);
+      if (level !== "debug") recent.add(level, event, fields);
       logger[level](event, fields);
     };
   };
   return {
     counts,
+    recent,
     debug: counted("debug"),
     info: counted("info"),
     warn: counted("warn"),

@@ -2,6 +2,7 @@
  * The command line: registers all commands and reports their errors. `src/main.ts` supplies the
  * node and the lab.
  */
+
 import { Command, CommanderError } from "commander";
 import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
@@ -34,6 +35,7 @@ import { addQuorum } from "./quorum.ts";
 import { addRestore } from "./restore.ts";
 import { addServe, type Serve } from "./serve.ts";
 import { addSettle } from "./settle.ts";
+import { addSlowlog } from "./slowlog.ts";
 import { addStatus } from "./status.ts";
 import { addToken } from "./token.ts";
 import { addWatch } from "./watch.ts";
@@ -84,6 +86,7 @@ export function createProgram(parts: ProgramParts): Command {
   addExport(program);
   addImport(program);
   addStatus(program);
+  addSlowlog(program);
   addCheck(program);
   parts.lab.addProve(program);
   addPromote(program);

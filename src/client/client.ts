@@ -1,4 +1,5 @@
 /** The client's public methods. HTTP details are not visible to callers. */
+import type { SlowLogPage } from "../api/activity.ts";
 import { invalid, KvnodeError } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";
 import type { Answer, Call } from "./exchange.ts";
@@ -170,6 +171,15 @@ export class Client {
     const body = bodyOf({ idempotencyKey, key, age });
     const call = { method: "POST", path: "/settle", body, repeatable: true } as const;
     return (await this.#requests.send(call)) as unknown as Settled;
+  }
+
+  /**
+   * Returns the recent slow requests of one node, which the result names. Each node has its own, so
+   * connect to a single node to choose it. It needs the `admin` role.
+   */
+  async slowlog(): Promise<SlowLogPage> {
+    const call = { method: "GET", path: "/slowlog", repeatable: true } as const;
+    return (await this.#requests.send(call)) as unknown as SlowLogPage;
   }
 
   #change(operation: Operation, options: KeyOptions): Promise<BatchAnswer> {

@@ -97,6 +97,7 @@ const FORMATTERS: Readonly<Record<SettingName, (settings: AnySettings) => string
   PENDING_BYTES: ({ pendingBytes }) => formatBytes(pendingBytes),
   MAX_CONNECTIONS: ({ maxConnections }) => String(maxConnections),
   IDLE_TIMEOUT: ({ idleTimeoutMs }) => formatDuration(idleTimeoutMs),
+  SLOWLOG_THRESHOLD: ({ slowlogThresholdMs }) => formatDuration(slowlogThresholdMs),
   WARM_UP: ({ warmUpMs = 0 }) => formatDuration(warmUpMs),
   LOG_LEVEL: ({ logLevel }) => logLevel,
   LOG_FORMAT: ({ logFormat }) => logFormat,

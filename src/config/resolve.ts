@@ -235,6 +235,7 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
       ...memory.settings,
       tombstoneMaxAgeMs: parsed.TOMBSTONE_MAX_AGE ?? 3_600_000,
       tombstoneMaxBytes: parsed.TOMBSTONE_MAX_BYTES,
+      slowlogThresholdMs: parsed.SLOWLOG_THRESHOLD ?? 10,
       warmUpMs: parsed.WARM_UP,
       redisPort: parsed.REDIS_PORT,
     },

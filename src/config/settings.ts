@@ -66,6 +66,7 @@ export interface ReplicaSettings {
   readonly tombstoneMaxBytes: number | undefined;
   readonly maxMemoryBytes: number;
   readonly eviction: "none" | "expiring";
+  readonly slowlogThresholdMs: number;
   readonly warmUpMs?: number | undefined;
   /** Undefined if the Redis protocol is disabled. */
   readonly redisPort?: number | undefined;

@@ -455,6 +455,15 @@ export const SETTINGS = {
       "value is never less than REPLICATION_TIMEOUT plus 10s. A bare number is seconds.",
     parse: parseTimeout(1_000, 255_000),
   }),
+  SLOWLOG_THRESHOLD: setting({
+    placeholder: "duration",
+    defaultText: "10ms",
+    meaning:
+      "Requests that take at least this long are kept in the slow log; 0 keeps every request. " +
+      "A bare number is milliseconds.",
+    roles: REPLICA_ROLES,
+    parse: parseDelay(3_600_000),
+  }),
   WARM_UP: setting({
     placeholder: "duration",
     defaultText: "0s",

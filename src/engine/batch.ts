@@ -97,6 +97,7 @@ export class Batch implements Waiter, KeyTest {
       void this.#answerUnwritten(request, error);
       return;
     }
+    request.timing?.startQuorum(this.#leader);
     this.#members.push({ request, wrote, error });
     const bytes = view.touchedBytes + KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
@@ -151,6 +152,7 @@ export class Batch implements Waiter, KeyTest {
 
   /** Even an error reveals the current state, so it needs proof that this node is the leader. */
   async #answerUnwritten(request: Request, error: KvError | undefined): Promise<void> {
+    request.timing?.startQuorum(this.#leader);
     try {
       await this.#leader.confirmLeadership();
     } catch (unconfirmed) {

@@ -3,9 +3,11 @@
  * earlier request is waiting for one of its keys. A write that reads nothing is therefore appended
  * at once. The requests that had to wait for the same key share one batch.
  */
+
 import type { Engine, Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
+import type { Timing } from "../api/timing.ts";
 import type {
   InDoubtRequest,
   Settled,
@@ -14,6 +16,7 @@ import type {
 } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import { InvariantError } from "../base/invariant.ts";
+import type { Entry } from "../entries/entry.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";
 import { Batch } from "./batch.ts";
 import { Eviction } from "./eviction.ts";
@@ -56,22 +59,29 @@ class LeaderEngine implements Engine {
 
   execute(
     transaction: Transaction,
+    timing?: Timing,
     recovery?: Recovery<TransactionAnswer>,
   ): Promise<TransactionAnswer> {
-    const request = new TransactionRequest(transaction, this.#leader, recovery);
+    const request = new TransactionRequest(transaction, this.#leader, recovery, timing);
     this.#submit(request);
     return request.answer;
   }
 
-  settle(inDoubt: InDoubtRequest): Promise<Settled> {
-    const request = new SettleRequest(inDoubt);
+  settle(inDoubt: InDoubtRequest, timing?: Timing): Promise<Settled> {
+    const request = new SettleRequest(inDoubt, this.#leader, timing);
     this.#submit(request);
     return request.answer;
   }
 
-  async read(key: string): Promise<ReadEntry | undefined> {
+  async read(key: string, timing?: Timing): Promise<ReadEntry | undefined> {
     const leader = this.#leader;
-    const entry = await leader.readCommitted(key);
+    let entry: Entry | undefined;
+    timing?.startQuorum(leader);
+    try {
+      entry = await leader.readCommitted(key);
+    } finally {
+      timing?.stop(leader.monotonicMs());
+    }
     if (entry?.expiresAtMs !== undefined) leader.downtime.checkExpiry(entry.expiresAtMs);
     return entry && isHidden(entry, leader) ? undefined : readAt(entry, () => leader.clockMs());
   }
@@ -116,6 +126,7 @@ class LeaderEngine implements Engine {
     const refused = this.#leader.refusal;
     if (refused !== undefined && request.isPlain()) throw refused;
     const ticket = queues.add(request, this.#leader.deadlineMs());
+    request.timing?.start("queue", this.#leader.monotonicMs());
     if (isFirst) this.#blocked.push(ticket);
   }
 
@@ -137,6 +148,7 @@ class LeaderEngine implements Engine {
         batch = new Batch(this.#leader, this.#clock, this.#guard);
       }
       if (request.readsOnly(batch)) {
+        request.timing?.stop(this.#leader.monotonicMs());
         addOrReject(batch, request);
       } else if (deadlineMs <= this.#expiredMs) {
         request.reject(undecided());

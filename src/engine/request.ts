@@ -1,5 +1,7 @@
 /** A request on its way through the engine: queued, evaluated in a batch, and answered. */
+
 import type { Proposer } from "../api/proposer.ts";
+import type { Timing } from "../api/timing.ts";
 import type { Version } from "../entries/version.ts";
 import type { View } from "./view.ts";
 
@@ -12,6 +14,8 @@ export interface Outcome {
 }
 
 export interface Request {
+  /** The engine starts its waits, and `resolve` and `reject` stop the last one. */
+  readonly timing: Timing | undefined;
   /** The keys that it reads or writes. They may repeat. */
   keys(): readonly string[];
   /** Whether every key that it reads passes the test. */

@@ -2,7 +2,9 @@
  * `POST /settle`, which determines a request's final outcome. If there is no record of the request,
  * it is recorded as void, so that it can never be applied.
  */
+
 import type { Proposer } from "../api/proposer.ts";
+import type { Timing } from "../api/timing.ts";
 import type { InDoubtRequest, Settled } from "../api/transaction.ts";
 import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { findRecord, putRecord, recordKeysOf } from "./idempotency.ts";
@@ -13,11 +15,15 @@ import type { View } from "./view.ts";
 export class SettleRequest implements Request {
   readonly mayJoin = false;
   readonly versioned = true;
+  readonly timing: Timing | undefined;
+  readonly #leader: Proposer;
   readonly #request: InDoubtRequest;
   readonly #answer = Promise.withResolvers<Settled>();
   #settled: Settled = { outcome: "unknown" };
 
-  constructor(request: InDoubtRequest) {
+  constructor(request: InDoubtRequest, leader: Proposer, timing?: Timing) {
+    this.timing = timing;
+    this.#leader = leader;
     this.#request = request;
   }
 
@@ -55,10 +61,12 @@ export class SettleRequest implements Request {
   }
 
   resolve(): void {
+    this.timing?.stop(this.#leader.monotonicMs());
     this.#answer.resolve(this.#settled);
   }
 
   reject(error: unknown): void {
+    this.timing?.stop(this.#leader.monotonicMs());
     this.#answer.reject(error);
   }
 }

@@ -1,7 +1,9 @@
 /** Evaluates a transaction: its idempotency key, its preconditions, and then its operations. */
+
 import type { Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
+import type { Timing } from "../api/timing.ts";
 import {
   BATCH_TOUCHED_BYTES_MAX,
   type Transaction,
@@ -19,6 +21,7 @@ import type { View } from "./view.ts";
 const NO_RESULTS: readonly DraftResult[] = [];
 
 export class TransactionRequest implements Request {
+  readonly timing: Timing | undefined;
   readonly #transaction: Transaction;
   readonly #leader: Proposer;
   readonly #recovery: Recovery<TransactionAnswer> | undefined;
@@ -31,7 +34,13 @@ export class TransactionRequest implements Request {
   /** Set if it was already applied. */
   #earlier: Earlier | undefined;
 
-  constructor(transaction: Transaction, leader: Proposer, recovery?: Recovery<TransactionAnswer>) {
+  constructor(
+    transaction: Transaction,
+    leader: Proposer,
+    recovery?: Recovery<TransactionAnswer>,
+    timing?: Timing,
+  ) {
+    this.timing = timing;
     this.#transaction = transaction;
     this.#leader = leader;
     this.#recovery = recovery;
@@ -101,6 +110,7 @@ export class TransactionRequest implements Request {
   }
 
   resolve(outcome: Outcome): void {
+    this.timing?.stop(this.#leader.monotonicMs());
     const results = this.#results;
     const earlier = this.#earlier;
     assignVersion(results, earlier === undefined ? outcome.version : earlier.version);
@@ -116,6 +126,7 @@ export class TransactionRequest implements Request {
   }
 
   reject(error: unknown): void {
+    this.timing?.stop(this.#leader.monotonicMs());
     if (this.#recovery === undefined) this.#answer.reject(error);
     else this.#answer.resolve(this.#recovery.recover(error));
   }

@@ -1,6 +1,13 @@
 /** The HTTP API of a group member or a worker, composed of one plugin per feature. */
 
 import type { KvService } from "../api/service.ts";
+import { DEFAULT_SLOW_MS, SlowLog } from "../api/slow-log.ts";
+import { systemClock } from "../base/clock.ts";
+import { clients } from "./activity/clients.ts";
+import { events } from "./activity/events.ts";
+import { OpenWatches } from "./activity/open-watches.ts";
+import { SlowRequests } from "./activity/slow-requests.ts";
+import { slowlog } from "./activity/slowlog.ts";
 import { config } from "./admin/config.ts";
 import { health } from "./admin/health.ts";
 import { hold } from "./admin/hold.ts";
@@ -35,25 +42,30 @@ import { overview } from "./overview/overview.ts";
 import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
 import { writeTrace } from "./pages/write-trace.ts";
-import { type AppOptions, withForwarded } from "./parts.ts";
+import { type ActivitySources, type AppOptions, withForwarded } from "./parts.ts";
 import { BodyBudget } from "./request/body-budget.ts";
 import { composeApp } from "./server/compose-app.ts";
 import { watch } from "./watch/watch.ts";
 import { watchReplicas } from "./watch/watch-replicas.ts";
 
-export interface NodeAppOptions extends AppOptions<KvService, Metrics> {
+export interface NodeAppOptions extends AppOptions<KvService, Metrics>, ActivitySources {
+  /** Shared with the other listeners. By default the app has its own. */
+  readonly slowLog?: SlowLog;
   /** The address at which other nodes reach this node. */
   readonly address?: string;
 }
 
 /** Builds the app without opening a port. Serve it through its `fetch`. */
 export function createApp(options: NodeAppOptions) {
-  const { service, logger, pendingBytes } = options;
+  const { service, logger, pendingBytes, connections } = options;
+  const slowLog = options.slowLog ?? new SlowLog(DEFAULT_SLOW_MS, systemClock);
   const metrics = options.metrics ?? createMetrics({ pendingBytes });
   const parts = withForwarded({
     ...options,
     metrics,
     writes: countWrites(service, metrics),
+    slow: new SlowRequests(slowLog, connections),
+    watches: new OpenWatches(connections),
     bodies: new BodyBudget(pendingBytes),
   });
   const { partitioned } = service;
@@ -81,6 +93,9 @@ export function createApp(options: NodeAppOptions) {
     backup(parts),
     health(parts),
     metricsRoute(parts),
+    slowlog(parts),
+    clients(parts),
+    events(parts),
     root(parts),
     ui(
       partitioned === undefined
@@ -105,6 +120,7 @@ export function createApp(options: NodeAppOptions) {
     features,
     around: (routed) => keysFirst(calls, logger, routed),
     requests: metrics,
+    observer: parts.slow,
     elsewhere: partitioned === undefined ? [] : [MEMBERS_ELSEWHERE],
     docs: {
       version: options.version,
@@ -119,6 +135,6 @@ export function createApp(options: NodeAppOptions) {
 const TAGS = [
   { name: "keys", description: "Write, read, delete, list and watch keys." },
   { name: "cluster", description: "Status, settings, members, failover and backups." },
-  { name: "operation", description: "Health and metrics." },
+  { name: "operation", description: "Health, metrics, slow requests, clients and events." },
   ...Object.values(COMPAT_TAGS),
 ];

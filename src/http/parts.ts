@@ -1,14 +1,18 @@
 /** The options of an app, and the dependencies that its features receive. */
 
+import type { Excerpt, RedisClient } from "../api/activity.ts";
 import type { ControllerService } from "../api/controller-service.ts";
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
 import type { KeyService, KvService, Writes } from "../api/service.ts";
 import type { ReadStalls } from "../api/stalls.ts";
 import type { Logger } from "../base/log.ts";
+import type { RecentEvents } from "../base/recent-events.ts";
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import { tokenOf } from "./access/caller.ts";
+import type { OpenWatches } from "./activity/open-watches.ts";
+import type { SlowRequests } from "./activity/slow-requests.ts";
 import type { AtLeader } from "./controller/at-leader.ts";
 import type { ControllerMetrics } from "./controller/metrics.ts";
 import type { Metrics } from "./metrics/metrics.ts";
@@ -46,9 +50,18 @@ export interface ControllerParts extends Parts<ControllerService, ControllerMetr
   readonly atLeader: AtLeader;
 }
 
+/** What `GET /clients` and `GET /events` report on. Both are undefined if there is no server. */
+export interface ActivitySources {
+  /** Returns undefined if the node has no Redis port. */
+  readonly redisClients?: (limit: number) => Excerpt<RedisClient> | undefined;
+  readonly recentEvents?: RecentEvents;
+}
+
 /** The dependencies of a group member's or a worker's features. */
-export interface HttpParts extends Parts<KvService, Metrics> {
+export interface HttpParts extends Parts<KvService, Metrics>, ActivitySources {
   readonly writes: Writes;
+  readonly slow: SlowRequests;
+  readonly watches: OpenWatches;
   /** The address at which other nodes reach this node, if there is one. */
   readonly address?: string;
   /** The dependencies for requests forwarded by another node. Set only if this node forwards. */
@@ -65,7 +78,7 @@ export function partsFor(request: Request, parts: HttpParts): HttpParts {
 }
 
 /** The dependencies of requests on keys. */
-export interface KeyParts extends Pick<HttpParts, "writes" | "connections"> {
+export interface KeyParts extends Pick<HttpParts, "writes" | "connections" | "watches"> {
   readonly service: KeyService;
 }
 

@@ -50,7 +50,7 @@ export interface Command {
   /** The number of arguments, including the name. A negative number is a minimum. */
   readonly arity: number;
   /** The required token role. `nothing` allows the command before AUTH. */
-  readonly needs: "nothing" | "read" | "write";
+  readonly needs: "nothing" | "read" | "write" | "admin";
   /** The positions of the key arguments. A negative `last` counts from the end. */
   readonly keys?: readonly [first: number, last: number, step: number];
   /** Its keys may be in several partitions. */
@@ -59,6 +59,8 @@ export interface Command {
   readonly local?: boolean;
   /** It iterates over all keys, and needs a Rewind inside MULTI. */
   readonly lists?: true;
+  /** It blocks, or delays its reply to a wrong password, so the slow log leaves it out. */
+  readonly slowOnPurpose?: true;
   /** MULTI does not queue it. */
   readonly immediate?: true;
   readonly plan?: (args: Args, client: Client) => Plan;
@@ -67,6 +69,11 @@ export interface Command {
   readonly run?: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
   /** Replaces `run` inside EXEC, where commands must not block. */
   readonly runInMulti?: Command["run"];
+}
+
+export interface NamedCommand extends Command {
+  /** Its name as a user types it, such as `CLIENT ID`. */
+  readonly typed: string;
 }
 
 /** Commands by lowercase name. Subcommands are written as `client|id`. */
@@ -87,6 +94,10 @@ export class Client {
   readonly reads: FreshReads;
   readonly keyspace: Keyspace;
   readonly connectedAtMs = performance.now();
+  /** When its latest command started. */
+  activeAtMs = this.connectedAtMs;
+  /** Its latest command, unless that was unknown or had the wrong number of arguments. */
+  command: NamedCommand | undefined;
   protocol: Protocol = 2;
   /** Set by CLIENT SETNAME and CLIENT SETINFO. */
   readonly labels = { name: "", "lib-name": "", "lib-ver": "" };
@@ -109,6 +120,10 @@ export class Client {
     this.port = port;
     this.reads = new FreshReads(server.service, input);
     this.keyspace = new Keyspace(server, this.reads);
+  }
+
+  get address(): string {
+    return `${this.ip}:${this.port}`;
   }
 
   /** Whether the client has a valid token or needs none. */

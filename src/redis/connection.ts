@@ -9,6 +9,7 @@ import { InvariantError } from "../base/invariant.ts";
 import { inOwnTurn, SLICE_MS } from "../base/time-slice.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import { Client, type Plan, type Server } from "./client.ts";
+import { CommandTimer } from "./command-timer.ts";
 import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
 import type { Waiter } from "./keyspace.ts";
@@ -34,7 +35,8 @@ export class Connection {
     const readers = Connection.#readers;
     Connection.#readers = [];
     for (const connection of readers) connection.#feedParser();
-    for (const connection of readers) connection.#execute();
+    let nowMs = performance.now();
+    for (const connection of readers) nowMs = connection.#execute(nowMs);
     Connection.#send(readers);
   }
 
@@ -53,6 +55,7 @@ export class Connection {
   readonly #socket: Socket<unknown>;
   readonly #parser: Parser;
   readonly #outbox: Outbox;
+  readonly #timer: CommandTimer;
   readonly #done: () => void;
   /** The latest chunk of input, until it is passed to the parser. */
   #chunk: TextBytes | undefined;
@@ -72,6 +75,7 @@ export class Connection {
     this.#done = done;
     this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
     this.client = new Client(server, socket.remoteAddress, socket.remotePort, this.#parser);
+    this.#timer = new CommandTimer(this.client);
   }
 
   /** Whether a command is in progress. */
@@ -118,36 +122,35 @@ export class Connection {
 
   #resume(): void {
     this.#feedParser();
-    this.#execute();
+    this.#execute(performance.now());
     Connection.#send([this]);
   }
 
-  #execute(): void {
-    if (this.#finished) return;
+  /** Takes and returns the current time, so that one reading ends a command and starts the next. */
+  #execute(startedAtMs: number): number {
+    if (this.#finished) return startedAtMs;
     const { client } = this;
     let units = 0;
-    let endsAtMs = 0;
+    let nowMs = startedAtMs;
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {
       // A short reply can be expensive too, such as that of STRLEN on a large value.
-      if (units > 0) {
-        const nowMs = performance.now();
-        endsAtMs ||= nowMs + SLICE_MS;
-        if (nowMs > endsAtMs) {
-          this.#busy = true;
-          inOwnTurn(systemClock, this.#proceed);
-          break;
-        }
+      if (units > 0 && nowMs > startedAtMs + SLICE_MS) {
+        this.#busy = true;
+        inOwnTurn(systemClock, this.#proceed);
+        break;
       }
       if (units > GATHERED_UNITS_MAX) {
         this.#busy = true;
         setImmediate(this.#answered, "");
         break;
       }
-      const reply = this.#next();
+      const reply = this.#next(nowMs);
       if (reply === undefined) break;
       if (typeof reply === "string" || reply instanceof Uint8Array) {
         units += reply.length;
         this.#outbox.add(reply);
+        nowMs = performance.now();
+        this.#timer.end(reply, nowMs);
         continue;
       }
       this.#busy = true;
@@ -155,9 +158,12 @@ export class Connection {
         reply.then(this.#answered, this.#failed);
       } else {
         this.#plan = reply;
-        client.keyspace.start(reply.operations, this.#waiter);
+        this.#timer.planned(reply);
+        client.keyspace.start(reply.operations, this.#waiter, nowMs);
       }
+      nowMs = performance.now();
     }
+    return nowMs;
   }
 
   #afterReplies(): void {
@@ -168,12 +174,14 @@ export class Connection {
     else this.#throttle(isIdle);
   }
 
-  #next(): ReturnType<typeof dispatch> {
+  #next(nowMs: number): ReturnType<typeof dispatch> {
     try {
       const args = this.#parser.take();
       if (args === undefined) return undefined;
+      this.#timer.start(args, nowMs);
       const reply = dispatch(args, this.client, this.#parser, this.#proceed);
       if (reply === undefined) {
+        this.client.keyspace.timing.start("leader", nowMs);
         this.#parser.putBack(args);
         this.#busy = true;
       }
@@ -184,16 +192,20 @@ export class Connection {
   }
 
   readonly #answered = (reply: Reply): void => {
+    const nowMs = performance.now();
     this.#outbox.add(reply);
-    this.#proceed();
+    this.#timer.end(reply, nowMs);
+    this.#proceedAt(nowMs);
   };
 
-  readonly #proceed = (): void => {
+  readonly #proceed = (): void => this.#proceedAt(performance.now());
+
+  #proceedAt(nowMs: number): void {
     this.#busy = false;
-    this.#execute();
+    this.#execute(nowMs);
     // Flush after the other writes that the same acknowledgement completed.
     if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
-  };
+  }
 
   readonly #waiter: Waiter = {
     resolve: (results) => {

@@ -3,7 +3,7 @@
  * effect in order.
  */
 
-import { checkRole, checkScope } from "../security/scope.ts";
+import { beyondPrefix, checkRole, checkScope } from "../security/scope.ts";
 import { toKey } from "./arguments.ts";
 import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
@@ -30,9 +30,11 @@ export function dispatch(
 ): Reply | Promise<Reply> | Plan | undefined {
   client.server.counts.commands += 1;
   let command: Command;
+  client.command = undefined;
   try {
     if (args instanceof Error) throw args;
-    command = admit(args, client);
+    client.command = commandOf(args);
+    command = admit(client.command, args, client);
     if (client.queue !== undefined && !command.immediate) return enqueue(client, command, args);
   } catch (error) {
     return refuse(args, client, error);
@@ -60,14 +62,14 @@ export function dispatch(
   }
 }
 
-/** Throws if the command is unknown or the client may not run it. */
-function admit(args: Args, client: Client): Command {
-  const command = commandOf(args);
+/** Throws if the client may not run the command. */
+function admit(command: Command, args: Args, client: Client): Command {
   if (command.needs === "nothing") return command;
   if (!client.admitted) throw notAdmitted();
   const { token } = client;
   if (token === undefined) return command;
   checkRole(token, command.needs);
+  if (command.needs === "admin" && token.prefix !== "") throw beyondPrefix(token);
   // The store checks keys too. Checking here fails only this command, before any of it runs.
   if (token.prefix !== "") for (const key of keysOf(command, args)) checkScope(token, toKey(key));
   return command;
@@ -102,7 +104,7 @@ function merge(first: Plan, args: Args, client: Client, following: Parser): Pipe
 
 function planOf(args: Args, client: Client): Plan | undefined {
   try {
-    return admit(args, client).plan?.(args, client);
+    return admit(commandOf(args), args, client).plan?.(args, client);
   } catch {
     // The command fails again when its turn comes, and gets its error reply then.
     return undefined;

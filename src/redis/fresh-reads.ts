@@ -67,11 +67,6 @@ export class FreshReads {
     return freshness === undefined;
   }
 
-  /** Like `waits`, for asynchronous commands. */
-  passBarrier(): Promise<void> {
-    return new Promise((resolve) => this.waits(resolve) || resolve());
-  }
-
   /** Whether the last barrier found this node too far behind its leader. */
   get isBehind(): boolean {
     return this.#freshness === "behind" && !this.mayBeStale;

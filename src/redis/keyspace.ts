@@ -5,6 +5,7 @@
 
 import type { Result } from "../api/result.ts";
 import type { KeyService, ListPage } from "../api/service.ts";
+import { Timing } from "../api/timing.ts";
 import {
   type Condition,
   TOUCHED_BYTES_MAX,
@@ -38,6 +39,8 @@ const NO_CONDITIONS: readonly Condition[] = [];
 export class Keyspace {
   /** Restricted to the prefix of the connection's token, if it has one. */
   service: KeyService;
+  /** The waits of the command in progress. */
+  readonly timing = new Timing();
   readonly #parts: RedisParts;
   readonly #reads: FreshReads;
   /** The connection's last write to each partition, as a sparse array. */
@@ -85,22 +88,22 @@ export class Keyspace {
   run(
     operations: readonly Operation[],
     conditions?: readonly Condition[],
+    timing = this.timing,
   ): Promise<readonly Found[]> {
     const transaction = transactionOf(operations, conditions);
     const answer = operations.some(mayWrite)
-      ? this.#change(transaction)
-      : this.#readAtLeader(transaction);
+      ? this.#change(transaction, timing)
+      : this.#readAtLeader(transaction, timing);
     return answer.then(({ results }) => results);
   }
 
   /** Like `run`, with callbacks instead of further promises. They are never called at once. */
-  start(operations: readonly Operation[], waiter: Waiter): void {
+  start(operations: readonly Operation[], waiter: Waiter, beganAtMs: number): void {
     if (!operations.some(mayWrite)) {
       this.run(operations).then(waiter.resolve, waiter.reject);
       return;
     }
-    const beganAtMs = performance.now();
-    this.#execute(transactionOf(operations)).then(
+    this.#execute(transactionOf(operations), this.timing).then(
       (answer) => waiter.resolve(this.#changed(answer, beganAtMs).results),
       (error) => waiter.reject(this.#failed(error, beganAtMs)),
     );
@@ -112,7 +115,13 @@ export class Keyspace {
     const shares = Map.groupBy(operations.entries(), ([, { key }]) => this.partitionOf(key));
     const ends = await Promise.allSettled(
       [...shares.values()].map(async (share) => {
-        const found = await this.run(share.map(([, operation]) => operation));
+        const found = await this.#inParallel((timing) =>
+          this.run(
+            share.map(([, operation]) => operation),
+            undefined,
+            timing,
+          ),
+        );
         for (const [index, [place]] of share.entries()) results[place] = found[index] ?? NOTHING;
       }),
     );
@@ -135,7 +144,9 @@ export class Keyspace {
   async #watchTogether(keys: readonly string[]): Promise<Condition[]> {
     const operations = keys.map((key) => ({ do: "get", key }) as const);
     const watching = { ...transactionOf(operations), unversioned: false };
-    const { results, span, node } = await this.#readAtLeader(watching);
+    const { results, span, node } = await this.#inParallel((timing) =>
+      this.#readAtLeader(watching, timing),
+    );
     if (span && node !== undefined) this.#reads.expect({ key: keys[0] ?? "", ...span.to });
     const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
     return results.map(({ key, version }) =>
@@ -145,7 +156,7 @@ export class Keyspace {
 
   async list(options: ListOptions): Promise<ListPage> {
     const reads = this.#reads;
-    await reads.passBarrier();
+    await this.#passBarrier();
     if (reads.isBehind) return this.service.list(options, true);
     await reads.caughtUp();
     return this.service.list(options);
@@ -157,11 +168,19 @@ export class Keyspace {
    */
   async untilCountable(): Promise<void> {
     const reads = this.#reads;
-    await reads.passBarrier();
+    await this.#passBarrier();
     if (reads.isBehind) await this.#watchTogether([ANYWHERE.key]);
     await reads.caughtUp();
     // This fails if the node has no data yet.
     await this.service.list({ prefix: "", after: null, limit: 1 });
+  }
+
+  async #passBarrier(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    if (!this.#reads.waits(resolve)) return;
+    this.timing.start("leader", performance.now());
+    await promise;
+    this.timing.stop(performance.now());
   }
 
   /** Counts the followers that now have all of the connection's writes. */
@@ -171,22 +190,32 @@ export class Keyspace {
       const operations = [{ do: "test", key, is: "present", guards: 0 } as const];
       // Bypass the token's scope: the token may have changed, and the count reveals no data.
       const counting = { ...transactionOf(operations), holdersOf };
-      return (await this.#readAtLeader(counting, this.#parts.service)).acks;
+      return (await this.#readAtLeader(counting, undefined, this.#parts.service)).acks;
     });
     return minOf(await Promise.all(counts));
   }
 
-  #change(transaction: Transaction): Promise<TransactionAnswer> {
+  /** Times one of a command's parallel requests. The command has the waits of the last to end. */
+  async #inParallel<T>(request: (timing: Timing) => Promise<T>): Promise<T> {
+    const timing = new Timing();
+    try {
+      return await request(timing);
+    } finally {
+      this.timing.copy(timing);
+    }
+  }
+
+  #change(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> {
     const beganAtMs = performance.now();
-    return this.#execute(transaction).then(
+    return this.#execute(transaction, timing).then(
       (answer) => this.#changed(answer, beganAtMs),
       (error) => Promise.reject(this.#failed(error, beganAtMs)),
     );
   }
 
-  #execute(transaction: Transaction): Promise<TransactionAnswer> {
+  #execute(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> {
     try {
-      return this.service.execute(transaction);
+      return this.service.execute(transaction, timing);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -205,10 +234,11 @@ export class Keyspace {
 
   async #readAtLeader(
     transaction: Transaction,
+    timing: Timing | undefined,
     service = this.service,
   ): Promise<TransactionAnswer> {
     try {
-      const answer = await service.execute(transaction);
+      const answer = await service.execute(transaction, timing);
       if (answer.node === undefined) this.#reads.expect(undefined);
       else this.#reads.forwarded();
       return answer;

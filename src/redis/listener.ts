@@ -1,10 +1,12 @@
 /** The listener on the node's Redis port. */
 
 import type { Socket, SocketHandler, TCPSocketListener } from "bun";
+import type { Excerpt, RedisClient } from "../api/activity.ts";
 import type { RedisCounts } from "../api/service.ts";
 import { Listeners, PortError } from "../base/listeners.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
 import { Counts, type Server } from "./client.ts";
+import { listClients } from "./client-list.ts";
 import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
 import type { RedisParts } from "./parts.ts";
@@ -50,6 +52,11 @@ export class RedisListener {
 
   counts(): RedisCounts {
     return { ...this.#server.counts, open: this.#connections.size };
+  }
+
+  /** The `limit` most recently active clients. */
+  clients(limit: number): Excerpt<RedisClient> {
+    return listClients(this.#server.clients, limit);
   }
 
   /** Stops accepting commands, and resolves when those in progress have been answered. */

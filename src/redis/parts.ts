@@ -1,5 +1,7 @@
 /** The dependencies of a node's Redis port. */
+
 import type { KvService, WriteMeter } from "../api/service.ts";
+import type { SlowLog } from "../api/slow-log.ts";
 import type { ReadStalls } from "../api/stalls.ts";
 import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
@@ -8,6 +10,7 @@ export interface RedisParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
   readonly service: KvService;
   readonly meter: WriteMeter;
+  readonly slowLog: SlowLog;
   readonly stalls: ReadStalls;
   readonly logger: Logger;
   /** Undefined if access control is off. */

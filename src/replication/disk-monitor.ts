@@ -7,6 +7,7 @@
  */
 
 import { type DiskStatus, SLOW_COMMIT_MS } from "../api/disk.ts";
+import type { CommitTimes } from "../api/timing.ts";
 import type { Logger } from "../base/log.ts";
 
 /** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
@@ -32,6 +33,7 @@ export class DiskMonitor {
   #totalMs = 0;
   /** How many windows in a row have contradicted the verdict. */
   #contradictions = 0;
+  #next = { startedMs: Number.NaN, endedMs: Number.NaN };
 
   constructor(options: DiskMonitorOptions) {
     this.#options = options;
@@ -42,8 +44,21 @@ export class DiskMonitor {
     return this.#status;
   }
 
+  /** The commit of the current turn. Its times are filled in when the turn ends. */
+  get nextCommit(): CommitTimes {
+    return this.#next;
+  }
+
+  /** Completes `nextCommit`. It takes no time if the turn had nothing to store. */
+  endTurn(startedMs: number, endedMs: number): void {
+    this.#next.startedMs = startedMs;
+    this.#next.endedMs = endedMs;
+    this.#next = { startedMs: Number.NaN, endedMs: Number.NaN };
+  }
+
   /** Records a successful commit. */
   committed(startedMs: number, endedMs: number): void {
+    this.endTurn(startedMs, endedMs);
     if (this.#commits === 0) {
       this.#startedMs = startedMs;
     }

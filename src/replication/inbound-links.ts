@@ -48,7 +48,7 @@ export interface InboundLinksOptions {
   /** Called when the link to the leader of one of this node's groups closes. */
   leaderLost(leader: string, reason: string): void;
   /** Takes over a call link, or returns undefined to turn it down. */
-  acceptCalls(link: Link): LinkEvents | undefined;
+  acceptCalls(link: Link, from: HelloMessage): LinkEvents | undefined;
 }
 
 export class InboundLinks {
@@ -149,7 +149,7 @@ export class InboundLinks {
   /** Call links come and go with the load and may be idle, so they are not logged or timed here. */
   #handOver(inbound: InboundLink, hello: HelloMessage): void {
     const { link } = inbound;
-    inbound.callee = this.#options.acceptCalls(link);
+    inbound.callee = this.#options.acceptCalls(link, hello);
     if (inbound.callee === undefined) {
       link.close("this node takes no more call links");
       return;

@@ -49,7 +49,7 @@ export interface JournalOptions {
   readonly network: Pick<Network, "together">;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly disk?: Pick<DiskMonitor, "committed">;
+  readonly disk?: Pick<DiskMonitor, "committed" | "endTurn">;
 }
 
 export class Journal {
@@ -144,6 +144,9 @@ export class Journal {
         this.#failure = undefined;
         this.#options.logger.info("storage.recovered");
       }
+    } else {
+      const nowMs = this.#options.clock.nowMs();
+      this.#options.disk?.endTurn(nowMs, nowMs);
     }
     this.#notify();
   }

@@ -121,7 +121,7 @@ export class Node {
    */
   groupChanged: (group: number) => void = () => {};
   /** Takes over the call links that other nodes open; set by Callee. */
-  acceptCalls: (link: Link) => LinkEvents | undefined = () => undefined;
+  acceptCalls: (link: Link, from: HelloMessage) => LinkEvents | undefined = () => undefined;
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
   notMember: string | undefined;
   readonly #leaderless = new Leaderless();
@@ -169,7 +169,7 @@ export class Node {
       groups: this.#groups,
       silenceMs,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
-      acceptCalls: (link) => this.acceptCalls(link),
+      acceptCalls: (link, from) => this.acceptCalls(link, from),
     });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);

@@ -8,6 +8,7 @@
 
 import type { Recovery } from "../api/engine.ts";
 import type { ForwardPort, Sent } from "../api/forward-port.ts";
+import type { Timing } from "../api/timing.ts";
 import { type ErrorCode, KvError } from "../base/errors.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { readLost, writeLost } from "./refusals.ts";
@@ -34,7 +35,12 @@ export interface LeaderCall<Request, Answer> {
   /** Set if `here` passes its rejections to `recovery` itself, which saves a promise. */
   readonly recovers?: true;
   /** Serves the request when this node is the leader. It may throw synchronously. */
-  here(leader: GroupLeader, request: Request, recovery?: Recovery<Answer>): Promise<Answer>;
+  here(
+    leader: GroupLeader,
+    request: Request,
+    timing?: Timing,
+    recovery?: Recovery<Answer>,
+  ): Promise<Answer>;
   /** Forwards the request to the leader at this URL. */
   there(port: ForwardPort, to: string, request: Request): Promise<Sent<Answer>>;
 }
@@ -45,6 +51,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   readonly #call: LeaderCall<Request, Answer>;
   readonly #request: Request;
   readonly #deadlineMs: number;
+  #timing: Timing | undefined;
   #retries = 0;
 
   constructor(
@@ -62,7 +69,12 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   }
 
   /** Resolves to the leader's response, or rejects with a KvError, at the latest on timeout. */
-  attempt(): Promise<Answer> {
+  start(timing?: Timing): Promise<Answer> {
+    this.#timing = timing;
+    return this.#attempt();
+  }
+
+  #attempt(): Promise<Answer> {
     const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
     if (leader === undefined) return this.#forward();
     // An isolated local leader may have been replaced, so alternate with the newer one.
@@ -70,7 +82,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
       return this.#forward();
     }
     try {
-      const answer = this.#call.here(leader, this.#request, this);
+      const answer = this.#call.here(leader, this.#request, this.#timing, this);
       return this.#call.recovers ? answer : answer.catch(this.recover.bind(this));
     } catch (error) {
       return this.recover(error);
@@ -84,20 +96,22 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   }
 
   #forward(): Promise<Answer> {
-    const { node, topology, forward } = this.#router.parts;
+    const { node, topology, forward, clock } = this.#router.parts;
     const where = this.#router.route(this.#partition);
     const to = where.primary;
     if (to === undefined || to === node.settings.address) {
       return this.#retry(topology.noLeader(where));
     }
     this.#router.sentOn += 1;
+    this.#timing?.start("leader", clock.nowMs());
     return this.#call
       .there(forward, to, this.#request)
       .then((sent) => this.#onSent(sent, to, where));
   }
 
   #onSent(sent: Sent<Answer>, to: string, where: Route): Answer | Promise<Answer> {
-    const { topology } = this.#router.parts;
+    const { topology, clock } = this.#router.parts;
+    this.#timing?.stop(clock.nowMs());
     switch (sent.kind) {
       case "answer":
         return sent.answer;
@@ -118,9 +132,11 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
     if (clock.nowMs() + pauseMs > this.#deadlineMs) throw last;
     topology.outdated();
+    this.#timing?.start("queue", clock.nowMs());
     await this.#router.pause(this.#partition, pauseMs);
+    this.#timing?.stop(clock.nowMs());
     this.#retries += 1;
-    return this.attempt();
+    return this.#attempt();
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../api/prefixes.ts";
 import type { FoundEntry, KvService } from "../api/service.ts";
+import type { Timing } from "../api/timing.ts";
 import type {
   InDoubtRequest,
   Settled,
@@ -32,7 +33,7 @@ type Optional = "here" | "copies" | "partitioned" | "readBarrier" | "traceWrite"
 
 const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
   writes: false,
-  here: (leader, key) => leader.engine.read(key),
+  here: (leader, key, timing) => leader.engine.read(key, timing),
   there: (port, to, key) => port.read(to, key, "linearizable"),
 };
 
@@ -59,31 +60,39 @@ export class Service {
     return this.#node.warning;
   }
 
-  execute(transaction: Transaction): Promise<TransactionAnswer> {
-    return this.#atLeader(this.#partitionOfAll(transaction), this.#execute, transaction);
+  execute(transaction: Transaction, timing?: Timing): Promise<TransactionAnswer> {
+    if (timing !== undefined) timing.transaction = transaction;
+    return this.#atLeader(this.#partitionOfAll(transaction), this.#execute, transaction, timing);
   }
 
   readonly #execute: LeaderCall<Transaction, TransactionAnswer> = {
     writes: true,
     recovers: true,
-    here: (leader, transaction, recovery) => {
+    here: (leader, transaction, timing, recovery) => {
       const paused = this.#topology.admitWrite();
-      if (paused === undefined) return leader.engine.execute(transaction, recovery);
+      if (paused === undefined) return leader.engine.execute(transaction, timing, recovery);
       // The leader may change during the pause, so the request is routed again.
-      return paused.then(this.execute.bind(this, transaction));
+      return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
     },
     there: (port, to, transaction) => port.execute(to, transaction),
   };
 
-  settle(request: InDoubtRequest): Promise<Settled> {
-    return this.#atLeader(this.#topology.partitionToWrite(request.key), this.#settle, request);
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled> {
+    return this.#atLeader(
+      this.#topology.partitionToWrite(request.key),
+      this.#settle,
+      request,
+      timing,
+    );
   }
 
   readonly #settle: LeaderCall<InDoubtRequest, Settled> = {
     writes: true,
-    here: (leader, request) =>
-      this.#topology.admitWrite()?.then(() => this.settle(request)) ??
-      leader.engine.settle(request),
+    here: (leader, request, timing) => {
+      const paused = this.#topology.admitWrite();
+      if (paused === undefined) return leader.engine.settle(request, timing);
+      return this.#after(paused, this.settle.bind(this, request, timing), timing);
+    },
     there: (port, to, request) => port.settle(to, request),
   };
 
@@ -104,14 +113,17 @@ export class Service {
     there: (port, to, step) => port.deleteBatch(to, step),
   };
 
-  readLinearizable(key: string): Promise<FoundEntry | undefined> {
-    return this.#atLeader(this.#topology.partitionOf(key), READ_LINEARIZABLE, key);
+  readLinearizable(key: string, timing?: Timing): Promise<FoundEntry | undefined> {
+    return this.#atLeader(this.#topology.partitionOf(key), READ_LINEARIZABLE, key, timing);
   }
 
-  readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined> {
+  readLocal(
+    key: string,
+    timing?: Timing,
+  ): FoundEntry | undefined | Promise<FoundEntry | undefined> {
     const partition = this.#topology.partitionOf(key);
     const group = this.#topology.replicaOf(partition);
-    if (group === undefined) return this.#atLeader(partition, this.#readLocal, key);
+    if (group === undefined) return this.#atLeader(partition, this.#readLocal, key, timing);
     this.#topology.checkReadable();
     return group.read(key);
   }
@@ -145,11 +157,27 @@ export class Service {
     return [...this.#node.groups.values()].map((group) => group.expiryStats);
   }
 
-  #atLeader<R, A>(partition: number, call: LeaderCall<R, A>, request: R): Promise<A> {
-    if (this.#router) return new RoutedRequest(this.#router, partition, call, request).attempt();
+  #atLeader<R, A>(
+    partition: number,
+    call: LeaderCall<R, A>,
+    request: R,
+    timing?: Timing,
+  ): Promise<A> {
+    const router = this.#router;
+    if (router) return new RoutedRequest(router, partition, call, request).start(timing);
     const leader = this.#node.groups.get(partition)?.leader;
     if (leader === undefined) throw this.#topology.notLeader(partition);
-    return call.here(leader, request);
+    return call.here(leader, request, timing);
+  }
+
+  /** Runs a write again when a pause has ended. */
+  #after<A>(paused: Promise<void>, again: () => Promise<A>, timing?: Timing): Promise<A> {
+    const { clock } = this.#node;
+    timing?.start("queue", clock.nowMs());
+    return paused.then(() => {
+      timing?.stop(clock.nowMs());
+      return again();
+    });
   }
 
   /** Throws `many_partitions` unless all keys of the transaction are in one partition. */

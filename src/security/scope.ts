@@ -41,10 +41,11 @@ export function beyondPrefix({ name, prefix }: Token): KvError {
 /** Restricts writes to the token's keys. The caller must check the role. */
 export function scopeWrites(writes: Writes, token: Token): Writes {
   return {
-    execute(transaction) {
+    execute(transaction, timing) {
       const { conditions, operations, once } = transaction;
       for (const { key } of [...conditions, ...operations]) checkScope(token, key);
-      return writes.execute(once ? { ...transaction, once: ownedBy(token, once) } : transaction);
+      const owned = once ? { ...transaction, once: ownedBy(token, once) } : transaction;
+      return writes.execute(owned, timing);
     },
   };
 }
@@ -59,8 +60,8 @@ export function scopeService(service: KeyService, token: Token): KeyService {
   return {
     ...scopeWrites(service, token),
     peekLocal: (key) => service.peekLocal?.(checkScope(token, key)),
-    readLocal: (key) => service.readLocal(checkScope(token, key)),
-    readLinearizable: (key) => service.readLinearizable(checkScope(token, key)),
+    readLocal: (key, timing) => service.readLocal(checkScope(token, key), timing),
+    readLinearizable: (key, timing) => service.readLinearizable(checkScope(token, key), timing),
     holds: (key, version) => service.holds(checkScope(token, key), version),
     list(options, atLeader) {
       const prefix = narrowed(options.prefix);
@@ -89,9 +90,9 @@ export function scopeService(service: KeyService, token: Token): KeyService {
       };
       return service.deletePrefix({ ...options, prefix, onProgress });
     },
-    settle(request) {
+    settle(request, timing) {
       checkScope(token, request.key);
-      return service.settle(ownedBy(token, request));
+      return service.settle(ownedBy(token, request), timing);
     },
     watch(options) {
       const prefix = options.exact ? checkScope(token, options.prefix) : narrowed(options.prefix);

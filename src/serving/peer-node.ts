@@ -3,6 +3,7 @@
 import { version } from "../../package.json";
 import type { OnLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
+import { SlowLog } from "../api/slow-log.ts";
 import type { CreateFile, Storage } from "../api/storage.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
 import { ResidentLimit } from "../base/resident-limit.ts";
@@ -74,6 +75,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   let served: Served | undefined;
   let progress = "";
   const metrics = createMetrics({ ...configured, events: logger.counts });
+  const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
   const garbage = new YoungGarbage(systemClock);
   garbage.limit = new ResidentLimit({ limitBytes: configured.maxMemoryBytes, clock: systemClock });
   const meter = collecting(garbage, metrics.links);
@@ -102,25 +104,23 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const createFile = filesIn(configured.dataDirectory);
       served = startupStep(() => create({ settings, network, storage: measured, createFile }));
       const { node, here, anyKey, end } = served;
-      const callee = new Callee({ ...settings, node, service: here, clock: systemClock, logger });
+      const shared = { ...settings, logger, stalls, slowLog, version };
+      const callee = new Callee({ ...shared, service: here, node, clock: systemClock });
       connections.callLinks = () => callee.links;
       const app = createApp({
+        ...shared,
         service: served.service,
-        logger,
-        address: settings.address,
-        maxValueBytes: settings.maxValueBytes,
-        pendingBytes: settings.pendingBytes,
         metrics,
         connections,
-        stalls,
+        recentEvents: logger.recent,
+        redisClients: (limit) => redis?.clients(limit),
         access: security.access,
         overTls: security.certificates.server !== undefined,
         forwardTimeoutMs: settings.replicationTimeoutMs,
-        version,
       });
       const openRedis = (port: number) =>
         new RedisListener({
-          ...{ ...settings, ...security, port, logger, stalls, version },
+          ...{ ...shared, ...security, port },
           ...{
             service: anyKey,
             meter: metrics,

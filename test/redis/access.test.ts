@@ -40,6 +40,7 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
   using wire = await dialAs(holder);
   const replies = await wire.pipelined(LINES);
   const forbidden = LINES.filter((line) => {
+    if (/^slowlog (get|len|reset)/.test(line)) return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
     return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
   });

@@ -25,6 +25,7 @@ function admitted(call: string): readonly (Holder | undefined)[] {
   if (/^POST \/(heartbeat|presence|hold|watch|transact|steps\/\w+)$|\/peer$/.test(call)) return [];
   if (/^(POST|PATCH) \/(admin|config|restore|replicate|pull|via)/.test(call)) return ["admin"];
   if (/^(POST|DELETE) \/members/.test(call)) return ["admin"];
+  if (/ \/(slowlog|clients)$/.test(call)) return ["admin"];
   const onKeys = / \/(kv|usage|via\/leader|watch|batch|settle|get|set|put|read|write)\b/.test(call);
   const harmless = / \/($|ui|swagger|stories|ping)/.test(call);
   return [

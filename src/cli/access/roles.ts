@@ -27,7 +27,7 @@ export const COMMAND_RULES: readonly CommandRule[] = [
   {
     needs: "admin",
     withPrefix: false,
-    commands: ["restore", "promote", "quorum", "member", "drain"],
+    commands: ["restore", "promote", "quorum", "member", "drain", "slowlog"],
   },
 ];
 

@@ -5,6 +5,7 @@
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LogFields, Logger } from "../../base/log.ts";
 import { type Fetch, pathOf } from "../metrics/requests.ts";
+import { errorCodeOf } from "../response/answers.ts";
 import type { Connections } from "../server/connections.ts";
 import { callerOf } from "./caller.ts";
 import { ruleOf } from "./rules.ts";
@@ -54,7 +55,7 @@ export class Audit {
         if (late !== undefined) {
           void late.then((outcome) => this.write(request, { from, outcome }));
         } else if (rule.audited || AUDITED_FIELDS.has(request)) {
-          this.write(request, { from, outcome: await outcomeOf(answer) });
+          this.write(request, { from, outcome: answer.ok ? "done" : await errorCodeOf(answer) });
         }
         return answer;
       });
@@ -67,10 +68,4 @@ function nameOfCaller(request: Request): string {
   if (caller !== "node") return caller?.name ?? "(anonymous)";
   const node = request.headers.get(FORWARDED_HEADER)?.slice(0, TEXT_MAX);
   return node === undefined ? "(node)" : `(node ${node})`;
-}
-
-async function outcomeOf(answer: Response): Promise<string> {
-  if (answer.ok) return "done";
-  const text = await answer.clone().text();
-  return /"(?:error|code)":"(\w+)"/.exec(text)?.[1] ?? String(answer.status);
 }

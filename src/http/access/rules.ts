@@ -47,6 +47,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     ...["PATCH /config", "POST /admin/set_quorum", "POST /admin/promote", "POST /admin/drain"],
     ...["POST /restore", "POST /via/*", "PATCH /via/*", "POST /members", "DELETE /members/*"],
   ],
+  [{ needs: "admin" }, "GET /slowlog", "DELETE /slowlog", "GET /clients"],
   [{ needs: "admin or node" }, "POST /replicate", "POST /replicate/*", "POST /pull"],
   [
     { needs: "node" },

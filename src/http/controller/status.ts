@@ -2,12 +2,11 @@
 
 import { Elysia } from "elysia";
 import { PARTITION_STATES } from "../../api/status.ts";
-import { wholeNumberOf } from "../../base/json-text.ts";
 import { CLUSTER_EVENTS } from "../../base/log-events.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import { AFTER_DOC, readAfter } from "../activity/events.ts";
 import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { invalidRequest } from "../request/body.ts";
 import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
@@ -33,20 +32,11 @@ export function status({ service, atLeader }: ControllerParts) {
     .get(
       "/events",
       ({ request }) => {
-        const after = readNumber(strictQuery(request.url, ["after"]).get("after"));
+        const after = readAfter(request.url);
         return atLeader(request, () => jsonOf({ events: service.events(after) }));
       },
       { detail: EVENTS_DOC },
     );
-}
-
-function readNumber(text: string | undefined): number {
-  if (text === undefined) return 0;
-  const number = wholeNumberOf(text);
-  if (number !== undefined && number >= 0) return number;
-  throw invalidRequest("The parameter after must be an event number, such as 42.", {
-    field: "after",
-  });
 }
 
 const EVENT_EXAMPLE = {
@@ -71,15 +61,7 @@ const EVENTS_DOC = describeRoute({
   summary: "List recent events",
   description:
     "Returns up to the last 200 events, oldest first. Use `after` to skip events you have seen.",
-  parameters: [
-    {
-      name: "after",
-      in: "query",
-      description: "Return only events with a higher number.",
-      example: 41,
-      schema: { type: "integer", default: 0 },
-    },
-  ],
+  parameters: [AFTER_DOC],
   answers: {
     200: {
       description: "The events.",

@@ -50,7 +50,9 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     if (query !== undefined && isBlocking(query)) return getBlocking(request, key, query);
     const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
     if (level === "linearizable") return getLinearizable(request, key);
-    const found = keysFor(request, parts).service.readLocal(key);
+    // Only a worker may have to forward a local read.
+    const timing = partitioned && parts.slow.timingOf(request);
+    const found = keysFor(request, parts).service.readLocal(key, timing);
     if (found instanceof Promise) {
       return found.then((entry) => answerRead(request, key, entry, nameOf(entry?.node)));
     }
@@ -58,12 +60,14 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
   }
 
   async function getLinearizable(request: Request, key: string): Promise<Response> {
+    const timing = parts.slow.timingOf(request);
     let entry: FoundEntry | undefined;
     try {
-      entry = await keysFor(request, parts).service.readLinearizable(key);
+      entry = await keysFor(request, parts).service.readLinearizable(key, timing);
     } catch (error) {
       if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
-      return readAtLeader(request, key);
+      timing.start("leader", performance.now());
+      return readAtLeader(request, key).finally(() => timing.stop(performance.now()));
     }
     return answerRead(request, key, entry, nameOf(entry?.node));
   }

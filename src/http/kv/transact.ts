@@ -27,7 +27,8 @@ export function transact(parts: HttpParts) {
       validator ??= createValidator();
       if (!validator.Check(body)) throw invalidTransaction();
       const transaction = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
-      const answer = await keysFor(request, parts).service.execute(transaction);
+      const timing = parts.slow.timingOf(request);
+      const answer = await keysFor(request, parts).service.execute(transaction, timing);
       return jsonOf({ ...toOldAnswer(answer), node: answer.node ?? service.nodeId });
     },
     { parse: "none", detail: DOC },

@@ -36,7 +36,7 @@ export function executeOne(
 ): Promise<TransactionAnswer> {
   const conditions = conditionsOf(request, operation.key);
   const transaction = onceOf(request, { conditions, operations: [operation] });
-  return keysFor(request, parts).writes.execute(transaction);
+  return keysFor(request, parts).writes.execute(transaction, parts.slow.timingOf(request));
 }
 
 /** Writes one value, honoring any preconditions and idempotency key in the request's headers. */
@@ -74,7 +74,7 @@ export function transactions(parts: HttpParts) {
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
     const { writes } = keysFor(request, parts);
-    const answer = await writes.execute(onceOf(request, asked));
+    const answer = await writes.execute(onceOf(request, asked), parts.slow.timingOf(request));
     const { version, results } = answer;
     const head = `{"version":${versionText(version)},"results":[`;
     const tail = `],${confirmedFields(answer, nodeOf(answer))}}`;
@@ -88,11 +88,13 @@ export function transactions(parts: HttpParts) {
     const fields = parseFields(await readBody(request, parts));
     onlyFields(fields, ["idempotencyKey", "key", "age"]);
     const age = fields.get("age");
-    const settled = await keysFor(request, parts).service.settle({
+    const inDoubt = {
       ...requestIdOf(request, textOf(fields, "idempotencyKey")),
       key: checkKey(textOf(fields, "key")),
       ...(age === undefined ? {} : { ageMs: ttlOf(textOf(fields, "age"), "age") }),
-    });
+    };
+    const { service } = keysFor(request, parts);
+    const settled = await service.settle(inDoubt, parts.slow.timingOf(request));
     const version =
       settled.outcome === "applied" ? `,"version":${versionText(settled.version)}` : "";
     return writtenText(`{"outcome":"${settled.outcome}"${version}}`);

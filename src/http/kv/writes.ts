@@ -7,10 +7,10 @@ import type { Metrics } from "../metrics/metrics.ts";
 /** Every HTTP route that writes uses this, including the compatibility endpoints. */
 export function countWrites(service: Writes, metrics: Metrics): Writes {
   return {
-    async execute(transaction) {
+    async execute(transaction, timing) {
       const startedAtMs = performance.now();
       try {
-        const answer = await service.execute(transaction);
+        const answer = await service.execute(transaction, timing);
         metrics.writeAcknowledged(performance.now() - startedAtMs, answer.acks);
         return answer;
       } catch (thrown) {

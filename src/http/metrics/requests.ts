@@ -28,6 +28,9 @@ const COUNTED_SEGMENTS = [
     "events",
     "via",
     "stories",
+    "usage",
+    "slowlog",
+    "clients",
   ],
 ];
 const ROUTE_CLASSES: ReadonlyMap<string, string> = new Map([
@@ -35,17 +38,29 @@ const ROUTE_CLASSES: ReadonlyMap<string, string> = new Map([
   ...COUNTED_SEGMENTS.map((segment) => [segment, `/${segment}`] as const),
 ]);
 
-/** Counts responses by route class and status. */
-export function countRequests(metrics: RequestCounter, handle: Fetch): Fetch {
+/** Learns how long each request took. */
+export interface RequestObserver {
+  answered(request: Request, route: string, response: Response, totalMs: number): void;
+}
+
+/** Counts responses by route class and status, and reports their duration to `observer`. */
+export function countRequests(
+  metrics: RequestCounter,
+  handle: Fetch,
+  observer?: RequestObserver,
+): Fetch {
   return (request) => {
+    const startedAtMs = performance.now();
     const answer = handle(request);
     const route = routeClass(request.url);
     if (answer instanceof Response) {
       metrics.requestAnswered(route, answer.status);
+      observer?.answered(request, route, answer, performance.now() - startedAtMs);
       return answer;
     }
     return answer.then((response) => {
       metrics.requestAnswered(route, response.status);
+      observer?.answered(request, route, response, performance.now() - startedAtMs);
       return response;
     });
   };

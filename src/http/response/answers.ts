@@ -106,3 +106,9 @@ export function errorAnswer(error: KvError): Response {
   }
   return answer;
 }
+
+/** Reads the code from an error response in any format, or else returns its status. */
+export async function errorCodeOf(answer: Response): Promise<string> {
+  const text = await answer.clone().text();
+  return /"(?:error|code)":"(\w+)"/.exec(text)?.[1] ?? String(answer.status);
+}

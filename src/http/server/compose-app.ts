@@ -8,7 +8,7 @@ import { invariant } from "../../base/invariant.ts";
 import { Audit } from "../access/audit.ts";
 import { guard } from "../access/guard.ts";
 import type { RequestCounter } from "../metrics/process-metrics.ts";
-import { countRequests, type Fetch } from "../metrics/requests.ts";
+import { countRequests, type Fetch, type RequestObserver } from "../metrics/requests.ts";
 import { type DocsOptions, docs } from "../openapi/docs.ts";
 import type { AppOptions } from "../parts.ts";
 import { refuseConditionalWrites } from "../request/entity-tags.ts";
@@ -23,6 +23,7 @@ export interface ComposeOptions
   /** Intercepts the requests that bypass the router. */
   readonly around?: (routed: Fetch) => Fetch;
   readonly requests: RequestCounter;
+  readonly observer?: RequestObserver;
   readonly docs: DocsOptions;
   readonly elsewhere?: readonly Elsewhere[];
 }
@@ -66,5 +67,5 @@ export function composeApp(options: ComposeOptions): App {
     invariant(connections !== undefined, "the guard needs the connections to identify clients");
     fetch = guard({ access, connections, audit, noRoute }, fetch);
   }
-  return { fetch: countRequests(requests, fetch), routes: app.routes };
+  return { fetch: countRequests(requests, fetch, options.observer), routes: app.routes };
 }

@@ -105,7 +105,13 @@ export class Connections {
 
   /** Returns the client's IP address. */
   addressOf(request: Request): string {
-    return this.#farEndOf(request)?.address.replace(/^::ffff:(?=\d+\.)/, "") ?? "unknown";
+    return withoutMapping(this.#farEndOf(request)?.address ?? "unknown");
+  }
+
+  /** Returns the client's IP address and port. */
+  endpointOf(request: Request): string {
+    const end = this.#farEndOf(request);
+    return end ? `${withoutMapping(end.address)}:${end.port}` : "unknown";
   }
 
   /** Returns an ID for the request's connection that is unique among open connections. */
@@ -188,6 +194,11 @@ export class Connections {
     this.#warnedAtMs = nowMs;
     this.#logger.warn("connections.crowded", { open, maxConnections: this.#openMax, closed });
   }
+}
+
+/** A server that listens on IPv6 reports IPv4 addresses with a prefix. */
+function withoutMapping(address: string): string {
+  return address.replace(/^::ffff:(?=\d+\.)/, "");
 }
 
 /** Responds with the error and closes the connection to free a slot. */

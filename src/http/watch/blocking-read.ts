@@ -63,13 +63,14 @@ function readWait(text: string): number {
  */
 async function readChanged(
   request: Request,
-  { service, connections }: KeyParts,
+  { service, connections, watches }: KeyParts,
   wanted: { key: string; waitMs: number; isKnown(version: string): boolean },
 ): Promise<FoundEntry | undefined> {
   const { key, waitMs, isKnown } = wanted;
   const options = { prefix: key, exact: true, after: undefined, requireLeader: true };
   const watching = service.watch(options);
   connections?.disableTimeout(request);
+  const unlist = watches.add(request, "read", key);
   let found: FoundEntry | undefined;
   /** The key's committed entry as of the last time the watch was caught up. */
   let committed: { readonly entry: FoundEntry | undefined } | undefined;
@@ -99,6 +100,7 @@ async function readChanged(
     }
   } finally {
     clearTimeout(timer);
+    unlist();
     watching.close();
   }
   // The node ended the watch. If it did so because it is cut off, this throws the error.

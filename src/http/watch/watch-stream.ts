@@ -15,6 +15,8 @@ export interface WatchStreamOptions<Event> {
   readonly bytesOf: (events: readonly Event[]) => Uint8Array;
   /** What to send first, and then periodically, to show that the stream is alive. */
   readonly keepAlive: { readonly first: string; readonly later: string; readonly everyMs: number };
+  /** Called at least once, however the stream ends. */
+  readonly ended?: () => void;
 }
 
 const encoder = new TextEncoder();
@@ -23,12 +25,13 @@ const slice = SharedSlice.of(systemClock);
 
 export function streamOf<Event>(
   watching: Watching<Event>,
-  { signal, bytesOf, keepAlive }: WatchStreamOptions<Event>,
+  { signal, bytesOf, keepAlive, ended }: WatchStreamOptions<Event>,
 ): ReadableStream<Uint8Array> {
   let timer: NodeJS.Timeout | undefined;
   const end = () => {
     clearInterval(timer);
     watching.close();
+    ended?.();
   };
   signal.addEventListener("abort", end);
   return new ReadableStream<Uint8Array>({
@@ -44,6 +47,7 @@ export function streamOf<Event>(
       const events = await watching.next();
       if (events.length === 0) {
         clearInterval(timer);
+        ended?.();
         controller.close();
         return;
       }

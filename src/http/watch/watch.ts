@@ -40,7 +40,8 @@ export function watch(parts: HttpParts) {
       connections?.disableTimeout(request);
       const { signal } = request;
       const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
-      const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
+      const ended = parts.watches.add(request, "stream", prefix);
+      const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE, ended });
       return new Response(events, { headers: HEADERS });
     },
     { detail: WATCH_DOC },

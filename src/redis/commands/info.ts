@@ -1,6 +1,7 @@
 /**
  * Commands that describe the node. Every node reports itself as master, since all accept writes.
  */
+import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
 import type { Client, Commands } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
@@ -35,6 +36,8 @@ function config(args: Args, { server, protocol }: Client): Reply {
     ...{ databases: 1, timeout: 0, maxmemory: memory?.limitBytes ?? 0, "maxmemory-policy": policy },
     ...{ maxclients: server.maxConnections, "proto-max-bulk-len": server.maxValueBytes },
     ...{ port: server.port, "cluster-enabled": "no", "notify-keyspace-events": "" },
+    "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
+    "slowlog-max-len": SLOW_REQUESTS_KEPT,
   };
   const patterns = args.slice(2).map((arg) => compileGlob(arg.toLowerCase()));
   const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));

@@ -22,13 +22,13 @@ const needs = "read";
 
 /** Fields of CLIENT INFO without which redis-py fails. */
 const UNCOUNTED = {
-  ...{ idle: 0, sub: 0, psub: 0, qbuf: 0, "qbuf-free": 0, "argv-mem": 0 },
+  ...{ sub: 0, psub: 0, qbuf: 0, "qbuf-free": 0, "argv-mem": 0 },
   ...{ obl: 0, oll: 0, omem: 0, "tot-mem": 0 },
 };
 
 export const SESSION: Commands = {
-  hello: { arity: -1, needs: "nothing", run: hello },
-  auth: { arity: -2, needs: "nothing", run: auth },
+  hello: { arity: -1, needs: "nothing", slowOnPurpose: true, run: hello },
+  auth: { arity: -2, needs: "nothing", slowOnPurpose: true, run: auth },
   quit: { arity: -1, needs: "nothing", immediate: true, run: quit },
   reset: { arity: 1, needs: "nothing", immediate: true, run: reset },
   ping: { arity: -1, needs, run: ping },
@@ -151,12 +151,15 @@ function list(_: Args, { server, token, protocol }: Client): Reply {
 }
 
 function lineOf(client: Client): string {
-  const { id, ip, port, labels, queue, token, protocol, connectedAtMs, reads } = client;
+  const { id, address, labels, queue, token, protocol, reads, command } = client;
+  const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
   const flags = (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
   const fields = {
-    ...{ id, addr: `${ip}:${port}`, age: Math.floor((performance.now() - connectedAtMs) / 1_000) },
+    ...{ id, addr: address },
+    ...{ age: secondsSince(client.connectedAtMs), idle: secondsSince(client.activeAtMs) },
     ...{ flags: flags || "N", db: 0, multi: queue?.commands.length ?? -1 },
     ...UNCOUNTED,
+    cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
     ...{ user: token?.name ?? "default", resp: protocol, ...labels },
   };
   return `${Object.entries(fields)

@@ -1,5 +1,6 @@
 /** The table of all commands, used by the dispatcher, COMMAND and docs/redis.md. */
-import type { Client, Command, Commands } from "../client.ts";
+
+import type { Client, Command, Commands, NamedCommand } from "../client.ts";
 import { wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, integer, nil, type Reply, ReplyError, set } from "../reply.ts";
@@ -9,6 +10,7 @@ import { INFO } from "./info.ts";
 import { TRANSACTIONS } from "./multi.ts";
 import { SCANS } from "./scan.ts";
 import { SESSION } from "./session.ts";
+import { SLOWLOG } from "./slowlog.ts";
 import { STRINGS } from "./strings.ts";
 import { WAITS } from "./wait.ts";
 
@@ -19,16 +21,18 @@ const HELP: Command = { arity: 2, needs: "read", run: help };
 
 export const COMMANDS: Commands = {
   ...{ ...STRINGS, ...COUNTERS, ...EXPIRY, ...SCANS, ...TRANSACTIONS, ...WAITS },
-  ...{ ...SESSION, ...INFO },
+  ...{ ...SESSION, ...INFO, ...SLOWLOG },
   command: { arity: -1, needs: "read", run: describe },
   "command|info": { arity: -2, needs: "read", run: describe },
   "command|count": { arity: 2, needs: "read", run: () => integer(NAMES.length) },
   "command|list": { arity: 2, needs: "read", run: () => array(NAMES.map(bulk)) },
   // DOCS is omitted: redis-cli uses its built-in help after an error, but not after an empty reply.
-  ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP },
+  ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP, "slowlog|help": HELP },
 };
 
-const BY_NAME = new Map(Object.entries(COMMANDS));
+const BY_NAME = new Map<string, NamedCommand>(
+  Object.entries(COMMANDS).map(([name, command]) => [name, { ...command, typed: asTyped(name) }]),
+);
 const NAMES = [...new Set(BY_NAME.keys().map((name) => name.replace(/\|.*/, "")))];
 const WITH_SUBCOMMANDS = NAMES.filter((name) =>
   BY_NAME.keys().some((each) => each.startsWith(`${name}|`)),
@@ -42,7 +46,7 @@ const AS_WRITTEN = new Map(
 );
 
 /** Looks up a command. Throws if it is unknown or has the wrong number of arguments. */
-export function commandOf(args: Args): Command {
+export function commandOf(args: Args): NamedCommand {
   const command = AS_WRITTEN.get(args[0] ?? "") ?? BY_NAME.get(nameOf(args));
   if (command !== undefined) {
     const { arity } = command;
@@ -61,7 +65,7 @@ export function keysOf({ keys }: Command, args: Args): Args {
 
 /** Renders the table in docs/redis.md. */
 export function commandsTable(): string {
-  const rows = (["nothing", "read", "write"] as const).map((role) => {
+  const rows = (["nothing", "read", "write", "admin"] as const).map((role) => {
     const names = [...BY_NAME].flatMap(([name, { needs }]) => (needs === role ? name : []));
     const shown = names.map((name) => `\`${asTyped(name)}\``);
     return `| ${role} | ${shown.join(", ")} |`;

@@ -12,6 +12,7 @@ export const WAITS: Commands = {
   wait: {
     arity: 3,
     needs: "read",
+    slowOnPurpose: true,
     run: (args, client) => wait(args, client, true),
     runInMulti: (args, client) => wait(args, client, false),
   },

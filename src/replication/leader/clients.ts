@@ -6,6 +6,7 @@
 
 import type { Engine } from "../../api/engine.ts";
 import type { Downtime, Proposer, Waiter } from "../../api/proposer.ts";
+import type { CommitTimes } from "../../api/timing.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { Entry, Write } from "../../entries/entry.ts";
@@ -126,6 +127,14 @@ export class Clients implements Proposer {
     if (old.length > 0) {
       throw upgradeFirst(old, builds);
     }
+  }
+
+  get nextCommit(): CommitTimes {
+    return this.#parts.disk.nextCommit;
+  }
+
+  monotonicMs(): number {
+    return this.#parts.clock.nowMs();
   }
 
   clockMs(): number {

@@ -94,7 +94,7 @@ export interface GroupLeaderOptions {
   readonly pendingBytes: number;
   /** The rate limit for catching up learners. */
   readonly pace: Pace;
-  readonly disk: Pick<DiskMonitor, "status">;
+  readonly disk: Pick<DiskMonitor, "status" | "nextCommit">;
   readonly memory: Memory;
   readonly hello: HelloMessage;
   readonly clock: Clock;

@@ -40,7 +40,7 @@ export class QuorumChange {
    * or `overloaded` if a lower quorum cannot be committed and `force` is not set.
    */
   async ask(wanted: WantedQuorum, deadlineMs: number): Promise<void> {
-    const { leader, links, clock, host, sender } = this.#parts;
+    const { leader, links, clock, host, sender, logger } = this.#parts;
     const { target, force } = wanted;
     const isJoint = leader.quorum.membership?.outgoing !== undefined;
     const isSame =
@@ -58,6 +58,10 @@ export class QuorumChange {
       );
     } else if (lower && INJECTED_BUG !== "quorum-early" && leader.availableCount < writes) {
       throw tooFewCanConfirm({ leader, links }, writes, FORCED_QUORUM_RISK);
+    }
+    const from = leader.quorum.target;
+    if (from !== target) {
+      logger.info("quorum.changed", { from, to: target });
     }
     const nowMs = clock.nowMs();
     const entry = leader.changeQuorum({ ...wanted, nowMs });

@@ -1,4 +1,5 @@
 /** Serves the calls that other nodes forward to this one. It never forwards them again. */
+import type { SlowLog } from "../../api/slow-log.ts";
 import type { Clock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import { InvariantError } from "../../base/invariant.ts";
@@ -7,6 +8,7 @@ import type { Link, LinkEvents } from "../../replication/links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import type { Method, Target } from "./methods.ts";
+import type { CallingNode } from "./slow-calls.ts";
 
 /** Two links from every worker of the largest cluster, as one may be replacing the other. */
 const CALL_LINKS_MAX = 2_000;
@@ -18,6 +20,7 @@ export interface CalleeOptions extends Target {
   readonly node: Pick<Node, "acceptCalls">;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly slowLog?: SlowLog;
 }
 
 export class Callee {
@@ -28,7 +31,7 @@ export class Callee {
 
   constructor(options: CalleeOptions) {
     this.#options = options;
-    options.node.acceptCalls = (link) => this.#accept(link);
+    options.node.acceptCalls = (link, from) => this.#accept(link, from);
   }
 
   /** How many call links are open. */
@@ -57,13 +60,15 @@ export class Callee {
     for (const link of this.#links) link.close("this node is stopping");
   }
 
-  #accept(link: Link): LinkEvents | undefined {
+  #accept(link: Link, from: CallingNode): LinkEvents | undefined {
     if (this.#stopping || this.#links.size >= CALL_LINKS_MAX) return undefined;
     const options = this.#options;
     const incoming: IncomingCalls = new IncomingCalls({
       link,
       clock: options.clock,
-      run: (method, request) => method.run(options, request),
+      from,
+      slowLog: options.slowLog,
+      run: (method, request, timing) => method.run(options, request, timing),
       errorOf: (thrown, method) =>
         thrown instanceof KvError ? thrown : this.#unexpected(thrown, method),
       held: () => this.#limitHeld(incoming),

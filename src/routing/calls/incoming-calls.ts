@@ -1,4 +1,6 @@
 /** The serving end of one call link. It starts calls in order, and replies as they finish. */
+import type { SlowLog } from "../../api/slow-log.ts";
+import type { Timing } from "../../api/timing.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
@@ -7,6 +9,7 @@ import type { PeerMessage } from "../../replication/messages.ts";
 import { BatchStream } from "./batch-stream.ts";
 import type { Method } from "./methods.ts";
 import { type Reply, readCall, UNANSWERED_MAX, writeReply } from "./records.ts";
+import { addSlowCall, type CallingNode } from "./slow-calls.ts";
 
 /** A silent link is closed after this time. A live caller closes its idle link much sooner. */
 export const SILENCE_MS = 60_000;
@@ -14,8 +17,10 @@ export const SILENCE_MS = 60_000;
 export interface IncomingCallsOptions {
   readonly link: Link;
   readonly clock: Clock;
+  readonly from: CallingNode;
+  readonly slowLog: SlowLog | undefined;
   /** Runs a call. It may throw synchronously. */
-  run(method: Method, request: unknown): unknown;
+  run(method: Method, request: unknown, timing: Timing | undefined): unknown;
   /** Converts what a call threw to the error that the caller gets. */
   errorOf(thrown: unknown, method: Method): KvError;
   /** Called when a piece of a large batch has arrived. */
@@ -90,12 +95,14 @@ export class IncomingCalls implements LinkEvents {
     }
     this.#lastStarted = id;
     this.#running += 1;
-    const { run, errorOf } = this.#options;
+    const { run, errorOf, slowLog, clock } = this.#options;
+    const timing = slowLog?.borrow();
+    if (timing !== undefined) timing.startedAtMs = clock.nowMs();
     const failed = (thrown: unknown) =>
-      this.#finish({ kind: "error", id, error: errorOf(thrown, method) });
+      this.#finish({ kind: "error", id, error: errorOf(thrown, method) }, method, request, timing);
     try {
-      Promise.resolve(run(method, request)).then(
-        (answer) => this.#finish({ kind: "answer", id, method, answer }),
+      Promise.resolve(run(method, request, timing)).then(
+        (answer) => this.#finish({ kind: "answer", id, method, answer }, method, request, timing),
         failed,
       );
     } catch (thrown) {
@@ -103,7 +110,16 @@ export class IncomingCalls implements LinkEvents {
     }
   }
 
-  #finish(reply: Reply): void {
+  #finish(reply: Reply, method: Method, request: unknown, timing: Timing | undefined): void {
+    const { slowLog, clock, from } = this.#options;
+    if (slowLog !== undefined && timing !== undefined) {
+      const totalMs = clock.nowMs() - timing.startedAtMs;
+      if (totalMs >= slowLog.thresholdMs) {
+        const outcome = reply.kind === "error" ? reply.error.code : "ok";
+        addSlowCall(slowLog, { method, request, outcome, from }, totalMs, timing);
+      }
+      slowLog.giveBack(timing);
+    }
     this.#running -= 1;
     this.#active = true;
     this.#reply(reply);

@@ -1,6 +1,8 @@
 /** The kinds of calls: how each is encoded, how the callee runs it, and its HTTP equivalent. */
+
 import type { KeyForward, Sent } from "../../api/forward-port.ts";
 import type { FoundEntry, KvService, ReadLevel } from "../../api/service.ts";
+import type { Timing } from "../../api/timing.ts";
 import type {
   InDoubtRequest,
   Settled,
@@ -42,7 +44,7 @@ export interface Method<Request = unknown, Answer = unknown> {
   readonly request: Codec<Request>;
   readonly answer: Codec<Answer>;
   /** Runs at the callee. It may throw a refusal synchronously. */
-  run(target: Target, request: Request): Answer | Promise<Answer>;
+  run(target: Target, request: Request, timing?: Timing): Answer | Promise<Answer>;
   /** Adds the callee's name to an answer that was just decoded. */
   servedBy(answer: Answer, node: string): Answer;
   /** Makes the same call through another port. */
@@ -54,8 +56,8 @@ export const EXECUTE: Method<Transaction, TransactionAnswer> = {
   name: "execute",
   request: TRANSACTION,
   answer: ANSWER,
-  run: ({ service, maxValueBytes }, transaction) =>
-    service.execute(checkTransaction(transaction, maxValueBytes)),
+  run: ({ service, maxValueBytes }, transaction, timing) =>
+    service.execute(checkTransaction(transaction, maxValueBytes), timing),
   servedBy(answer, node) {
     // The answer is not shared yet, and a copy would cost every write.
     (answer as { node: string }).node = node;
@@ -88,7 +90,7 @@ export const SETTLE: Method<InDoubtRequest, Settled> = {
       return { outcome, version: OPTIONAL_VERSION.read(from) ?? null };
     },
   },
-  run: ({ service }, request) => service.settle(checkRequestId(request)),
+  run: ({ service }, request, timing) => service.settle(checkRequestId(request), timing),
   servedBy: (settled) => settled,
   forward: (port, to, request) => port.settle(to, request),
 };
@@ -120,8 +122,8 @@ export const READ: Method<Read, FoundEntry | undefined> = {
       return { key, value, type, epoch, sequence, ttlMs: OPTIONAL_TTL.read(from) };
     },
   }),
-  run: ({ service }, { key, level }) =>
-    level === "local" ? service.readLocal(key) : service.readLinearizable(key),
+  run: ({ service }, { key, level }, timing) =>
+    level === "local" ? service.readLocal(key) : service.readLinearizable(key, timing),
   servedBy: (entry, node) => entry && { ...entry, node },
   forward: (port, to, { key, level }) => port.read(to, key, level),
 };

@@ -38,7 +38,7 @@ export function createForwardingService(
   const here = createGroupService(node);
   const timeoutMs = node.settings.replicationTimeoutMs;
   const routed = <R, A>(call: LeaderCall<R, A>, request: R) =>
-    new RoutedRequest(router, ONLY, call, request).attempt();
+    new RoutedRequest(router, ONLY, call, request).start();
   const list: LeaderCall<ListOptions, ListPage> = {
     writes: false,
     here: async (_leader, page) => here.list(page),
@@ -84,8 +84,8 @@ export function createRedirectingService(
       ? forwarding
       : forwarding.here;
   return Object.assign(createGroupService(node), {
-    execute: (transaction) => forWrites().execute(transaction),
-    settle: (request) => forWrites().settle(request),
+    execute: (transaction, timing) => forWrites().execute(transaction, timing),
+    settle: (request, timing) => forWrites().settle(request, timing),
     deletePrefix: (options) => forWrites().deletePrefix(options),
   } satisfies Partial<KvService>);
 }

@@ -198,6 +198,7 @@ describe("the settings", () => {
       eviction: "none",
       tombstoneMaxAgeMs: 3_600_000,
       tombstoneMaxBytes: undefined,
+      slowlogThresholdMs: 10,
       linkQueueBytes: 16_777_216,
       pendingBytes: 67_108_864,
       maxConnections: 4_096,

@@ -111,6 +111,12 @@ export class ManualLeader implements Proposer {
 
   checkUpgraded(): void {}
 
+  readonly nextCommit = { startedMs: Number.NaN, endedMs: Number.NaN };
+
+  monotonicMs(): number {
+    return this.nowMs;
+  }
+
   clockMs(): number {
     return this.nowMs;
   }

@@ -449,7 +449,7 @@ describe("a worker that answers at another worker's address", () => {
       },
       ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
       createEngine,
-      disk: { status: { commitMs: 0, slow: false } },
+      disk: { status: { commitMs: 0, slow: false }, nextCommit: { startedMs: 0, endedMs: 0 } },
       memory: new Memory({}, silentLogger),
       hello: { type: "hello", cluster: "test", node: "leader", instance: "", address: "" },
       host: {

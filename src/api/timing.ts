@@ -1,0 +1,77 @@
+/**
+ * A stopwatch that records what one request waits for, for the slow log. A listener passes it along
+ * with the request, and reuses it for later ones. Requests without one are not timed.
+ */
+import type { Transaction } from "./transaction.ts";
+
+/** One disk commit, shared by all requests of its turn. Both times are NaN until it has ended. */
+export interface CommitTimes {
+  readonly startedMs: number;
+  readonly endedMs: number;
+}
+
+type Wait = "nothing" | "queue" | "leader" | "disk" | "quorum";
+
+export class Timing {
+  /** When the request arrived, for a listener that has no other place to keep that. */
+  startedAtMs = 0;
+  /** Behind other requests for the same keys, or without a leader that accepts the request. */
+  queueMs = 0;
+  /** The leader's own disk commit. */
+  diskMs = 0;
+  /** The wait for followers after that commit. Until then, both work at the same time. */
+  followersMs = 0;
+  /** Round trips from this node to the leader. */
+  leaderMs = 0;
+  /** The request's latest transaction, which names its keys. */
+  transaction: Transaction | undefined;
+  #wait: Wait = "nothing";
+  #sinceMs = 0;
+  #commit: CommitTimes | undefined;
+
+  reset(): void {
+    this.queueMs = 0;
+    this.diskMs = 0;
+    this.followersMs = 0;
+    this.leaderMs = 0;
+    this.transaction = undefined;
+    this.#wait = "nothing";
+  }
+
+  /** Starts a wait, which lasts until `stop`. */
+  start(wait: "queue" | "leader", nowMs: number): void {
+    this.#wait = wait;
+    this.#sinceMs = nowMs;
+  }
+
+  /**
+   * Starts the wait for the leader's disk, and for its followers if it needs any. It counts from
+   * the end of this turn, when the leader sends its messages and then commits.
+   */
+  startQuorum(leader: { readonly nextCommit: CommitTimes; readonly writeQuorum: number }): void {
+    this.#wait = leader.writeQuorum > 0 ? "quorum" : "disk";
+    this.#commit = leader.nextCommit;
+  }
+
+  /** Ends the current wait, if there is one. */
+  stop(nowMs: number): void {
+    const wait = this.#wait;
+    this.#wait = "nothing";
+    if (wait === "queue") this.queueMs += nowMs - this.#sinceMs;
+    else if (wait === "leader") this.leaderMs += nowMs - this.#sinceMs;
+    else if (wait !== "nothing") {
+      const { startedMs, endedMs } = this.#commit as CommitTimes;
+      if (Number.isNaN(endedMs)) return;
+      this.diskMs += endedMs - startedMs;
+      if (wait === "quorum") this.followersMs += nowMs - endedMs;
+    }
+  }
+
+  /** Takes the waits of one of several transactions that ran in parallel. */
+  copy(other: Timing): void {
+    this.queueMs = other.queueMs;
+    this.diskMs = other.diskMs;
+    this.followersMs = other.followersMs;
+    this.leaderMs = other.leaderMs;
+  }
+}

@@ -1,0 +1,81 @@
+/** Times one connection's commands, one at a time, and adds the slow ones to the slow log. */
+import { timedKeys } from "../api/slow-log.ts";
+import { toKey } from "./arguments.ts";
+import type { Client, NamedCommand, Plan } from "./client.ts";
+import { keysOf } from "./commands/table.ts";
+import type { Args } from "./parser.ts";
+import { Pipeline } from "./pipeline.ts";
+import type { Reply } from "./reply.ts";
+
+/** An error code is shorter than this. */
+const CODE_LENGTH_MAX = 32;
+
+export class CommandTimer {
+  readonly #client: Client;
+  /** The command in progress. It is dropped when it ends, because it may be large. */
+  #args: Args | Error | undefined;
+  #startedAtMs = 0;
+  #isPipeline = false;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  /** Called before each dispatch. A command is dispatched again after a read barrier. */
+  start(args: Args | Error, nowMs: number): void {
+    if (this.#args === undefined) this.#startedAtMs = nowMs;
+    else this.#client.keyspace.timing.stop(nowMs);
+    this.#args = args;
+    this.#client.activeAtMs = nowMs;
+  }
+
+  /** Called if the command runs as this plan, which may include the commands that follow it. */
+  planned(plan: Plan): void {
+    this.#isPipeline = plan instanceof Pipeline;
+  }
+
+  /** Does nothing if no command is in progress. */
+  end(reply: Reply, nowMs: number): void {
+    const args = this.#args;
+    if (args === undefined) return;
+    const { server, keyspace, command } = this.#client;
+    const totalMs = nowMs - this.#startedAtMs;
+    if (totalMs >= server.slowLog.thresholdMs && !(args instanceof Error)) {
+      if (command !== undefined && !command.slowOnPurpose) this.#add(command, args, reply, totalMs);
+    }
+    keyspace.timing.reset();
+    this.#args = undefined;
+    this.#isPipeline = false;
+  }
+
+  #add(command: NamedCommand, args: Args, reply: Reply, totalMs: number): void {
+    const { server, keyspace, address, labels, token } = this.#client;
+    const { timing } = keyspace;
+    server.slowLog.add(
+      {
+        protocol: "redis",
+        operation: this.#isPipeline ? "PIPELINE" : command.typed,
+        keys: timedKeys(timing) ?? validKeys(keysOf(command, args)),
+        client: address,
+        clientName: labels.name || (token?.name ?? ""),
+        outcome: outcomeOf(reply),
+      },
+      totalMs,
+      timing,
+    );
+  }
+}
+
+function validKeys(args: Args): string[] {
+  try {
+    return args.map((arg) => toKey(arg));
+  } catch {
+    // The command has failed for the same reason.
+    return [];
+  }
+}
+
+function outcomeOf(reply: Reply): string {
+  const start = typeof reply === "string" ? reply : reply.toString("latin1", 0, CODE_LENGTH_MAX);
+  return /^-([A-Z]+)/.exec(start)?.[1] ?? "ok";
+}

@@ -1,0 +1,39 @@
+/** Adds the slow calls of one link to the callee's slow log. Only the leader knows their waits. */
+import { type SlowLog, timedKeys } from "../../api/slow-log.ts";
+import type { Timing } from "../../api/timing.ts";
+import type { Method } from "./methods.ts";
+
+/** A call that has been answered. */
+export interface EndedCall {
+  readonly method: Method;
+  readonly request: unknown;
+  readonly outcome: string;
+}
+
+/** The node that makes the calls. */
+export interface CallingNode {
+  readonly node: string;
+  readonly address: string;
+}
+
+export function addSlowCall(
+  log: SlowLog,
+  { method, request, outcome, from }: EndedCall & { readonly from: CallingNode },
+  totalMs: number,
+  timing: Timing,
+): void {
+  // The client's command is not forwarded, only the operations that it consists of.
+  const kinds = new Set(timing.transaction?.operations.map((operation) => operation.do));
+  log.add(
+    {
+      protocol: "forwarded",
+      operation: kinds.size > 0 ? [...kinds].join("+") : method.name,
+      keys: timedKeys(timing) ?? [(request as { key?: string }).key ?? []].flat(),
+      client: from.address.replace(/^\w+:\/\//, ""),
+      clientName: from.node,
+      outcome,
+    },
+    totalMs,
+    timing,
+  );
+}
