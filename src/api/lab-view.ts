@@ -1,4 +1,4 @@
-/** The state of a local cluster, as the fault injection page receives it from src/lab. */
+/** The state of a local cluster, as the Lab view receives it from src/lab. */
 import type { ReplicaStatus } from "./status.ts";
 
 export interface SeenNode {

@@ -15,6 +15,7 @@ import { runAutoFailover } from "./cluster/auto-failover.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
 import { controllerLeaderFinder } from "./cluster/controller-leader.ts";
 import { FailoverWatch } from "./cluster/failover-watch.ts";
+import { untilLed } from "./cluster/group-leader.ts";
 import { showPartitionedLine } from "./cluster/log-lines.ts";
 import { type ClusterPlan, planCluster } from "./cluster/plan.ts";
 import { hasController, planAutoFailover } from "./cluster/plan-auto-failover.ts";
@@ -206,7 +207,10 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
     keepsData: plan.settings.dataDirectory !== undefined,
   });
   try {
-    await running.run(() => welcomeToGroup(plan, running.nodes, lab.url));
+    await running.run(async () => {
+      const group = await untilLed(running);
+      if (group !== undefined) welcomeToGroup(plan, running.nodes, { group, lab: lab.url });
+    });
   } finally {
     await lab.stop();
   }

@@ -563,6 +563,23 @@ describe("kvnode cluster", () => {
     await again.finished;
   });
 
+  test("describes the stored members after a restart", async () => {
+    const flags = ["--data-dir", newDirectory()];
+    const first = await startCluster(flags);
+    const remove = () => fetch(`${first.url}/members/follower2`, { method: "DELETE" });
+    await waitUntil(async () => (await remove()).ok, { what: "the removal" });
+    first.cluster.kill("SIGTERM");
+    await first.cluster.finished;
+    const { cluster, port } = await startCluster(flags);
+    const [table = "", examples] = cluster.stdout().split("Try from");
+    expect(table).toMatch(/write quorum 1 of 1.*Removed from the group: follower2/s);
+    expect(examples).toContain(`:${port + 1}/kv/greeting`);
+    expect(examples).toContain("# stops follower1");
+    expect(examples).toMatch(/^Faults page: (\S+)$.*^Start here: \1 /ms);
+    cluster.kill("SIGTERM");
+    await cluster.finished;
+  });
+
   test("exits with 1 when every node has exited", async () => {
     const { cluster, pids } = await startCluster();
     for (const pid of pids) process.kill(pid, "SIGKILL");

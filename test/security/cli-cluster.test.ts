@@ -44,7 +44,7 @@ test.each(["--followers 1", "--partitioned --workers 2 --replicas 2 --partitions
     expect(await cluster.status("GET /status", "read")).toBe(200);
     process.kill(Number(/kill (?:-9 )?(\d+)/.exec(cluster.said())?.[1]), "SIGKILL");
     await cluster.until("To start it again");
-    expect(cluster.said()).toContain("the faults page is disabled");
+    expect(cluster.said()).toContain("faults and lessons are disabled");
     expect(cluster.said()).not.toContain("http://");
     expect(cluster.said()).not.toContain(credentials.access.PEER_SECRET);
   },

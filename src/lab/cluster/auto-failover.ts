@@ -5,7 +5,7 @@ import { type LabPage, serveLab } from "../faults/serve-lab.ts";
 import { secureCluster } from "./cluster-security.ts";
 import { FailoverWatch } from "./failover-watch.ts";
 import { openGateway } from "./gateway.ts";
-import { groupLeaderFinder } from "./group-leader.ts";
+import { groupLeaderFinder, untilLed } from "./group-leader.ts";
 import type { AutoFailoverPlan } from "./plan-auto-failover.ts";
 import { RunningCluster } from "./running-cluster.ts";
 import { welcomeToAutoFailover } from "./welcome.ts";
@@ -48,8 +48,9 @@ export async function runAutoFailover(
   try {
     await running.run(async () => {
       const leader = await watch.start();
-      if (leader !== undefined)
-        welcomeToAutoFailover(plan, running.nodes, { leader, lab: lab.url });
+      const group = await untilLed(running);
+      if (leader === undefined || group === undefined) return;
+      welcomeToAutoFailover(plan, running.nodes, { leader, group, lab: lab.url });
     });
   } finally {
     await lab.stop();

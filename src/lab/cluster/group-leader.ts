@@ -1,11 +1,14 @@
 /** Finds the leader of a local group by querying its nodes. */
 import type { StatusAnswer } from "../../api/status.ts";
+import { isSamePlace } from "../../base/loopback.ts";
 import { transport } from "../../cli/access/transport.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { LeaderFinder } from "./failover-watch.ts";
+import type { RunningCluster } from "./running-cluster.ts";
 
 /** A node that takes longer may be frozen or down. */
 const ASK_TIMEOUT_MS = 750;
+const LED_POLL_MS = 50;
 
 /** A node's process and its status. The status is undefined if the node does not respond. */
 export interface SeenProcess {
@@ -50,4 +53,37 @@ async function statusOf({ running, plan }: ChildNode): Promise<StatusAnswer | un
   } catch {
     return undefined;
   }
+}
+
+/** A started group as it is now. Its stored data may have overridden the settings. */
+export interface StartedGroup {
+  readonly leaderUrl: string;
+  readonly writeQuorum: number;
+  /** The voters besides the leader, including those that run elsewhere. */
+  readonly followers: number;
+  /** The local nodes that are still members, other than the leader. */
+  readonly others: readonly ChildNode[];
+  /** The local nodes that were removed from the group. */
+  readonly removed: readonly ChildNode[];
+}
+
+/** Waits until a node accepts writes or follows a leader. Undefined if the cluster stops first. */
+export async function untilLed(running: RunningCluster): Promise<StartedGroup | undefined> {
+  for (; !running.stopping; await Bun.sleep(LED_POLL_MS)) {
+    const { nodes } = running;
+    const seen = await lookAtGroup(nodes);
+    const leader = leaderAmong(seen);
+    const { status } = leader ?? seen.find((one) => one.status?.ready && one.status.leader) ?? {};
+    const leaderUrl = leader?.node.plan.address ?? status?.leader;
+    if (!status?.ready || !leaderUrl) continue;
+    const { members, learners = [], writeQuorum } = status;
+    const isMember = ({ plan }: ChildNode) =>
+      [...members, ...learners].some((address) => isSamePlace(address, plan.address));
+    return {
+      ...{ leaderUrl, writeQuorum: writeQuorum ?? 0, followers: members.length - 1 },
+      others: nodes.filter((node) => node !== leader?.node && isMember(node)),
+      removed: nodes.filter((node) => node !== leader?.node && !isMember(node)),
+    };
+  }
+  return undefined;
 }

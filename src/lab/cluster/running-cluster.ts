@@ -226,7 +226,7 @@ export class RunningCluster {
     if (this.#stopping) return;
     const name = `${colors.yellow(node.plan.id)} (process ${node.pid})`;
     if (this.#kept.has(node.plan)) {
-      printNote(`${name} exited ${showEnd(end)}, as requested on the faults page.`);
+      printNote(`${name} exited ${showEnd(end)}, as requested in the console.`);
       return;
     }
     const others = this.#ready ? " The other nodes keep running." : "";

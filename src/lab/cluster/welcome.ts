@@ -8,6 +8,7 @@ import { colors, count, printLine, printTable } from "../../cli/output.ts";
 import { commandForUser } from "../../cli/self-command.ts";
 import type { CommonSettings, ControllerSettings } from "../../config/settings.ts";
 import type { ChildNode } from "./child-node.ts";
+import type { StartedGroup } from "./group-leader.ts";
 import { addressOf } from "./node-plan.ts";
 import type { ClusterPlan } from "./plan.ts";
 import type { AutoFailoverPlan } from "./plan-auto-failover.ts";
@@ -16,7 +17,7 @@ import type { PartitionedPlan } from "./plan-partitioned.ts";
 interface Started {
   /** The cluster's settings as the controller reports them. */
   readonly cluster: NonNullable<ControllerStatus["cluster"]>;
-  /** The URL of the faults page, if it is served. */
+  /** The URL of the lab's console, if it is served. */
   readonly faults: string | undefined;
 }
 
@@ -24,30 +25,37 @@ interface Started {
 export function welcomeToGroup(
   plan: ClusterPlan,
   nodes: readonly ChildNode[],
-  lab: string | undefined,
+  { group, lab }: { readonly group: StartedGroup; readonly lab: string | undefined },
 ): void {
-  const { leader, settings } = plan;
-  const { writeQuorum, minDelayMs, maxDelayMs, followers, dataDirectory } = settings;
+  const { settings } = plan;
+  const { minDelayMs, maxDelayMs, dataDirectory } = settings;
+  const { leaderUrl, writeQuorum, followers, others } = group;
   const program = commandForUser();
-  const at = /^http:.*:5000$/.test(leader.address) ? "" : ` --node ${leader.address}`;
-  const other = nodes[2] ?? nodes[1] ?? nodes[0];
+  const at = /^http:.*:5000$/.test(leaderUrl) ? "" : ` --node ${leaderUrl}`;
+  const other = others[1] ?? others[0];
+  const kill =
+    other === undefined
+      ? ""
+      : `  kill ${other.pid}    # stops ${other.plan.id}; the others keep running\n`;
   printLine(
-    `${colors.bold("kvnode cluster")}: write quorum ${writeQuorum} of ${followers.length}, delay ` +
+    `${colors.bold("kvnode cluster")}: write quorum ${writeQuorum} of ${followers}, delay ` +
       `${formatDuration(minDelayMs)} to ${formatDuration(maxDelayMs)}, ${keptIn(dataDirectory)}\n`,
   );
   printNodes(nodes);
+  printRemoved(group);
   const curl = curlFor(settings);
-  const put = `${curl} -X PUT ${leader.address}/kv/greeting -H 'content-type: application/json'`;
+  const put = `${curl} -X PUT ${leaderUrl}/kv/greeting -H 'content-type: application/json'`;
   printLine(`
 Try from another terminal${clientNeeds(settings)}:
   ${put} -d '{"value":"hello"}'
-  ${curl} ${other?.plan.address}/kv/greeting
+  ${curl} ${other?.plan.address ?? leaderUrl}/kv/greeting
   ${program} status${at}
-  kill ${other?.pid}    # stops ${other?.plan.id}; the others keep running
+${kill}\
   ${program} check${at}
-Web console: ${leader.address}/
+Web console: ${leaderUrl}/
 ${showFaults(lab)}\
-API reference: ${leader.address}/swagger
+API reference: ${leaderUrl}/swagger
+${startHere(lab, leaderUrl)}
 Ctrl-C stops all nodes.`);
 }
 
@@ -69,7 +77,7 @@ export function welcomeToPartitioned(
   const victim = nodes.find((node) => node.plan === second);
   const at = ` --node ${controller.address}`;
   printLine(`
-Web console: ${colors.bold(`${controller.address}/`)}
+Web console: ${controller.address}/
 ${showFaults(faults)}\
 Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${first?.address}
@@ -78,6 +86,7 @@ Try from another terminal${clientNeeds(settings)}:
   kill -9 ${victim?.pid}    # kills ${second?.id}; failover takes ${downAfter(settings)}
   ${program} check${at}
 API reference: ${first?.address}/swagger
+${startHere(faults, controller.address)}
 Ctrl-C stops all nodes.`);
 }
 
@@ -85,30 +94,36 @@ Ctrl-C stops all nodes.`);
 export function welcomeToAutoFailover(
   plan: AutoFailoverPlan,
   nodes: readonly ChildNode[],
-  { leader, lab }: { readonly leader: string; readonly lab: string | undefined },
+  { leader, group, lab }: { leader: string; group: StartedGroup; lab: string | undefined },
 ): void {
   const { settings, directory } = plan;
   const program = commandForUser();
-  const { writeQuorum, minDelayMs, maxDelayMs, failoverMs = 0, followers } = settings;
+  const { minDelayMs, maxDelayMs, failoverMs = 0 } = settings;
+  const { writeQuorum, followers, others, removed } = group;
   printLine(
     `${colors.bold("kvnode cluster")}: one leader and ` +
-      `${count(followers.length, "follower")} with automatic failover and no controller; ` +
+      `${count(followers, "follower")} with automatic failover and no controller; ` +
       `${writeQuorum} followers confirm a write, delay ${formatDuration(minDelayMs)} to ` +
       `${formatDuration(maxDelayMs)}, ` +
       `${directory === undefined ? "in memory" : `data in ${directory}`}\n`,
   );
-  printNodes(nodes, (id) => (id === leader ? colors.green("leader") : "follower"));
+  printNodes(nodes, (id) => {
+    if (id === leader) return colors.green("leader");
+    return removed.some(({ plan }) => plan.id === id) ? "removed" : "follower";
+  });
   const leading = nodes.find(({ plan: { id } }) => id === leader);
-  const other = nodes.find(({ plan: { id } }) => id !== leader)?.plan;
+  const other = (others[0] ?? leading)?.plan;
+  const gateway = addressOf(plan, settings.security.tls);
   const after = `${formatDuration(failoverMs)} to ${formatDuration(failoverMs * 1.5)}`;
   printLine(`
-Web console: ${colors.bold(`${addressOf(plan, settings.security.tls)}/`)}
-${lab === undefined ? "" : `Faults page: ${colors.bold(lab)}\n`}\
+Web console: ${gateway}/
+${showFaults(lab)}\
 Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${other?.address}
   kill -9 ${leading?.pid}    # kills the leader; failover takes ${after}
   ${program} get greeting --node ${other?.address}
 Faster failover: --heartbeat-timeout 1s
+${startHere(lab, gateway)}
 Ctrl-C stops all nodes.`);
 }
 
@@ -133,19 +148,31 @@ export function welcomeToLab(
   const leading = nodes.find(({ plan: { id } }) => id === leader);
   const other = workers.find(({ id }) => id !== leader);
   printLine(`
-Web console: ${colors.bold(`${controller.address}/`)}
+Web console: ${controller.address}/
 ${showFaults(faults)}\
 Try from another terminal${clientNeeds(settings)}:
   ${program} put greeting hello --node ${other?.address}
   kill -9 ${leading?.pid}    # kills the leader; failover takes ${downAfter(settings)}
   ${program} get greeting --node ${other?.address}
 Faster failover: --heartbeat-interval 250ms --heartbeat-timeout 1s --check-interval 100ms
+${startHere(faults, controller.address)}
 Ctrl-C stops all nodes.`);
 }
 
-/** The line with the URL of the faults page, or "" if it is not served. */
+/** The last line but one, where the eye lands. Without the lab, it names a node's console. */
+function startHere(lab: string | undefined, nodeUrl: string): string {
+  const what = lab === undefined ? "nodes and keys" : "nodes, keys, faults and lessons";
+  return `\n${colors.bold(`Start here: ${lab ?? `${nodeUrl}/`}`)} shows the ${what}.`;
+}
+
+function printRemoved({ removed }: StartedGroup): void {
+  const names = removed.map(({ plan }) => plan.id);
+  if (names.length > 0) printLine(`Removed from the group: ${names.join(", ")}`);
+}
+
+/** The line from which scripts take the URL for `kvnode prove --lab`, or "" without the lab. */
 function showFaults(url: string | undefined): string {
-  return url === undefined ? "" : `Faults page: ${colors.bold(url)}\n`;
+  return url === undefined ? "" : `Faults page: ${url}\n`;
 }
 
 /** Lists the variables that the example commands need in order to be accepted. */

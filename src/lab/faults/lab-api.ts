@@ -1,4 +1,4 @@
-/** The endpoints of the faults page: they report the nodes' state and inject faults. */
+/** The endpoints behind the Lab view: they report the nodes' state and inject faults. */
 import { CommandError } from "../../base/exit-code.ts";
 import { callNode } from "./call-node.ts";
 import type { LabHandler } from "./lab-handler.ts";

@@ -1,4 +1,4 @@
-/** Parses the JSON bodies of requests from the faults page, and rejects invalid ones. */
+/** Parses the JSON bodies of requests from the Lab view, and rejects invalid ones. */
 
 export type LabRequest = Readonly<Record<string, unknown>>;
 

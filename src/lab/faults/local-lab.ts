@@ -1,5 +1,5 @@
 /**
- * The interface for injecting faults into a local cluster. The faults page, the lessons and `kvnode
+ * The interface for injecting faults into a local cluster. The Lab view, the lessons and `kvnode
  * prove` all use it.
  */
 

@@ -5,7 +5,7 @@ import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import type { LabNode, LocalLab } from "./local-lab.ts";
 
-/** A slower node is shown as unresponsive. The page polls every second. */
+/** A slower node is shown as unresponsive. The page polls again after each response. */
 const REQUEST_TIMEOUT_MS = 700;
 
 /** With this header, a worker responds from its own replica and does not forward the request. */

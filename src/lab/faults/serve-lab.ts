@@ -1,4 +1,4 @@
-/** Serves the faults page from the parent process, so that it stays up when any node fails. */
+/** Serves the lab's console from the parent process, so that it stays up when any node fails. */
 import type { Server } from "bun";
 import { printNote } from "../../cli/output.ts";
 import type { NodePlan } from "../cluster/node-plan.ts";
@@ -42,8 +42,8 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   const { above, page, keepsData, guarded } = options;
   if (guarded) {
     printNote(
-      "kvnode cluster: the faults page is disabled, because it would bypass TLS, tokens and " +
-        "the peer secret. Start without them to enable it.",
+      "kvnode cluster: faults and lessons are disabled, because they would bypass TLS, tokens and " +
+        "the peer secret. Start without them to enable them.",
     );
     return { url: undefined, stop: async () => {} };
   }
@@ -51,7 +51,7 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })], lab);
   const server = listen(above + lab.nodes.length, options.nodes, fetch);
   if (server === undefined) {
-    printNote("kvnode cluster: no port is free for the faults page. The nodes run without it.");
+    printNote("kvnode cluster: no port is free for the lab, so faults and lessons are off.");
   }
   return {
     url: server === undefined ? undefined : `http://${HOST}:${server.port}/`,

@@ -1,7 +1,10 @@
 /** The Lab view: faults, the write quorum with its delay, and the lessons. */
 import { LessonsView } from "../lessons/lessons-view.tsx";
-import { useSession } from "../shell/contexts.ts";
+import { useDenial, useOverview, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
+import { FaultsView } from "./faults/faults-view.tsx";
+import { PartitionedNote } from "./quorum/partitioned-note.tsx";
+import { QuorumView } from "./quorum/quorum-view.tsx";
 
 const PARTS = [
   { name: "faults", title: "Faults" },
@@ -25,14 +28,24 @@ export function LabView({ parameters }: { readonly parameters: RouteParameters }
           </a>
         ))}
       </nav>
-      {part.name === "quorum" ? null : !isLab ? (
+      {part.name === "quorum" && <QuorumPart />}
+      {part.name !== "quorum" && !isLab && (
         <p class="card">
-          {part.title} stop nodes and cut links, so they are available only in the local cluster
-          that <code>kvnode cluster</code> starts.
+          {part.title} stop nodes and cut links, so they need the local cluster that{" "}
+          <code>kvnode cluster</code> starts.
         </p>
-      ) : part.name === "faults" ? null : (
-        <LessonsView parameters={parameters} />
       )}
+      {part.name === "faults" && isLab && <FaultsView parameters={parameters} />}
+      {part.name === "lessons" && isLab && <LessonsView parameters={parameters} />}
     </>
   );
+}
+
+function QuorumPart() {
+  const { overview } = useOverview();
+  const denial = useDenial("status");
+  if (denial !== undefined) return <p class="card">{denial}</p>;
+  if (overview === undefined) return null;
+  if (overview.partitioned) return <PartitionedNote writeQuorum={overview.writeQuorum} />;
+  return <QuorumView />;
 }

@@ -5,12 +5,13 @@ import type { Ask } from "./reply.ts";
 const TIMEOUT_MS = 15_000;
 
 /** Sends a request to the page's own server. Never rejects. */
-export const ask: Ask = async ({ method = "GET", path, body, headers, signal }) => {
+export const ask: Ask = async ({ method = "GET", path, body, headers, signal, keepalive }) => {
   const startedAt = performance.now();
   try {
     // A relative path would inherit a password from the page's URL, which `fetch` rejects.
     const response = await fetch(location.origin + path, {
       method,
+      keepalive: keepalive ?? false,
       cache: "no-store",
       signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
       headers: {

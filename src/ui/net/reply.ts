@@ -20,6 +20,8 @@ export interface Call {
   readonly headers?: Readonly<Record<string, string>>;
   /** Ends the request. It replaces the default timeout. */
   readonly signal?: AbortSignal;
+  /** Completes the request even if the page is closed. */
+  readonly keepalive?: boolean;
 }
 
 export type Ask = (call: Call) => Promise<Reply>;

@@ -1,9 +1,8 @@
 /** The latency of recent writes: runs with equal settings, quantiles, and the chart. */
 import { describe, expect, test } from "bun:test";
-import { latencyChart, niceMax } from "../../../src/ui/latency-chart.ts";
-import { addSample, quantile, SAMPLES_MAX, type Sample, toRuns } from "../../../src/ui/samples.ts";
-import { findAll } from "../../../src/ui/tree.ts";
-import { writesBetween } from "../../../src/ui/write-clock.ts";
+import { latencyChart, niceMax } from "../../../src/ui/lab/quorum/latency-chart.ts";
+import { addSample, quantile, SAMPLES_MAX, type Sample, toRuns } from "../../../src/ui/lab/quorum/samples.ts";
+import { writesBetween } from "../../../src/ui/lab/quorum/write-clock.ts";
 
 const sample = (required: number, ms: number, network = "no delay"): Sample => {
   return { required, ms, network, writes: 1 };
@@ -55,10 +54,8 @@ describe("the chart", () => {
   test("has a dot per write, a line per run, and a label with the medians", () => {
     const samples = [sample(1, 1), sample(1, 3), sample(1, 2), sample(3, 8)];
     const chart = latencyChart(samples, 600);
-    const dots = findAll(chart, ({ attributes }) => attributes.class === "chart-dots");
-    expect(dots.map(({ attributes }) => attributes.d?.match(/M/g)?.length)).toEqual([3, 1]);
-    expect(findAll(chart, ({ attributes }) => attributes.class === "chart-median")).toHaveLength(2);
-    expect(chart.attributes["aria-label"]).toBe(
+    expect(chart.runs.map(({ dots }) => dots.match(/M/g)?.length)).toEqual([3, 1]);
+    expect(chart.description).toBe(
       "Latency of recent writes. quorum 1: median 2.0 ms; quorum 3: median 8.0 ms.",
     );
   });
@@ -66,8 +63,7 @@ describe("the chart", () => {
   test("clips an outlier to the top edge", () => {
     const usual = Array.from({ length: 99 }, () => sample(1, 1));
     const chart = latencyChart([...usual, sample(1, 5_000)], 600);
-    const [dots] = findAll(chart, ({ attributes }) => attributes.class === "chart-dots");
-    const heights = [...(dots?.attributes.d ?? "").matchAll(/M\S+ (\S+)h0/g)].map((match) => {
+    const heights = [...(chart.runs[0]?.dots ?? "").matchAll(/M\S+ (\S+)h0/g)].map((match) => {
       return Number(match[1]);
     });
     expect(heights).toHaveLength(100);

@@ -1,7 +1,8 @@
 /**
  * Reads write latency from the node's metrics. Timing in the browser would add its own overhead.
  */
-import type { Ask } from "./net/reply.ts";
+import type { Ask } from "../../net/reply.ts";
+import { LEADER } from "./leader.ts";
 
 /** Totals over all acknowledged and indeterminate writes since the node started. */
 export interface WriteClock {
@@ -9,9 +10,9 @@ export interface WriteClock {
   readonly totalMs: number;
 }
 
-/** Reads the totals from the page's node. Undefined if the metrics are unavailable. */
+/** Reads the totals from the leader. Undefined if the metrics are unavailable. */
 export async function readWriteClock(ask: Ask): Promise<WriteClock | undefined> {
-  const reply = await ask({ path: "/metrics" });
+  const reply = await ask({ path: `${LEADER}/metrics` });
   const seconds = metricIn(reply.text, "kvnode_write_duration_seconds_sum");
   const writes = metricIn(reply.text, "kvnode_write_duration_seconds_count");
   if (seconds === undefined || writes === undefined) return undefined;

@@ -1,9 +1,9 @@
 /**
  * Orders a traced write's replicas by confirmation time and adds the expected delay of each rank.
  */
-import type { ObservedReplica, SeenWrite } from "../api/write-trace.ts";
-import { durationMs, readDuration } from "../base/duration.ts";
-import { meanOfKth } from "../base/order-statistic.ts";
+import type { ObservedReplica, SeenWrite } from "../../../api/write-trace.ts";
+import { meanOfKth } from "../../../base/order-statistic.ts";
+import { toMs } from "./leader.ts";
 
 export interface RankedReplica extends ObservedReplica {
   /** The expected delay of the replica at this rank. Undefined if no delay was simulated. */
@@ -37,9 +37,4 @@ export function theoryMs(write: SeenWrite, k: number): number | undefined {
 
 function rank(copy: ObservedReplica): number {
   return copy.confirmedMs ?? (wasDisconnected(copy) ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER);
-}
-
-function toMs(text: string): number {
-  const { amount = 0, unit } = readDuration(text) ?? {};
-  return durationMs(amount, unit ?? "ms");
 }

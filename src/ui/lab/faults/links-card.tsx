@@ -1,0 +1,113 @@
+/** The link matrix: one button for each direction between two nodes. */
+import { useState } from "preact/hooks";
+import { Card } from "../../parts/card.tsx";
+import { Table } from "../../parts/table.tsx";
+import { delayText, shortName } from "./lab-picture.ts";
+import { carriesWrites, faultOf, type LabState, type NodeView } from "./lab-state.ts";
+import type { Inject } from "./node-controls.tsx";
+
+const NO_FAULT = { cut: false, delayMs: 0 };
+const CUT = { cut: true, delayMs: 0 };
+
+/** What a click on a link does. */
+const TOOLS = [
+  { label: "cuts it", fault: CUT },
+  ...[50, 300, 2_000].map((delayMs) => ({
+    label: `adds ${delayText(delayMs)}`,
+    fault: { cut: false, delayMs },
+  })),
+];
+
+export function LinksCard(props: { state: LabState; watched: string; inject: Inject }) {
+  const { state, watched, inject } = props;
+  const { nodes } = state;
+  const [tool, setTool] = useState(0);
+  const [both, setBoth] = useState(false);
+
+  /** Applies the selected fault, or removes it if the link already has it. */
+  const toggle = (from: string, to: string) => {
+    const wanted = TOOLS[tool]?.fault ?? CUT;
+    const now = faultOf(state, from, to);
+    const fault = now?.cut === wanted.cut && now.delayMs === wanted.delayMs ? NO_FAULT : wanted;
+    const back = both ? [{ from: to, to: from, ...fault }] : [];
+    void inject("/lab/link", { from, to, ...fault }, ...back);
+  };
+  const tools = (
+    <div class="faults-tools">
+      <label class="faults-choice">
+        A click
+        <select value={tool} onChange={({ currentTarget }) => setTool(currentTarget.selectedIndex)}>
+          {TOOLS.map(({ label }, index) => (
+            <option key={label} value={index}>
+              {label}
+            </option>
+          ))}
+        </select>
+      </label>
+      <label class="faults-choice">
+        <input type="checkbox" checked={both} onChange={() => setBoth(!both)} />
+        both ways
+      </label>
+    </div>
+  );
+  return (
+    <Card title="Links" actions={tools}>
+      <Table
+        class="faults-links"
+        label="Links from the node in each row to the node in each column"
+        headings={["from ╲ to", ...nodes.map(({ name }) => shortName(name))]}
+      >
+        {nodes.map((from) => (
+          <tr key={from.name}>
+            <th scope="row">{from.name}</th>
+            {nodes.map((to) => (
+              <td key={to.name}>{to !== from && <Link {...{ state, from, to, toggle }} />}</td>
+            ))}
+          </tr>
+        ))}
+      </Table>
+      <p class="hint">Click a link again to restore it. {hintOf(state, watched)}</p>
+    </Card>
+  );
+}
+
+interface LinkProps {
+  readonly state: LabState;
+  readonly from: NodeView;
+  readonly to: NodeView;
+  toggle(from: string, to: string): void;
+}
+
+function Link({ state, from, to, toggle }: LinkProps) {
+  const fault = faultOf(state, from.name, to.name);
+  const delay = delayText(fault?.delayMs ?? 0);
+  const [look, text, condition] =
+    fault === undefined
+      ? [carriesWrites(state, from, to) ? "used" : "idle", "→", "connected"]
+      : fault.cut
+        ? ["cut", "✕", "cut"]
+        : ["slow", delay, `delayed by ${delay}`];
+  const label = `From ${from.name} to ${to.name}: ${condition}`;
+  return (
+    <button
+      type="button"
+      class={`faults-link faults-link-${look}`}
+      title={label}
+      aria-label={label}
+      onClick={() => toggle(from.name, to.name)}
+    >
+      {text}
+    </button>
+  );
+}
+
+function hintOf({ partitioned, leader }: LabState, key: string): string {
+  if (!partitioned) {
+    return (
+      "The leader's row carries the writes, and its column the acknowledgments. The other links " +
+      "matter only during an election."
+    );
+  }
+  const writes = leader && `${leader.name} sends the writes of ${key} to the other replicas. `;
+  return `${writes ?? ""}A worker that can't reach the controller for a while is replaced.`;
+}

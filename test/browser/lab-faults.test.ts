@@ -1,0 +1,103 @@
+/** The Lab view of `kvnode cluster` in a real browser, injecting faults into real nodes. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import type { Page } from "playwright-core";
+import { hasBrowser } from "../support/browser.ts";
+import { call } from "../support/call.ts";
+import {
+  answerDialog,
+  consoleOpener,
+  expectAccessible,
+  pressByKeyboard,
+} from "../support/console.ts";
+import { type LabCluster, startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
+
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const box = (page: Page, name: string) =>
+  page.getByRole("listitem").filter({ has: page.getByTitle(name, { exact: true }) });
+
+async function write(page: Page, value: string): Promise<void> {
+  await page.getByLabel("Value").fill(value);
+  await page.keyboard.press("Enter");
+}
+
+describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
+  const open = consoleOpener();
+  let lab: LabCluster;
+
+  beforeAll(async () => {
+    lab = await startLabCluster();
+  });
+
+  afterAll(() => lab.stop());
+
+  test("cuts and delays links, and marks the node with a stale value", async () => {
+    const page = await open(lab.url);
+    const follower = box(page, "follower1");
+    await page.getByLabel("Key", { exact: true }).fill("<i>key</i>");
+    await write(page, "<b>first</b>");
+    await follower.getByText('"<b>first</b>"').waitFor();
+    await pressByKeyboard(page, button(page, "From leader to follower1: connected"));
+    await page.getByText("cut to F1").waitFor();
+    await write(page, "second");
+    await follower.getByText("stale", { exact: true }).waitFor();
+    await follower.getByText('"<b>first</b>"').waitFor();
+    await expectAccessible(page);
+    await button(page, "From leader to follower1: cut").click();
+    await follower.getByText('"second"').waitFor();
+
+    await page.getByLabel("A click").selectOption("adds 50 ms");
+    await page.getByLabel("both ways").check();
+    await button(page, "From follower1 to follower2: connected").click();
+    await button(page, "From follower2 to follower1: delayed by 50 ms").waitFor();
+    await page.getByText("2 links cut or delayed.").waitFor();
+    await button(page, "Repair all").click();
+    await page.getByText("Healthy.").waitFor();
+  });
+
+  test("asks only before a risky quorum, and only a sweep is temporary", async () => {
+    const page = await open(`${lab.url}/#/lab?part=quorum`);
+    const config = async () => (await call("GET", `${lab.url}/via/leader/config`)).body;
+    await button(page, "no delay").click();
+    await page.getByText("Simulated network: no delay").waitFor();
+    await button(page, "0").click();
+    await answerDialog(page, "Cancel");
+    await button(page, "Try every quorum").click();
+    await page.getByRole("row", { name: "2 no delay 40" }).waitFor();
+    await button(page, "Clear").waitFor();
+    expect(await page.locator("tbody th").allTextContents()).toEqual(["1", "2"]);
+    expect(await config()).toEqual({ writeQuorum: 1, minDelay: "0ms", maxDelay: "0ms" });
+  });
+
+  test("freezes, stops, kills, promotes and starts nodes", async () => {
+    const page = await open(lab.url);
+    for (const name of ["Freeze", "Unfreeze", "Stop", "Start"]) {
+      const control = button(page, `${name} follower2`).and(page.locator(":not([aria-disabled])"));
+      await pressByKeyboard(page, control);
+    }
+    await page.getByText("Healthy.").waitFor();
+    await box(page, "follower2").getByText("follower", { exact: true }).waitFor();
+    await button(page, "Kill leader").click();
+    await page.getByText("There is no leader.").waitFor();
+    await box(page, "leader").getByText("stopped").waitFor();
+    await button(page, "Promote follower1").click();
+    await box(page, "follower1").getByText("leader", { exact: true }).waitFor();
+    await button(page, "Repair all").click();
+    await box(page, "leader").getByText("follower", { exact: true }).waitFor();
+  });
+
+  test("shows a key's replicas in a partitioned cluster, and that its quorum is fixed", async () => {
+    const partitioned = await startPartitionedLab();
+    try {
+      const page = await open(partitioned.url);
+      await page.getByLabel("Send to").selectOption({ index: 1 });
+      await write(page, "spread");
+      await page.getByText('"spread"').nth(2).waitFor();
+      await page.getByText("no replica here").waitFor();
+      await page.getByText("this key's primary").waitFor();
+      await page.getByRole("link", { name: "Quorum and delay" }).click();
+      await page.getByText("A write waits for 2 replicas, including the primary.").waitFor();
+    } finally {
+      await partitioned.stop();
+    }
+  });
+});

@@ -1,0 +1,139 @@
+/** The Lab view of a group in real use: it asks first, and its changes are temporary. */
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import type { Page } from "playwright-core";
+import { hasBrowser } from "../support/browser.ts";
+import {
+  answerDialog,
+  cardOf,
+  consoleOpener,
+  expectAccessible,
+  pressByKeyboard,
+} from "../support/console.ts";
+import { Credentials, type Holder } from "../support/credentials.ts";
+import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const makeDirectory = temporaryDirectories();
+const USUAL = { writeQuorum: 1, minDelay: "0ms", maxDelay: "0ms" };
+
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+
+/** Presses a button, checks the question that follows, and answers it. */
+async function confirm(page: Page, name: string, question: string, answer: string) {
+  await pressByKeyboard(page, button(page, name).and(page.locator(":not([aria-disabled])")));
+  expect(await page.getByRole("dialog").innerText()).toContain(question);
+  await answerDialog(page, answer);
+}
+
+describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
+  const openUrl = consoleOpener();
+  let nodes: GuardedNodes;
+  let group: Awaited<ReturnType<GuardedNodes["group"]>>;
+
+  const open = (index: 0 | 1, holder: Holder = "admin") =>
+    openUrl(`${group[index].url}/#/lab`, { extraHTTPHeaders: nodes.credentials.as(holder) });
+  const patch = (body: object, index: 0 | 1 = 0) =>
+    nodes.ask(group[index], "PATCH /config", { as: "admin", body });
+  const config = async () => (await nodes.ask(group[0], "GET /config", { as: "read" })).body;
+  const untilUsual = () =>
+    waitUntil(async () => Bun.deepEquals(await config(), USUAL), { what: "the usual settings" });
+
+  beforeAll(async () => {
+    nodes = new GuardedNodes(new Credentials(makeDirectory()));
+    group = await nodes.group({ ...nodes.credentials.access, MIN_DELAY: "0ms", MAX_DELAY: "0ms" });
+    await untilLogged(group[0], "upgrade.complete");
+  });
+
+  afterEach(() => patch(USUAL));
+
+  afterAll(() => nodes[Symbol.asyncDispose]());
+
+  test("warns about quorum 0, and restores or keeps a change on request", async () => {
+    const page = await open(1);
+    await confirm(page, "0", "can lose writes", "Cancel");
+    await confirm(page, "Try every quorum", "every node must confirm", "Cancel");
+    expect(await config()).toEqual(USUAL);
+    await confirm(page, "0", "undone when you close this page", "Set it to 0");
+    await page.getByText("returns to a write quorum of 1 when you close this page").waitFor();
+    await page.getByText("an acknowledged write may exist only on the leader").waitFor();
+    await confirm(page, "Restore now", "return to a write quorum of 1", "Restore them");
+    await button(page, "Keep").waitFor({ state: "detached" });
+    await untilUsual();
+    await confirm(page, "2", "will wait for 2 followers", "Set it to 2");
+    await confirm(page, "Keep", "keep a write quorum of 2", "Keep them");
+    await button(page, "Keep").waitFor({ state: "detached" });
+    expect(await config()).toEqual({ ...USUAL, writeQuorum: 2 });
+  });
+
+  test("measures and traces writes under a custom delay, which it renews", async () => {
+    const page = await open(1);
+    await confirm(page, "Write 40 times", "overwrites the key lab/latency", "Write");
+    await page.getByRole("row", { name: "1 no delay 40" }).waitFor();
+    await page.clock.install();
+    await page.getByText("Custom delay").click();
+    await page.getByLabel("From").fill("soon");
+    await page.getByLabel("To", { exact: true }).fill("40");
+    await confirm(page, "Set", "all clients", "Change the delay");
+    await page.getByText('minDelay must be a duration such as "0.1ms"').waitFor();
+    await page.getByLabel("From").fill("10ms");
+    await confirm(page, "Set", "a delay of 10ms–40ms", "Change the delay");
+    await page.getByText("Simulated network: 10ms–40ms").waitFor();
+
+    const trace = cardOf(page, "Write trace");
+    await confirm(page, "Write once", "overwrites the key lab/write", "Write");
+    await trace.getByText("the 1st fastest of 2 delays of 10ms–40ms averages 20 ms").waitFor();
+    await trace.getByText("completed the quorum").waitFor();
+    const isTraced = async () => {
+      await nodes.ask(group[0], "PUT /kv/<b>other", { as: "write", body: { value: 1 } });
+      return trace.getByText("Key <b>other").isVisible();
+    };
+    await waitUntil(isTraced, { what: "another client's write to be traced" });
+    const renewal = page.waitForRequest((sent) => sent.postData() === '{"revertAfter":"30s"}');
+    await page.clock.fastForward(8_000);
+    await renewal;
+    await expectAccessible(page);
+  });
+
+  /** Starts a sweep, and holds it at its last quorum. */
+  async function stuckInSweep(): Promise<Page> {
+    const page = await open(0);
+    const stuck = Promise.withResolvers<void>();
+    await page.route("**/via/leader/kv/**", async (route) => {
+      if ((await config()).writeQuorum === 2) stuck.resolve();
+      else await route.fulfill({ json: {} });
+    });
+    await confirm(page, "Try every quorum", "from 1 to 2", "Try every quorum");
+    await stuck.promise;
+    return page;
+  }
+
+  test("restores the quorum when the page is closed during a sweep", async () => {
+    const page = await stuckInSweep();
+    await page.close();
+    await untilUsual();
+  });
+
+  test("leaves that to the leader if the page has no chance to", async () => {
+    const page = await stuckInSweep();
+    await page.evaluate("void (window.fetch = () => new Promise(() => {}))");
+    await page.close();
+    // A renewal only moves the deadline, so it can stand in for the wait. A follower forwards it.
+    const { body } = await patch({ revertAfter: "1ms" }, 1);
+    expect(body).toMatchObject({ writeQuorum: 2, revert: { writeQuorum: 1 } });
+    await untilUsual();
+    await untilLogged(group[0], '"cause":"timeout"');
+    expect(logged(group[0], "config.reverted").at(-1)).toMatchObject({ writeQuorum: 1 });
+  });
+
+  test("says what a token may not do, and that faults need kvnode cluster", async () => {
+    const page = await open(1, "read");
+    await page.getByText("This needs a token with the role admin").waitFor();
+    for (const name of ["0", "no delay", "Write 40 times", "Try every quorum", "Write once"]) {
+      expect(await button(page, name).isDisabled()).toBe(true);
+    }
+    await page.getByRole("link", { name: "Faults" }).click();
+    await page.getByText("they need the local cluster that kvnode cluster starts").waitFor();
+    await (await open(1, "app")).getByText("This needs a token without a prefix").waitFor();
+  });
+});
