@@ -10,6 +10,7 @@ import {
   pressByKeyboard,
 } from "../support/console.ts";
 import { type LabCluster, startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
+import { waitUntil } from "../support/wait-until.ts";
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const box = (page: Page, name: string) =>
@@ -74,8 +75,8 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
       const control = button(page, `${name} follower2`).and(page.locator(":not([aria-disabled])"));
       await pressByKeyboard(page, control);
     }
-    await page.getByText("Healthy.").waitFor();
-    await box(page, "follower2").getByText("follower", { exact: true }).waitFor();
+    const hasRejoined = async () => (await lab.see()).follower2?.status?.synced === true;
+    await waitUntil(hasRejoined, { what: "follower2 to be able to vote" });
     await button(page, "Kill leader").click();
     await page.getByText("There is no leader.").waitFor();
     await box(page, "leader").getByText("stopped").waitFor();
@@ -85,7 +86,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await box(page, "leader").getByText("follower", { exact: true }).waitFor();
   });
 
-  test("shows a key's replicas in a partitioned cluster, and that its quorum is fixed", async () => {
+  test("shows a key's replicas and the fixed quorum of a partitioned cluster", async () => {
     const partitioned = await startPartitionedLab();
     try {
       const page = await open(partitioned.url);

@@ -95,16 +95,17 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     await expectAccessible(page);
   });
 
-  /** Starts a sweep, and holds it at its last quorum. */
+  /** Starts a sweep, and holds it at the first write with its last quorum. */
   async function stuckInSweep(): Promise<Page> {
     const page = await open(0);
-    const stuck = Promise.withResolvers<void>();
-    await page.route("**/via/leader/kv/**", async (route) => {
-      if ((await config()).writeQuorum === 2) stuck.resolve();
-      else await route.fulfill({ json: {} });
-    });
+    await page.evaluate(`{
+      const send = fetch;
+      let writes = 0;
+      window.fetch = (url, init) =>
+        init.method === "PUT" && ++writes > 40 ? new Promise(() => {}) : send(url, init);
+    } undefined`);
     await confirm(page, "Try every quorum", "from 1 to 2", "Try every quorum");
-    await stuck.promise;
+    await page.getByText("Temporary: a write quorum of 2.").waitFor();
     return page;
   }
 

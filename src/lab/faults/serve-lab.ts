@@ -42,8 +42,8 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   const { above, page, keepsData, guarded } = options;
   if (guarded) {
     printNote(
-      "kvnode cluster: faults and lessons are disabled, because they would bypass TLS, tokens and " +
-        "the peer secret. Start without them to enable them.",
+      "kvnode cluster: faults and lessons are disabled, because they would bypass TLS, " +
+        "tokens and the peer secret. Start without them to enable them.",
     );
     return { url: undefined, stop: async () => {} };
   }

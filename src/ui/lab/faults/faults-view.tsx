@@ -74,8 +74,8 @@ export function FaultsView({ parameters }: { readonly parameters: RouteParameter
         {overview && <Banner finding={headlineOf(overview.headline, state)} />}
         <Picture nodes={nodes} links={wiresOf(state, { isWriting })} boxHeight={BOX_HEIGHT} />
         <p class="hint">
-          <b>Stop</b> shuts a node down gracefully, and <b>Kill</b> ends it at once. <b>Freeze</b>{" "}
-          suspends it with its connections open.
+          Stop shuts a node down gracefully, and Kill ends it at once. Freeze suspends it with its
+          connections open.
         </p>
         <Answer note={note} />
       </Card>

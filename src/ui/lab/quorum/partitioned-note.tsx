@@ -12,8 +12,8 @@ export function PartitionedNote({ writeQuorum }: { readonly writeQuorum: number 
       </p>
       <p>
         Each worker has its own simulated delay, which <code>PATCH /config</code> sets there. The
-        latency chart and the write trace need a single leader: start <code>kvnode cluster</code>{" "}
-        without <code>--partitioned</code>.
+        latency chart and the write trace need a single leader, as in a local cluster that is
+        started without <code>--partitioned</code>.
       </p>
     </Card>
   );
