@@ -3,7 +3,7 @@
 
 debian_packages=(
   curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl prometheus
-  prometheus-redis-exporter python3-redis redis-server systemd zip zstd
+  prometheus-redis-exporter python3-redis redis-server systemd zip zsh zstd
 )
 # Ubuntu's chromium package is a snap, and hosted runners already have Chrome.
 command -v google-chrome >/dev/null || debian_packages+=(chromium)

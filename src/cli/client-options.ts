@@ -73,7 +73,7 @@ export function clientOfOneNode(options: ClientOptions, purpose: string): NodeCl
   );
 }
 
-/** The --node option. It may be repeated, and then replaces KVNODE_URL like a single one. */
+/** The --node option. If it is repeated, the last one wins, so a script can override its own. */
 export function nodeOption(defaultNode?: string): Option {
   // Treat an empty value as unset: Compose files and scripts pass unset variables on that way.
   if (process.env.KVNODE_URL?.trim() === "") delete process.env.KVNODE_URL;
@@ -81,11 +81,7 @@ export function nodeOption(defaultNode?: string): Option {
   return new Option("--node <url>", "the node to connect to, or several, separated by commas")
     .env("KVNODE_URL")
     .default(byDefault, JSON.stringify(defaultNode))
-    .argParser((typed: string, earlier: readonly string[] = []) => {
-      return [
-        ...new Set([...(earlier === byDefault ? [] : earlier), ...asOption(parseNodes)(typed)]),
-      ];
-    });
+    .argParser((typed: string) => [...new Set(asOption(parseNodes)(typed))]);
 }
 
 /** The --timeout option, which applies to each request. */

@@ -47,20 +47,20 @@ test("commands skip a dead and a frozen node without waiting for the timeout", a
   expect(await (await fetch(`${node.url}/kv/city`)).json()).toMatchObject({ value: "Oslo" });
 });
 
-test("every --node option takes a list, may be repeated, and replaces its default", () => {
+test("every --node option takes a list, and the last one wins", () => {
   const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
   const commands = all(commandLine()).filter(({ options }) => {
     return options.some(({ long }) => long === "--node");
   });
   expect(commands.length).toBeGreaterThan(20);
   for (const command of commands) {
-    command.parseOptions(["--node", "a:1,b:2", "--node", "3", "--node", "a:1"]);
+    command.parseOptions(["--node", "c:9", "--node", "a:1,b:2,3,a:1"]);
     expect(command.opts().node).toEqual(["http://a:1", "http://b:2", "http://127.0.0.1:3"]);
   }
 });
 
 test("--node replaces KVNODE_URL, and an error names every node", async () => {
-  const args = ["put", "k", "v", "--node", DEAD, "--node", `${OTHER_DEAD},${FROZEN}`];
+  const args = ["put", "k", "v", "--node", `${DEAD},${OTHER_DEAD},${FROZEN}`];
   const env = { KVNODE_URL: node.url };
   const { code, stderr } = await runKvnode([...args, "--timeout", "500ms"], { env });
   expect(code).toBe(3);
