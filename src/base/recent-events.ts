@@ -47,6 +47,8 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "replication.paused": "The leader has stopped sending data to this node.",
   "group.founded": "The node created a new group.",
   "quorum.changed": "The write quorum changes from {from} to {to}.",
+  "config.reverted": "A temporary write quorum or delay has ended.",
+  "config.revert_delayed": "The write quorum can't return to {writeQuorum} yet.",
   "takeover.waits": "The node can't win the election yet.",
   "takeover.defers": "The node lets a better candidate go first.",
   "clock.advanced": "The group clock advanced by {downtimeMs} of downtime.",

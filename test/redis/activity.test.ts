@@ -189,15 +189,13 @@ test("GET /clients lists watches and blocking reads while they are open", async 
       { what: `${count} watches` },
     );
   await until(0);
-  const stop = new AbortController();
-  const headers = nodes.credentials.as("app");
-  await fetch(`${leader.url}/watch?prefix=app/`, { headers, signal: stop.signal });
+  const stream = await nodes.open(leader, "GET /watch?prefix=app/", { as: "app" });
   const read = nodes.ask(leader, "GET /kv/awaited?wait=1m", { as });
   expect(await until(2)).toMatchObject([
     { kind: "stream", prefix: "app/", tokenName: "app" },
     { kind: "read", prefix: "awaited", tokenName: "admin" },
   ]);
-  stop.abort();
+  await stream.body?.cancel();
   await nodes.ask(leader, "PUT /kv/awaited", { as, body: { value: 1 } });
   await read;
   await until(0);
