@@ -93,7 +93,11 @@ export function errorOfReply(reply: Reply): CommandError {
     error === "method_not_allowed" ||
     (error === "not_found" && key === undefined) ||
     (error === "invalid_request" && UNSUPPORTED_FIELD.test(String(message)));
-  if (!isOld) return refusal(reply);
+  return isOld ? olderNode() : refusal(reply);
+}
+
+/** The error for a request that the node's release does not know. */
+export function olderNode(): CommandError {
   return new CommandError(
     "The node runs an older kvnode that does not support this: upgrade it first.",
     EXIT.no,

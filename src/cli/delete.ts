@@ -1,8 +1,9 @@
-/** `kvnode delete`: removes one key. */
+/** `kvnode delete`: removes one key, or all keys with a prefix. */
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
-import { addClientOptions, type ClientOptions } from "./client-options.ts";
+import { addClientOptions } from "./client-options.ts";
+import { type DeletePrefixOptions, deletePrefix } from "./delete-prefix.ts";
 import { type NodeRequest, pathOfKey, type Reply } from "./node-client.ts";
 import { printLine, showKey } from "./output.ts";
 import {
@@ -13,23 +14,44 @@ import {
   type WriteOptions,
 } from "./write-options.ts";
 
-interface DeleteOptions extends ClientOptions, WriteOptions {}
+interface DeleteOptions extends DeletePrefixOptions, WriteOptions {}
 
 /** Registers the command. */
 export function addDelete(program: Command): void {
   const command = program
     .command("delete")
-    .summary("remove a key")
-    .description("Removes a key and waits until the write quorum has confirmed it.")
-    .argument("<key>", "the key (put -- before a key that starts with -)")
+    .summary("remove a key, or all keys with a prefix")
+    .description(
+      "Removes a key and waits until the write quorum has confirmed it. With --prefix or " +
+        "--all, it asks first, and then removes the keys in batches, not atomically.",
+    )
+    .argument("[key]", "the key (put -- before a key that starts with -)")
     .addOption(ifVersionOption())
     .addOption(idempotencyKeyOption())
-    .action(remove);
+    .option("--prefix <text>", "remove all keys with this prefix")
+    .option("--all", "remove all keys")
+    .option("--yes", "with --prefix or --all: do not ask")
+    .option("--dry-run", "with --prefix or --all: only count the keys")
+    .action(run);
   addClientOptions(command, [
     "kvnode delete greeting",
     "kvnode delete greeting --if-version 1.42",
     "kvnode delete greeting --json",
+    "kvnode delete --prefix session/ --dry-run",
   ]);
+}
+
+function run(key: string | undefined, options: DeleteOptions): Promise<void> {
+  const isPrefix = options.prefix !== undefined || options.all === true;
+  const wrong = (message: string) => new CommandError(message, EXIT.usage);
+  if (key === undefined) {
+    if (!isPrefix) throw wrong("The key is missing: specify a key, or --prefix.");
+    if (!hasWriteOptions(options)) return deletePrefix(options);
+    throw wrong("--if-version and --idempotency-key apply to one key: omit them for a prefix.");
+  }
+  if (isPrefix) throw wrong("A key cannot be combined with --prefix or --all: use only one.");
+  if (options.dryRun) throw wrong("--dry-run needs --prefix: use kvnode get to check one key.");
+  return remove(key, options);
 }
 
 async function remove(key: string, options: DeleteOptions): Promise<void> {

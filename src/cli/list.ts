@@ -2,20 +2,25 @@
 import type { Command } from "commander";
 import { memberTexts } from "../base/json-text.ts";
 import { isPlainWord } from "../base/words.ts";
+import { inKeyOrder, pathWith } from "../client/prefixes.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
-import { type NodeClient, refusal, requestKeys } from "./node-client.ts";
-import { count, onClosedOutput, printLine, printNote } from "./output.ts";
+import { type NodeClient, requestKeys } from "./node-client.ts";
+import { count, onClosedOutput, printLine, printNote, showKey } from "./output.ts";
+import { delimiterOption, errorOfPrefixReply } from "./prefix-requests.ts";
 
 interface ListOptions extends ClientOptions {
   readonly prefix: string;
   readonly after?: string;
   readonly limit: number;
   readonly all?: boolean;
+  readonly delimiter?: readonly string[];
+  readonly keysOnly?: boolean;
 }
 
 interface Page {
   readonly items: readonly ShownEntry[];
+  readonly prefixes: readonly string[];
   /** The JSON text of the items without the enclosing brackets. It preserves values as written. */
   readonly itemsText: string;
   readonly next: string | null;
@@ -34,10 +39,13 @@ export function addList(program: Command): void {
     .option("--after <key>", "start after this key (for the next page)")
     .option("--limit <count>", "the number of keys per page", parseCount(1, 1000), 100)
     .option("--all", "list all pages")
+    .addOption(delimiterOption("list the prefixes that end with this text instead of their keys"))
+    .option("--keys-only", "print only the keys, one per line")
     .action(list);
   addClientOptions(command, [
     "kvnode list",
     "kvnode list --prefix user/ --limit 20",
+    "kvnode list --delimiter / --keys-only",
     "kvnode list --all --json",
   ]);
 }
@@ -51,16 +59,23 @@ async function list(options: ListOptions): Promise<void> {
     pages.push(page);
     after = page.next;
   } while (options.all && after !== null);
+  const prefixes = pages.flatMap((page) => page.prefixes);
   if (options.json) {
     onClosedOutput("fail");
     const texts = pages.map(({ itemsText }) => itemsText).filter((text) => text !== "");
-    return printLine(`{"items":[${texts.join(",")}],"next":${JSON.stringify(after)}}`);
+    const groups = options.delimiter ? `,"prefixes":${JSON.stringify(prefixes)}` : "";
+    return printLine(`{"items":[${texts.join(",")}]${groups},"next":${JSON.stringify(after)}}`);
   }
   const items = pages.flatMap((page) => page.items);
-  printEntries(items);
+  const rows = inKeyOrder(items, prefixes).map((row) =>
+    "prefix" in row ? { key: row.prefix, version: "(prefix)" } : row,
+  );
+  if (!options.keysOnly) printEntries(rows);
+  else if (rows.length > 0) printLine(rows.map(({ key }) => showKey(key)).join("\n"));
+  const groups = options.delimiter ? `, ${count(prefixes.length, "prefix", "prefixes")}` : "";
   const more =
     after === null ? "" : `; more: ${isPlainWord(after) ? `--after ${after} or ` : ""}--all`;
-  printNote(`${count(items.length, "key")}${more}`);
+  printNote(`${count(items.length, "key")}${groups}${more}`);
 }
 
 async function readPage(
@@ -68,12 +83,12 @@ async function readPage(
   options: ListOptions,
   after: string | null,
 ): Promise<Page> {
-  const query = new URLSearchParams({ limit: String(options.limit) });
-  if (options.prefix !== "") query.set("prefix", options.prefix);
-  if (after !== null) query.set("after", after);
-  const reply = await requestKeys(client, { path: `/kv?${query}` });
-  if (!reply.ok) throw refusal(reply);
-  const { items, next } = reply.body as { items: readonly ShownEntry[]; next: string | null };
+  const { limit, prefix, delimiter, keysOnly } = options;
+  const values = keysOnly ? false : undefined;
+  const path = pathWith("/kv", { limit, prefix: prefix || null, after, delimiter, values });
+  const reply = await requestKeys(client, { path });
+  if (!reply.ok) throw errorOfPrefixReply(path, reply);
+  const { items, prefixes = [], next } = reply.body as unknown as Page;
   const itemsText = memberTexts(reply.text).get("items") ?? "[]";
-  return { items, next, itemsText: itemsText.slice(1, -1).trim() };
+  return { items, prefixes, next, itemsText: itemsText.slice(1, -1).trim() };
 }

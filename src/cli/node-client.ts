@@ -1,6 +1,8 @@
 /** Sends HTTP requests to one node, and converts failures to messages and exit codes. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { within } from "../client/event-stream.ts";
 import { parseObject } from "../client/exchange.ts";
+import { type LastLine, readProgress } from "../client/progress.ts";
 import { transport } from "./access/transport.ts";
 import {
   DeniedError,
@@ -29,6 +31,8 @@ export interface NodeRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** Aborts the request. */
   readonly signal?: AbortSignal | undefined;
+  /** Set for a request that reports progress. The timeout then applies to each report. */
+  readonly onProgress?: (deleted: number) => void;
 }
 
 /** Error codes of a failed connection attempt, which mean that nothing was sent. */
@@ -72,6 +76,7 @@ export class NodeClient {
 
   /** Throws CommandError if there is no response, or if it is not a JSON object. */
   async request(request: NodeRequest): Promise<Reply> {
+    if (request.onProgress !== undefined) return this.#requestLong(request);
     const { signal } = request;
     const timeout = AbortSignal.timeout(this.timeoutMs);
     const ended = signal === undefined ? timeout : AbortSignal.any([timeout, signal]);
@@ -79,6 +84,17 @@ export class NodeClient {
       return await this.#replyOf(await this.#send(request, ended));
     } catch (error) {
       throw this.#explain(error, isWrite(request));
+    }
+  }
+
+  async #requestLong(request: NodeRequest): Promise<Reply> {
+    const options = { silenceMs: this.timeoutMs, onProgress: request.onProgress };
+    const late = new AbortController();
+    try {
+      const response = await within(this.timeoutMs, this.#send(request, late.signal), late);
+      return this.#parse(await readProgress(response, options, late));
+    } catch (error) {
+      throw this.#explain(late.signal.aborted ? { name: "TimeoutError" } : error, true);
     }
   }
 
@@ -116,7 +132,10 @@ export class NodeClient {
 
   async #replyOf(response: Response): Promise<Reply> {
     const { status, ok } = response;
-    const text = await response.text();
+    return this.#parse({ status, ok, text: await response.text() });
+  }
+
+  #parse({ status, ok, text }: LastLine): Reply {
     // A 304 Not Modified response has no body.
     const body = status === 304 ? {} : parseObject(text);
     if (body !== undefined) return { status, ok, text, body };

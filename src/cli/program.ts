@@ -38,6 +38,7 @@ import { addSettle } from "./settle.ts";
 import { addSlowlog } from "./slowlog.ts";
 import { addStatus } from "./status.ts";
 import { addToken } from "./token.ts";
+import { addUsage } from "./usage.ts";
 import { addWatch } from "./watch.ts";
 
 /** The commands' dependencies on the rest of the program. */
@@ -79,6 +80,7 @@ export function createProgram(parts: ProgramParts): Command {
   addBatch(program);
   addSettle(program);
   addList(program);
+  addUsage(program);
   addWatch(program);
   addLock(program);
   addBackup(program);

@@ -6,23 +6,30 @@ import type { Answer, Call } from "./exchange.ts";
 import { bodyOf } from "./json.ts";
 import { type Lock, type LockOptions, takeLock } from "./lock.ts";
 import { Nodes } from "./nodes.ts";
+import { inKeyOrder, pathWith } from "./prefixes.ts";
 import { Requests } from "./requests.ts";
-import { type Duration, msOf } from "./time.ts";
+import { type Duration, msOf, TIMER_MS_MAX } from "./time.ts";
 import type {
   AddOptions,
   Batch,
   BatchAnswer,
+  BrowseOptions,
   ChangeOptions,
+  CommonPrefix,
   Credentials,
   Deleted,
+  DeletePrefixOptions,
   Entry,
   GetOptions,
+  KeyInfo,
   KeyOptions,
   ListOptions,
   Operation,
   PutOptions,
   Result,
   Settled,
+  Usage,
+  UsageOptions,
   WatchEvent,
   WatchOptions,
   Written,
@@ -33,6 +40,12 @@ import { watchKeys } from "./watch.ts";
 export interface ConnectOptions extends Credentials {
   /** The time limit for each call, including retries. Default: 10s. */
   readonly timeout?: Duration;
+}
+
+/** A listing of every key with its value. */
+interface Whole {
+  readonly delimiter?: never;
+  readonly values?: true;
 }
 
 /** A client of a kvnode group or cluster. */
@@ -120,17 +133,55 @@ export class Client {
   }
 
   /** Yields all keys in order, from the responding node's replica. Pages are fetched on demand. */
-  async *list<Value = unknown>(options: ListOptions = {}): AsyncGenerator<Entry<Value>, void> {
-    const { prefix = "", pageSize = 100 } = options;
+  list<Value = unknown>(options?: ListOptions & Whole): AsyncGenerator<Entry<Value>, void>;
+  list(options: ListOptions & { values: false; delimiter?: never }): AsyncGenerator<KeyInfo, void>;
+  list(options: BrowseOptions & { values: false }): AsyncGenerator<KeyInfo | CommonPrefix, void>;
+  list<Value = unknown>(
+    options: BrowseOptions & { values?: true },
+  ): AsyncGenerator<Entry<Value> | CommonPrefix, void>;
+  list(options: BrowseOptions): AsyncGenerator<Entry | KeyInfo | CommonPrefix, void>;
+  async *list(options: BrowseOptions = {}): AsyncGenerator<Entry | KeyInfo | CommonPrefix, void> {
+    const { prefix = "", pageSize: limit = 100, delimiter } = options;
+    const values = options.values === false ? false : undefined;
     let after = options.after ?? null;
     do {
-      const query = new URLSearchParams({ prefix, limit: String(pageSize) });
-      if (after !== null) query.set("after", after);
-      const path = `/kv?${query}`;
+      const path = pathWith("/kv", { prefix, limit, after, delimiter, values });
       const page = await this.#requests.send({ method: "GET", path, repeatable: true });
-      for (const item of page.items as Answer[]) yield entryOf<Value>(item);
+      const entries = (page.items as Answer[]).map((item) => entryOf(item));
+      yield* inKeyOrder(entries, page.prefixes as string[] | undefined);
       after = page.next as string | null;
     } while (after !== null);
+  }
+
+  /** Counts the keys and bytes with a prefix, in total and for the largest common prefixes. */
+  async usage({ prefix, delimiter, limit }: UsageOptions = {}): Promise<Usage> {
+    const path = pathWith("/usage", { prefix, delimiter, limit });
+    return (await this.#requests.send({
+      method: "GET",
+      path,
+      repeatable: true,
+    })) as unknown as Usage;
+  }
+
+  /**
+   * Deletes all keys with the prefix, in batches. It is not atomic: after an `indeterminate` error,
+   * some keys may remain. The timeout applies to each batch, not to the whole call.
+   */
+  async deletePrefix(
+    prefix: string,
+    { all, onProgress }: DeletePrefixOptions = {},
+  ): Promise<{ readonly deleted: number }> {
+    // A URL would replace a lone surrogate, and so name other keys.
+    if (typeof prefix !== "string" || /\p{Surrogate}/u.test(prefix)) {
+      throw invalid("The prefix must be a string of valid Unicode.");
+    }
+    const { deleted } = await this.#requests.send({
+      method: "DELETE",
+      path: pathWith("/kv", { prefix, all, progress: true }),
+      repeatable: false,
+      progress: { silenceMs: Math.min(this.#timeoutMs, TIMER_MS_MAX), onProgress },
+    });
+    return { deleted: deleted as number };
   }
 
   /**

@@ -1,6 +1,8 @@
 /** Sends one request to one node. A failure becomes an error that states the request's outcome. */
 import type { ErrorCode, Outcome } from "../base/errors.ts";
 import { causesOf, KvnodeError } from "./errors.ts";
+import { within } from "./event-stream.ts";
+import { type ProgressOptions, readProgress } from "./progress.ts";
 import { TIMER_MS_MAX } from "./time.ts";
 import { tlsErrorOf, withTlsHint } from "./tls-errors.ts";
 import type { Transport } from "./transport.ts";
@@ -20,6 +22,8 @@ export interface Call {
   readonly idempotencyKey?: string | undefined;
   /** Whether it is safe to send the request twice. */
   readonly repeatable: boolean;
+  /** Set for a request that may take any time, as long as the node reports progress. */
+  readonly progress?: ProgressOptions;
 }
 
 /** A node's JSON response. */
@@ -38,6 +42,7 @@ const UNCACHED = { cache: "no-store" } as const;
 
 /** Returns the response of a successful request, and throws KvnodeError otherwise. */
 export async function exchange(route: Route, call: Call, limitMs: number): Promise<Answer> {
+  if (call.progress !== undefined) return exchangeLong(route, call, call.progress);
   const { node } = route;
   // Node.js accepts only an integer timeout.
   const signal = AbortSignal.timeout(Math.min(Math.max(1, Math.ceil(limitMs)), TIMER_MS_MAX));
@@ -45,6 +50,24 @@ export async function exchange(route: Route, call: Call, limitMs: number): Promi
   const answer = await answerOf(response, node, call);
   if (response.ok && answer !== undefined) return answer;
   throw failureOf(response, node, call, answer);
+}
+
+async function exchangeLong(route: Route, call: Call, options: ProgressOptions): Promise<Answer> {
+  const { node } = route;
+  const connection = new AbortController();
+  try {
+    const sent = reach(route, call, connection.signal);
+    const response = await within(options.silenceMs, sent, connection);
+    const { ok, text } = await readProgress(response, options, connection);
+    const answer = parseObject(text);
+    if (ok && answer !== undefined) return answer;
+    throw failureOf(response, node, call, answer);
+  } catch (error) {
+    connection.abort();
+    if (error instanceof KvnodeError) throw error;
+    const message = `${node} stopped responding; repeat the delete to finish it.`;
+    throw new KvnodeError({ code: "unreachable", message, outcome: "indeterminate" });
+  }
 }
 
 /** Opens the event stream of `GET /watch`. Throws KvnodeError for any other response. */

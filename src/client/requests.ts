@@ -9,6 +9,7 @@
 import { isTransient, KvnodeError } from "./errors.ts";
 import { type Answer, type Call, exchange } from "./exchange.ts";
 import type { Nodes } from "./nodes.ts";
+import { isFromOlderNode } from "./prefixes.ts";
 import { Rounds } from "./rounds.ts";
 import type { Settled } from "./types.ts";
 
@@ -111,9 +112,11 @@ export class Requests {
     }
   }
 
-  /** Explains a 404 from a node of the first release, which has no batch endpoint. */
+  /** Explains the error of an older node that lacks the endpoint or a parameter. */
   async #explain(thrown: unknown, node: string, { path }: Call): Promise<KvnodeError> {
     if (!(thrown instanceof KvnodeError)) throw thrown;
+    const { code, message: text, details } = thrown;
+    if (isFromOlderNode(path, { ...details, error: code, message: text })) return tooOld(node);
     const isUnknownCall = thrown.code === "not_found" && thrown.details.key === undefined;
     if (!isUnknownCall || path.startsWith("/kv")) return thrown;
     const call = { method: "GET", path: "/status", repeatable: true } as const;
@@ -132,13 +135,17 @@ export class Requests {
         details: { leader },
       });
     }
-    return new KvnodeError({
-      code: "upgrade_first",
-      message: `${node} runs an older kvnode without conditions and batches; upgrade it.`,
-      outcome: "refused",
-      details: { nodes: [node] },
-    });
+    return path.startsWith("/usage") ? tooOld(node) : tooOld(node, "conditions and batches");
   }
+}
+
+function tooOld(node: string, lacking = "this request"): KvnodeError {
+  return new KvnodeError({
+    code: "upgrade_first",
+    message: `${node} runs an older kvnode without ${lacking}; upgrade it.`,
+    outcome: "refused",
+    details: { nodes: [node] },
+  });
 }
 
 /** Not `crypto.randomUUID`: browsers offer that only to pages from https or localhost. */

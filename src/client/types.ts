@@ -9,8 +9,11 @@ export type {
   Confirmed,
   Deleted,
   Entry,
+  KeyInfo,
+  PrefixUsage,
   Result,
   Settled,
+  Usage,
   Written,
 } from "../api/answers.ts";
 
@@ -101,6 +104,37 @@ export interface ListOptions {
   readonly after?: string;
   /** The most keys per request, from 1 to 1,000. Further pages are fetched automatically. */
   readonly pageSize?: number;
+}
+
+/** One or several texts that end a common prefix, such as `/`. */
+export type Delimiter = string | readonly string[];
+
+/** Options that change what a listing yields. */
+export interface BrowseOptions extends ListOptions {
+  /** Yields each common prefix once, instead of the keys that start with it. */
+  readonly delimiter?: Delimiter;
+  /** If false, each key has the size of its value instead of the value. */
+  readonly values?: boolean;
+}
+
+/** Stands for all keys that start with `prefix`, which ends with a delimiter. */
+export interface CommonPrefix {
+  readonly prefix: string;
+}
+
+export interface UsageOptions {
+  readonly prefix?: string;
+  /** Default: `/`. An empty one returns only the totals. */
+  readonly delimiter?: Delimiter;
+  /** The most prefixes to return, from 1 to 1,000. Default: 100. */
+  readonly limit?: number;
+}
+
+export interface DeletePrefixOptions {
+  /** Must be true if the prefix is empty, which deletes every key. */
+  readonly all?: boolean;
+  /** Called during a long delete with the number of keys deleted so far. */
+  readonly onProgress?: (deleted: number) => void;
 }
 
 export interface WatchOptions {

@@ -16,7 +16,7 @@ export const COMMAND_RULES: readonly CommandRule[] = [
     withPrefix: true,
     commands: ["serve", "cluster", "health", "token", "certificates", "completion"],
   },
-  { needs: "read", withPrefix: true, commands: ["get", "list", "watch", "export"] },
+  { needs: "read", withPrefix: true, commands: ["get", "list", "usage", "watch", "export"] },
   { needs: "read", withPrefix: false, commands: ["status", "check", "backup"] },
   {
     needs: "write",
