@@ -47,7 +47,7 @@ export interface UsageStep extends Grouping {
   readonly after: string | null;
 }
 
-/** The usage of a run of keys. The first and last prefix may have more keys on other pages. */
+/** The usage of a run of keys. Its prefixes are unordered, and may have keys on other pages. */
 export interface UsagePage extends Omit<Usage, "truncated"> {
   /** The partitions that it covers, which may be fewer than were asked for. */
   readonly partitions: readonly number[];

@@ -20,7 +20,8 @@ import { compareKeys } from "./key-order.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
-import { EntryStore } from "./store/entry-store.ts";
+import { EntryStore, type RunStart } from "./store/entry-store.ts";
+import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionIndex } from "./version-index.ts";
 import { WriteBuffer } from "./write-buffer.ts";
@@ -330,6 +331,12 @@ export class Replica {
         return;
       }
     }
+  }
+
+  /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */
+  run(start: RunStart, count: number, nowMs: number): KeyRun {
+    this.flush();
+    return this.#store.run(start, count, nowMs);
   }
 
   /**

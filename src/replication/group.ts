@@ -25,6 +25,7 @@ import {
   readEntry,
 } from "../entries/reading.ts";
 import type { KeyRange, Replica } from "../entries/replica.ts";
+import type { KeyRun } from "../entries/store/key-run.ts";
 import type { Version } from "../entries/version.ts";
 import { Acceptor } from "./election/acceptor.ts";
 import { Roles } from "./election/roles.ts";
@@ -188,6 +189,11 @@ export class Group implements Participant {
   /** Yields this replica's keys in order. Deleted and expired ones have no value. */
   walk(range: KeyRange): Iterable<ReadEntry> {
     return readAll(this.#state.shown.walk(range), this.#hiddenUpToMs);
+  }
+
+  /** The next `count` entries of a range, for adding up their sizes. */
+  run(range: KeyRange, count: number): KeyRun {
+    return this.replica.run(range, count, this.#hiddenUpToMs());
   }
 
   /** Yields this replica's live entries; see KvService.entries. */

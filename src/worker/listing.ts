@@ -14,7 +14,6 @@ import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
-import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage, type Walk } from "../routing/list-page.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";
@@ -43,15 +42,10 @@ export function listLed({ groups, clock }: Node, page: ListOptions): ListPage {
     const { leader } = group;
     if (leader !== undefined) {
       partitions.push({ partition, generation: generationOf(leader.epoch) });
-      walks.push(walkOf(group));
+      walks.push((range) => hideInjected(group.walk(range)));
     }
   }
   return { ...listPage(walks, page, clock), partitions };
-}
-
-/** Walks a replica without its injected entries. */
-export function walkOf(group: Group): Walk {
-  return (range) => hideInjected(group.walk(range));
 }
 
 function* hideInjected(entries: Iterable<ReadEntry>): Generator<ReadEntry> {

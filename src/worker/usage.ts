@@ -2,7 +2,7 @@
 import type { UsagePage, UsageStep } from "../api/prefixes.ts";
 import type { Node } from "../replication/node.ts";
 import { usagePage } from "../routing/prefixes/usage-page.ts";
-import { type ListingOptions, noPrimariesError, PAUSE_MS, walkOf } from "./listing.ts";
+import { type ListingOptions, noPrimariesError, PAUSE_MS } from "./listing.ts";
 
 export interface UsageReader extends Omit<ListingOptions, "here" | "partitions"> {
   readonly here: (step: UsageStep) => UsagePage;
@@ -10,13 +10,9 @@ export interface UsageReader extends Omit<ListingOptions, "here" | "partitions">
 
 /** Returns a page from those of the step's partitions that this worker leads. */
 export function usageOfLed({ groups, clock }: Node, step: UsageStep): UsagePage {
-  const led = step.partitions.flatMap((partition) => {
-    const group = groups.get(partition);
-    return group?.leader === undefined ? [] : [{ partition, walk: walkOf(group) }];
-  });
-  const partitions = led.map(({ partition }) => partition);
-  const walks = led.map(({ walk }) => walk);
-  return usagePage(walks, { ...step, partitions }, clock);
+  const partitions = step.partitions.filter((each) => groups.get(each)?.leader !== undefined);
+  const replicas = partitions.flatMap((each) => groups.get(each) ?? []);
+  return usagePage({ clock, replicas, countsManual: false }, { ...step, partitions });
 }
 
 /**

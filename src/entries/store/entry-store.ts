@@ -13,6 +13,7 @@ import { isInternal } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
+import { KeyRun } from "./key-run.ts";
 import { KeyTable } from "./key-table.ts";
 import { NO_RECORD, Places } from "./places.ts";
 import { Reclaimer } from "./reclaimer.ts";
@@ -36,6 +37,11 @@ const FREE_SHARE = 1 / 4;
 const FREE_MIN = 16;
 /** How many numbers or buckets one step handles, in well under a millisecond. */
 const COMPACTED_AT_ONCE = 128;
+
+export interface RunStart {
+  readonly prefix: string;
+  readonly after: string | null;
+}
 
 export class EntryStore {
   readonly #places = new Places();
@@ -247,6 +253,13 @@ export class EntryStore {
       renumbered(highest, to);
     }
     return true;
+  }
+
+  /** The first `count` records with the prefix. `after` must be null or one of its keys. */
+  run({ prefix, after }: RunStart, count: number, nowMs: number): KeyRun {
+    probe.set(after ?? prefix);
+    const numbers = this.#index.numbersFrom(probe, after !== null, count);
+    return new KeyRun(this.#records, { numbers, prefix, nowMs });
   }
 
   /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */

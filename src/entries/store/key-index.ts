@@ -114,6 +114,22 @@ export class KeyIndex {
     }
   }
 
+  /** The numbers of the first `count` records with keys ≥ the probe, or > if `isAfter` is set. */
+  numbersFrom(probe: KeyProbe, isAfter: boolean, count: number): Int32Array {
+    const numbers = new Int32Array(count);
+    let filled = 0;
+    let at = this.#blockOf(probe);
+    let block = this.#blocks[at];
+    let place = block && (isAfter ? this.#placeAfter(block, probe) : this.#placeIn(block, probe));
+    for (; block !== undefined && filled < count; block = this.#blocks[++at]) {
+      const taken = block.numbers.subarray(place, block.count).subarray(0, count - filled);
+      numbers.set(taken, filled);
+      filled += taken.length;
+      place = 0;
+    }
+    return numbers.subarray(0, filled);
+  }
+
   /** The last block whose first key is ≤ the probe, or block 0. */
   #blockOf(probe: KeyProbe): number {
     const blocks = this.#blocks;

@@ -29,6 +29,8 @@ import type { Segment, Segments } from "./segments.ts";
 
 const HEADER = 24;
 const CACHE_LINE = 64;
+/** Never read. It keeps the compiler from eliminating the prefetching reads. */
+const touched = new Int32Array(1);
 
 export class Records {
   readonly #places: Places;
@@ -85,6 +87,22 @@ export class Records {
     );
   }
 
+  /**
+   * Loads these records into the CPU cache. Neighbors in key order may be anywhere in memory, and
+   * these short loops let the CPU overlap their cache misses.
+   */
+  prefetch(numbers: Int32Array, from: number, to: number): void {
+    let sum = 0;
+    for (let at = from; at < to; at++) sum += this.#places.segment(numbers[at] as number);
+    for (let at = from; at < to; at++) {
+      const number = numbers[at] as number;
+      const { bytes } = this.#segments.at(this.#places.segment(number));
+      const offset = this.#places.offset(number);
+      sum += (bytes[offset] as number) + (bytes[offset + HEADER + this.keyBytes(number)] as number);
+    }
+    touched[0] = sum;
+  }
+
   /** Decodes the record. Pass `key` if it is known, to avoid decoding it. */
   entry(number: number, key = this.key(number)): Entry {
     const version = { epoch: this.epoch(number), sequence: this.sequence(number) };
@@ -125,6 +143,21 @@ export class Records {
       }
     }
     return true;
+  }
+
+  startsWith(number: number, { length, bytes }: KeyProbe): boolean {
+    const stored = this.#locate(number).bytes;
+    const start = this.#offset + HEADER;
+    let at = 0;
+    while (at < length && stored[start + at] === bytes[at]) at += 1;
+    return at === length && length <= this.#keyLength;
+  }
+
+  /** The bytes of the key and the value. */
+  dataBytes(number: number): number {
+    const { bytes, words } = this.#locate(number);
+    const end = this.#offset + (words[(this.#offset >> 2) + 1] as number);
+    return this.#keyLength + end - valueStartAt(bytes, this.#bodyStart);
   }
 
   /** Negative if the record's key sorts before the probe, 0 if equal, and positive otherwise. */

@@ -96,17 +96,16 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     if (options.requireLeader && group.cutOff) throw cutOffError();
     return group.watch(options);
   }
-  const walks = [group.walk.bind(group)];
   async function read(step: UsageStep) {
     topology.checkReadable();
-    return [usagePage(walks, step, clock)];
+    return [usagePage({ clock, replicas: [group], countsManual: true }, step)];
   }
   return {
     watch,
     usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
     list(options) {
       topology.checkReadable();
-      return listPage(walks, options, clock);
+      return listPage([group.walk.bind(group)], options, clock);
     },
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.

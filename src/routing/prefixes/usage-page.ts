@@ -1,47 +1,55 @@
-/** Adds up the next keys of some replicas, for one time slice. */
+/**
+ * Adds up the next keys of some replicas, for one time slice.
+ *
+ * The replicas are not merged. Each offers a run of its next keys, and all are counted up to the
+ * earliest end of a run, so that one key marks the position in all of them.
+ */
 import { commonPrefixOf, type UsagePage, type UsageStep } from "../../api/prefixes.ts";
 import { type SliceClock, TimeSlice } from "../../base/time-slice.ts";
-import { utf8Length } from "../../base/utf8.ts";
-import type { Walk } from "../list-page.ts";
-import { mergeOrdered } from "../ordered-merge.ts";
+import { compareKeys } from "../../entries/key-order.ts";
+import type { Sum } from "../../entries/store/key-run.ts";
+import type { Group } from "../../replication/group.ts";
 
 /** A page ends once it has this many prefixes, which bounds the memory of a scan. */
 export const PAGE_PREFIXES_MAX = 2_000;
-/** The clock is read after this many keys. A page has at least as many, unless it is the last. */
-const KEYS_PER_CHECK = 256;
+/** The length of all runs together, and the least for one, which has to pay for its seek. */
+const RUN_KEYS = { total: 2_048, min: 32 };
 
-/** `walks` are the replicas of `step.partitions`. */
-export function usagePage(walks: readonly Walk[], step: UsageStep, clock: SliceClock): UsagePage {
-  const range = { prefix: step.prefix, after: step.after, values: false };
-  const prefixes: { prefix: string; keys: number; bytes: number }[] = [];
-  let last: (typeof prefixes)[number] | undefined;
-  let keys = 0;
-  let bytes = 0;
-  let passed = 0;
-  let next: string | null = null;
-  let slice: TimeSlice | undefined;
-  for (const { key, value, valueBytes = 0 } of mergeOrdered(walks.map((walk) => walk(range)))) {
-    // Started here, because positioning thousands of replicas could use up the whole slice.
-    slice ??= new TimeSlice(clock);
-    if (value !== undefined) {
-      const size = utf8Length(key) + valueBytes;
-      keys += 1;
-      bytes += size;
-      if (last === undefined || !key.startsWith(last.prefix)) {
-        const prefix = commonPrefixOf(key, step);
-        last = prefix === undefined ? undefined : { prefix, keys: 0, bytes: 0 };
-        if (last !== undefined) prefixes.push(last);
-      }
-      if (last !== undefined) {
-        last.keys += 1;
-        last.bytes += size;
-      }
-    }
-    passed += 1;
-    if (prefixes.length === PAGE_PREFIXES_MAX || (passed % KEYS_PER_CHECK === 0 && slice.over)) {
-      next = key;
-      break;
-    }
+export interface UsageReplicas {
+  readonly clock: SliceClock;
+  /** The replicas of the step's partitions. */
+  readonly replicas: readonly Pick<Group, "run">[];
+  /** Whether entries that were inserted manually count. */
+  readonly countsManual: boolean;
+}
+
+export function usagePage(source: UsageReplicas, step: UsageStep): UsagePage {
+  const { clock, replicas, countsManual } = source;
+  const slice = new TimeSlice(clock);
+  const count = Math.max(RUN_KEYS.min, Math.floor(RUN_KEYS.total / (replicas.length || 1)));
+  const sums = new Map<string, Sum & { readonly prefix: string }>();
+  /** Starts with the keys that have no common prefix. */
+  const total: Sum = { keys: 0, bytes: 0 };
+  function sumOf(key: string): Sum {
+    const prefix = commonPrefixOf(key, step);
+    if (prefix === undefined) return total;
+    const known = sums.get(prefix);
+    if (known !== undefined) return known;
+    const sum = { prefix, keys: 0, bytes: 0 };
+    sums.set(prefix, sum);
+    return sum;
   }
-  return { keys, bytes, prefixes, next, partitions: step.partitions };
+  let { after } = step;
+  do {
+    const start = { prefix: step.prefix, after };
+    const runs = replicas.map((replica) => replica.run(start, count));
+    after = runs.flatMap((run) => run.keyAt(count - 1) ?? []).sort(compareKeys)[0] ?? null;
+    for (const run of runs) run.addTo({ countsManual, sumOf }, after);
+  } while (after !== null && sums.size < PAGE_PREFIXES_MAX && !slice.over);
+  const prefixes = [...sums.values()];
+  for (const { keys, bytes } of prefixes) {
+    total.keys += keys;
+    total.bytes += bytes;
+  }
+  return { ...total, prefixes, next: after, partitions: step.partitions };
 }
