@@ -156,7 +156,7 @@ export interface KvService {
   /**
    * Leader only (else `not_leader`). Deletes every key with the prefix that was acknowledged before
    * this call, in batches, and resolves to their number. If it fails after a batch, the error is
-   * indeterminate and has `deleted` in its details.
+   * `interrupted` and has `deleted` in its details.
    */
   deletePrefix(options: DeletePrefixOptions): Promise<number>;
   /** Leader only (else `not_leader`). One step of `deletePrefix`, which may run on another node. */

@@ -45,6 +45,7 @@ export const ERROR_STATUS = {
   leader_unreachable: 504,
   forward_lost: 504,
   worker_unreachable: 504,
+  interrupted: 504,
   internal: 500,
 } as const;
 

@@ -84,7 +84,7 @@ export function createApp(options: NodeAppOptions) {
       ? status(parts, statusData(service))
       : workerStatus(parts, partitioned),
     overview(directory.look),
-    via(createVia(directory, options.forwardTimeoutMs), "node"),
+    via(createVia(directory, options.forwardTimeoutMs, options.connections), "node"),
     config(parts),
     writeTrace(parts),
     promote(parts),

@@ -81,6 +81,26 @@ describe("a client", () => {
     expect(rest.map(({ key }) => key)).toEqual(keys.slice(22));
   });
 
+  test("browses, measures and deletes a prefix", async () => {
+    const keys = ["tree/a", "tree/b/1", "tree/b/2", "tree/\uffff", "tree/😀:1"];
+    await kv.batch({ do: keys.map((key) => ({ put: key, value: 1 })) });
+    const leader = connect(group.leader.url);
+    const listed = leader.list({ prefix: "tree/", delimiter: ["/", ":"], values: false });
+    expect(await Array.fromAsync(listed)).toMatchObject([
+      { key: "tree/a", bytes: 1 },
+      { prefix: "tree/b/" },
+      { key: "tree/\uffff" },
+      { prefix: "tree/😀:" },
+    ]);
+    expect(await leader.usage({ prefix: "tree/" })).toMatchObject({
+      keys: 5,
+      prefixes: [{ prefix: "tree/b/", keys: 2, bytes: 18 }],
+    });
+    expect((await errorOf(kv.deletePrefix(""))).code).toBe("invalid_request");
+    const follower = connect(group.followers.map(({ url }) => url));
+    expect(await follower.deletePrefix("tree/")).toEqual({ deleted: 5 });
+  });
+
   test("settles a request, and a void request is never applied", async () => {
     await kv.put("doubt", 1, { idempotencyKey: "one" });
     expect(await kv.settle("one", "doubt", { age: "5s" })).toMatchObject({ outcome: "applied" });

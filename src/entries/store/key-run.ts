@@ -55,7 +55,10 @@ export class KeyRun {
   addTo({ countsManual, sumOf }: Tally, last: string | null): void {
     const records = this.#records;
     probe.set(last ?? "");
-    const numbers = takeWhile(this.#numbers, (n) => last === null || records.compareKey(n, probe) <= 0);
+    const numbers = takeWhile(
+      this.#numbers,
+      (n) => last === null || records.compareKey(n, probe) <= 0,
+    );
     let sum: ReturnType<Tally["sumOf"]> | undefined;
     for (let at = 0; at < numbers.length; at++) {
       if (at % PREFETCHED === 0) {

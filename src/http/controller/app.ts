@@ -40,7 +40,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
     status(parts),
     drain(parts),
     overview(directory.look),
-    via(createVia(directory, options.forwardTimeoutMs), "worker"),
+    via(createVia(directory, options.forwardTimeoutMs, options.connections), "worker"),
     controllerMetricsRoute(parts),
   ];
   return composeApp({

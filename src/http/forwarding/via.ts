@@ -6,6 +6,7 @@ import { Elysia } from "elysia";
 import { refusal } from "../../base/errors.ts";
 import { INDETERMINATE, UNAVAILABLE } from "../openapi/kv-docs.ts";
 import { ANY_OBJECT, describeRoute } from "../openapi/openapi.ts";
+import type { Connections } from "../server/connections.ts";
 import { createProxy, type Target } from "./proxy.ts";
 
 const PREFIX = "/via/";
@@ -37,7 +38,11 @@ export interface ViaTargets {
 }
 
 /** Bodies are streamed in both directions. A request for this node itself is redirected. */
-export function createVia({ find, morePaths }: ViaTargets, forwardTimeoutMs: number): SendVia {
+export function createVia(
+  { find, morePaths }: ViaTargets,
+  forwardTimeoutMs: number,
+  connections?: Connections,
+): SendVia {
   const proxy = createProxy(forwardTimeoutMs);
   const patientProxy = createProxy(LONG_MS, { bodyMsMax: null });
   return async (request, name, path) => {
@@ -53,7 +58,9 @@ export function createVia({ find, morePaths }: ViaTargets, forwardTimeoutMs: num
     }
     const { target, prefix = "" } = destination;
     const isListing = request.method === "GET" && path.startsWith("kv?");
-    return (LONG.test(path) && !isListing ? patientProxy : proxy)(request, target, prefix + path);
+    if (!LONG.test(path) || isListing) return proxy(request, target, prefix + path);
+    connections?.disableTimeout(request);
+    return patientProxy(request, target, prefix + path);
   };
 }
 

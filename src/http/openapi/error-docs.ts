@@ -184,6 +184,11 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     undefined,
     { worker: "w1", address: "http://worker1:8001" },
   ],
+  interrupted: [
+    "The delete stopped after at least 2,000 keys (leader_changed); repeat it to delete the rest.",
+    "indeterminate",
+    { deleted: 2000, cause: "leader_changed" },
+  ],
   controller_unavailable: [
     "The controllers are electing a leader; try again in a few seconds.",
     "refused",

@@ -118,7 +118,7 @@ export const DELETE_PREFIX_DOC = describeRoute({
   summary: "Delete all keys with a prefix",
   description:
     "Deletes every key that was acknowledged before the request, in batches. It is not atomic: " +
-    "an error after the first batch is indeterminate, and its field `deleted` counts the keys " +
+    "an error after the first batch is `interrupted`, and its field `deleted` counts the keys " +
     "that are known to be gone. It stops if the client disconnects. Send it where you send writes.",
   parameters: [
     { ...PREFIX, description: "Deletes the keys with this prefix.", example: "session:" },
@@ -137,7 +137,7 @@ export const DELETE_PREFIX_DOC = describeRoute({
       example: { deleted: 3 },
     },
   },
-  errors: DELETE_ERRORS,
+  errors: [...DELETE_ERRORS, "interrupted"],
 });
 
 const CURSOR = { type: "object", additionalProperties: true, nullable: true };

@@ -2,6 +2,7 @@
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../../api/prefixes.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { type SliceClock, TimeSlice } from "../../base/time-slice.ts";
+import { count } from "../../base/words.ts";
 
 /** How many partitions have a batch in progress at a time. */
 const PARTITIONS_AT_ONCE = 8;
@@ -56,15 +57,20 @@ function failureOf(errors: readonly unknown[], deleted: number | undefined): unk
     return errors.find((error) => !(error instanceof KvError));
   }
   const unconfirmed = errors.find(({ outcome }) => outcome === "indeterminate");
-  const { code, message, details } = unconfirmed ?? (errors[0] as KvError);
-  if (deleted === undefined && unconfirmed !== undefined) {
-    return refusal(code, "The leader could not be confirmed, so nothing was deleted; try again.");
+  const { code, message, details, status } = unconfirmed ?? (errors[0] as KvError);
+  if (deleted === undefined || (deleted === 0 && unconfirmed === undefined)) {
+    if (status !== 504) return refusal(code, message, details);
+    return refusal(
+      code,
+      "The leader was not confirmed in time, so nothing was deleted; try again.",
+    );
   }
-  if (!deleted && unconfirmed === undefined) return refusal(code, message, details);
+  // The cause's own code and status might tell the client that nothing was applied.
+  const gone = count(deleted, "key");
   return new KvError({
-    code,
-    message: `The delete stopped after at least ${deleted} keys (${code}); repeat it to finish.`,
+    code: "interrupted",
+    message: `The delete stopped after at least ${gone} (${code}); repeat it to delete the rest.`,
     outcome: "indeterminate",
-    details: { ...details, deleted },
+    details: { deleted, cause: code },
   });
 }

@@ -40,6 +40,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   sorted: (it) => [...it.sorted()],
   walk: (it) => [...it.walk(RANGE)],
   ordered: (it) => [...it.ordered(RANGE)],
+  run: (it) => [0, 1, 2].map((index) => it.run(RANGE, 3, 0).keyAt(index)),
   above: (it) => it.above(0, ALL, ALL),
   dropTombstones: (it) => it.dropTombstones(ALL),
   digest: (it) => it.digest().toHex(),

@@ -55,14 +55,22 @@ describe("a prefix delete in a group", () => {
     const onProgress = (deleted: number) => {
       if (deleted === 1_000) for (const index of [0, 1]) cluster.stall(index);
     };
-    const error = await kvErrorOf(cluster.outcome(service.deletePrefix({ ...OLD, onProgress })));
-    expect(error).toMatchObject({ outcome: "indeterminate", details: { deleted: 1_000 } });
+    const error = await kvErrorOf(() =>
+      cluster.outcome(service.deletePrefix({ ...OLD, onProgress })),
+    );
+    expect(error).toMatchObject({
+      status: 504,
+      outcome: "indeterminate",
+      details: { deleted: 1_000 },
+    });
   });
 
   test("is refused at a leader that can't confirm that it has every key", async () => {
     const { cluster, service } = await groupWith(1);
     for (const index of [0, 1]) cluster.stall(index);
-    const error = await kvErrorOf(cluster.outcome(service.deletePrefix({ prefix: "absent/" })));
+    const error = await kvErrorOf(() =>
+      cluster.outcome(service.deletePrefix({ prefix: "absent/" })),
+    );
     expect(error.outcome).toBe("refused");
   });
 
@@ -76,7 +84,7 @@ describe("a prefix delete in a group", () => {
     const batch = await cluster.outcome(service.deleteBatch({ ...started, cursor }));
     const { leader } = cluster.leader.node.group;
     expect(leader?.commitWatermark).toBe(leader?.sequence);
-    expect([batch.deleted, (await cluster.outcome(other)).version]).toEqual([0, expect.anything()]);
+    expect([batch.deleted, (await cluster.outcome(other)).existed]).toEqual([0, true]);
   });
 
   test("stops after the current batch when it is aborted", async () => {
@@ -84,15 +92,14 @@ describe("a prefix delete in a group", () => {
     const gone = new AbortController();
     const onProgress = (deleted: number) => deleted > 0 && gone.abort(refusal("stopping", "Gone."));
     const deleting = service.deletePrefix({ ...OLD, signal: gone.signal, onProgress });
-    expect((await kvErrorOf(cluster.outcome(deleting))).outcome).toBe("indeterminate");
+    expect((await kvErrorOf(() => cluster.outcome(deleting))).outcome).toBe("indeterminate");
     expect(await left()).toBe(1_500);
   });
 
   test("works when memory is full, and watchers see each key go", async () => {
     const { cluster, service } = await groupWith(1_500, limitFor(50_000));
     await cluster.clock.runUntil(() => false, 1_000);
-    const put = async () => putAt(service, "more", "1");
-    expect((await kvErrorOf(cluster.outcome(put()))).code).toBe("out_of_memory");
+    expect((await kvErrorOf(() => putAt(service, "more", "1"))).code).toBe("out_of_memory");
     const watch = service.watch({ prefix: "p/", after: undefined });
     const seen = new Map<string, string | undefined>();
     const follow = async (isDone: () => boolean) => {
@@ -110,7 +117,7 @@ describe("a prefix delete in a group", () => {
   });
 });
 
-test("in a cluster, usage and a prefix delete wait for a failed primary's successor", async () => {
+test("in a cluster, a prefix delete is refused until every partition has a primary", async () => {
   const cluster = new MemoryPartitioned({ workers: 4, partitions: 8 });
   await cluster.start();
   const { service } = cluster.place("w1");
@@ -118,6 +125,9 @@ test("in a cluster, usage and a prefix delete wait for a failed primary's succes
   await cluster.outcome(Promise.all(keys.map((key) => putAt(service, key, "1"))));
   cluster.place("w2").stop();
   const options = { prefix: "p/", limit: 1 };
+  const error = await kvErrorOf(() => cluster.outcome(service.deletePrefix(options)));
+  expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
+  await cluster.clock.runUntil(() => false, 20_000);
   expect(await cluster.outcome(service.usage(options))).toMatchObject({ keys: 200 });
   expect(await cluster.outcome(service.deletePrefix(options))).toBe(200);
   expect(await cluster.outcome(service.usage(options))).toMatchObject({ keys: 0 });

@@ -1,0 +1,40 @@
+/** How the client and the CLI read a prefix delete that is long, fails or is not supported. */
+import { expect, test } from "bun:test";
+import { EXIT } from "../../src/base/exit-code.ts";
+import { connect } from "../../src/client/connect.ts";
+import { errorOf } from "../support/client-error.ts";
+import { runKvnode } from "../support/kvnode-process.ts";
+import { startScriptedNode } from "../support/scripted-node.ts";
+
+const PROGRESS = '{"deleted":1000}\n{"deleted":2000}\n';
+const INTERRUPTED = { error: "interrupted", message: "It stopped.", outcome: "indeterminate" };
+const NO_KEY = { error: "invalid_request", message: "The key is missing.", field: "key" };
+
+function lines(text: string): Response {
+  return new Response(text, { headers: { "content-type": "application/x-ndjson" } });
+}
+
+test("the client reports the progress, and returns the total", async () => {
+  const node = startScriptedNode(() => lines(`${PROGRESS}{"deleted":2500,"done":true}\n`));
+  const seen: number[] = [];
+  const deleting = connect(node.url).deletePrefix("a", { onProgress: (n) => seen.push(n) });
+  expect(await deleting.finally(() => node.stop())).toEqual({ deleted: 2500 });
+  expect(seen).toEqual([1000, 2000]);
+});
+
+test.each([
+  ["an error", () => lines(`${PROGRESS}${JSON.stringify(INTERRUPTED)}\n`), "interrupted"],
+  ["no total", () => lines(PROGRESS), "unreachable"],
+  ["an older node", () => Response.json(NO_KEY, { status: 400 }), "upgrade_first"],
+])("a response with %s is no success", async (_name, respond, code) => {
+  const node = startScriptedNode((call) => (call.startsWith("DELETE") ? respond() : undefined));
+  try {
+    const isRefused = code === "upgrade_first";
+    const outcome = isRefused ? "refused" : "indeterminate";
+    expect(await errorOf(connect(node.url).deletePrefix("a"))).toMatchObject({ code, outcome });
+    const ended = await runKvnode(["delete", "--prefix", "a", "--yes", "--node", node.url]);
+    expect(ended).toMatchObject({ code: isRefused ? EXIT.no : EXIT.indeterminate, stdout: "" });
+  } finally {
+    await node.stop();
+  }
+});
