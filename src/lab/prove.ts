@@ -33,7 +33,7 @@ interface ProveOptions extends ClientOptions, FaultCommands {
   readonly for: number;
   /** The path of the HTML report. */
   readonly report?: string;
-  /** The URL of a local cluster's faults page. */
+  /** The URL of a local cluster's own console. */
   readonly lab?: string;
 }
 
@@ -43,7 +43,7 @@ const FOR_MS_MAX = 600_000;
 const TIMEOUT_MS = 1_000;
 /** The timeout of all other requests, which must succeed. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** The timeout of requests to the faults page. Starting a node can take a while. */
+/** The timeout of requests to the local cluster's console. Starting a node can take a while. */
 const LAB_MS = 30_000;
 
 const COMMANDS = `
@@ -72,7 +72,7 @@ export function addProve(program: Command): void {
     )
     .option("--report <file>", "write an HTML report to this file")
     .addOption(
-      new Option("--lab <url>", "inject faults via kvnode cluster's faults page").argParser(
+      new Option("--lab <url>", "inject faults via kvnode cluster's console").argParser(
         asOption(parseNode),
       ),
     )

@@ -1,5 +1,6 @@
 /** The Lab view of `kvnode cluster` in a real browser, injecting faults into real nodes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import type { Page } from "playwright-core";
 import { hasBrowser } from "../support/browser.ts";
 import { call } from "../support/call.ts";
@@ -19,6 +20,23 @@ const box = (page: Page, name: string) =>
 async function write(page: Page, value: string): Promise<void> {
   await page.getByLabel("Value").fill(value);
   await page.keyboard.press("Enter");
+}
+
+/** The italic labels in those parts of the class plan that use this part of the view. */
+function labelsInClassPlan(where: string): string[] {
+  const plan = readFileSync(new URL("../../docs/teaching.md", import.meta.url), "utf8");
+  const rows = [...plan.matchAll(/^\| [\d–]+ \| \[(.+?)\]\(.+?\) \| (.+?) \|$/gm)];
+  const parts = rows.filter((row) => row[2] === where).map((row) => `${row[1]}\n`);
+  const text = plan.split("\n## ").filter((part) => parts.some((one) => part.startsWith(one)));
+  const italics = text.join().matchAll(/(?<!\*)\*(?!\*)([^*|]+?)\*(?!\*)/g);
+  return [...italics].map(([, label = ""]) => label.replace(/\s+/g, " "));
+}
+
+async function expectClassLabels(page: Page, where: string): Promise<void> {
+  const labels = labelsInClassPlan(where);
+  expect(labels).not.toBeEmpty();
+  const shown = await page.locator("button, a, h2").allTextContents();
+  expect(labels.filter((label) => !shown.includes(label))).toEqual([]);
 }
 
 describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
@@ -60,6 +78,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     const config = async () => (await call("GET", `${lab.url}/via/leader/config`)).body;
     await button(page, "no delay").click();
     await page.getByText("Simulated network: no delay").waitFor();
+    await expectClassLabels(page, "Quorum and delay");
     await button(page, "0").click();
     await answerDialog(page, "Cancel");
     await button(page, "Try every quorum").click();
@@ -80,6 +99,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await button(page, "Kill leader").click();
     await page.getByText("There is no leader.").waitFor();
     await box(page, "leader").getByText("stopped").waitFor();
+    await expectClassLabels(page, "Faults");
     await button(page, "Promote follower1").click();
     await box(page, "follower1").getByText("leader", { exact: true }).waitFor();
     await button(page, "Repair all").click();

@@ -1,6 +1,7 @@
 /** The Lab view of a group in real use: it asks first, and its changes are temporary. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
+import { REVERT_AFTER_SECONDS } from "../../src/ui/lab/quorum/leader-settings.ts";
 import { hasBrowser } from "../support/browser.ts";
 import {
   answerDialog,
@@ -37,7 +38,10 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     nodes.ask(group[index], "PATCH /config", { as: "admin", body });
   const config = async () => (await nodes.ask(group[0], "GET /config", { as: "read" })).body;
   const untilUsual = () =>
-    waitUntil(async () => Bun.deepEquals(await config(), USUAL), { what: "the usual settings" });
+    waitUntil(async () => Bun.deepEquals(await config(), USUAL), {
+      what: "the usual settings",
+      timeoutMs: 2 * REVERT_AFTER_SECONDS * 1_000,
+    });
 
   beforeAll(async () => {
     nodes = new GuardedNodes(new Credentials(makeDirectory()));
@@ -93,6 +97,9 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     await page.clock.fastForward(8_000);
     await renewal;
     await expectAccessible(page);
+    // Otherwise the closing page would end the next test's changes.
+    await confirm(page, "Restore now", "return to no delay", "Restore them");
+    await untilUsual();
   });
 
   /** Starts a sweep, and holds it at the first write with its last quorum. */

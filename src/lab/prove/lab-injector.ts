@@ -1,4 +1,4 @@
-/** Injects faults into a local `kvnode cluster` through its faults page. */
+/** Injects faults into a local `kvnode cluster` through its console. */
 import type { LabView } from "../../api/lab-view.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { type NodeClient, refusal } from "../../cli/node-client.ts";
