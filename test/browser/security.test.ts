@@ -1,7 +1,8 @@
-/** The pages over TLS, with different tokens and against a page from another origin. */
+/** The console over TLS, with different tokens and against a page from another origin. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { hasBrowser, startBrowser } from "../support/browser.ts";
+import { answerDialog, cardOf, createKey } from "../support/console.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
@@ -18,25 +19,19 @@ let controller: GroupNode;
 let workers: GroupNode[];
 
 /** Opens a page with the token in the browser's credential cache, as if the user had typed it. */
-async function open({ url }: GroupNode, holder: Holder): Promise<Page> {
+async function open({ url }: GroupNode, holder: Holder, query = ""): Promise<Page> {
   const page = await browser.newPage({ ignoreHTTPSErrors: true });
   page.setDefaultTimeout(15_000);
-  await page.goto(url.replace("//", `//me:${credentials.tokens[holder]}@`));
+  await page.goto(`${url.replace("//", `//me:${credentials.tokens[holder]}@`)}/#/keys?${query}`);
   return page;
 }
 
 async function says(page: Page, text: string, card?: string): Promise<void> {
-  const place = card === undefined ? page : page.getByRole("region", { name: card });
+  const place = card === undefined ? page : cardOf(page, card);
   await place.getByText(text).filter({ visible: true }).first().waitFor();
 }
 
-async function write(page: Page, key: string, answer: string): Promise<void> {
-  await page.fill("#write-key", key);
-  await page.press("#write-key", "Enter");
-  await says(page, answer, "Write Key");
-}
-
-describe.skipIf(!hasBrowser)("pages with TLS and tokens", () => {
+describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
   beforeAll(async () => {
     follower = nodes.start({ ...credentials.env, ROLE: "follower" });
     leader = nodes.start({ ...credentials.env, FOLLOWERS: follower.url, WRITE_QUORUM: "1" });
@@ -51,31 +46,53 @@ describe.skipIf(!hasBrowser)("pages with TLS and tokens", () => {
   });
   afterAll(() => Promise.all([nodes[Symbol.asyncDispose](), browser.close()]));
 
-  test.each([
-    ["admin", "Written."],
-    ["read", "Not allowed. The token read has the role read"],
-  ] as const)("%s sees both pages, and a write returns: %s", async (holder, answer) => {
-    for (const node of [leader, controller]) {
-      const page = await open(node, holder);
-      await says(page, node === leader ? "write quorum 1" : "6 partitions");
-      await write(page, "other", answer);
+  test("an admin writes, reads at each worker and deletes a prefix at a controller", async () => {
+    const page = await open(controller, "admin");
+    await says(page, "Writes appear here");
+    await createKey(page, { key: "demo/1", value: "00 ff", type: "Bytes (hex)" });
+    await says(page, "confirmed by 2 replicas (2 required)");
+    await says(page, "2 bytes: 00 ff", "Changes");
+    const { partition } = (await nodes.ask(controller, "GET /map?key=demo/1", { as: "read" })).body;
+    await says(page, `Partition${partition}`, "Key");
+    expect(await page.getByLabel("Read level").inputValue()).toBe("linearizable");
+    await page.getByRole("button", { name: "Compare nodes" }).click();
+    await says(page, "3 of 3 nodes responded, and they agree.");
+
+    const isAtW2 = page.waitForResponse((answer) => answer.url().includes("/via/w2/kv/demo"));
+    await page.getByLabel("Send to").selectOption("w2");
+    expect((await isAtW2).status()).toBe(200);
+    await page.getByRole("tree").press("Home");
+    await page.keyboard.press("Delete");
+    await answerDialog(page, "Delete 1 key");
+    await says(page, "Deleted 1 key");
+    await says(page, "There is no such key.");
+  });
+
+  test("a token that may only read sees a key, and why it can't change it", async () => {
+    await nodes.ask(leader, "PUT /kv/seen", { as: "admin", body: { value: "visible" } });
+    const page = await open(leader, "read", "key=seen");
+    await says(page, "visible", "Key");
+    await says(page, "This needs a token with the role write; read has the role read.");
+    for (const name of ["New key", "Edit", "Delete …", "Set TTL"]) {
+      expect(await page.getByRole("button", { name }).isDisabled()).toBe(true);
     }
   });
 
-  test("a token with a prefix can use its keys and gets a clear error for others", async () => {
-    const page = await open(follower, "app");
-    await says(page, ONLY_APP);
-    await says(page, "Writes appear here");
-    await write(page, "app/a", "Written.");
-    await says(page, "app/a", "Changes");
-    await page.press("#list-prefix", "Enter");
-    await says(page, "Keys 1 to 1", "List Keys");
-    await write(page, "other", ONLY_APP);
-    await page.fill("#changes-prefix", "other");
-    await says(page, ONLY_APP, "Changes");
-    await says(await open(controller, "app"), "Open a worker's page");
-    await write(await open(workers[0]!, "app"), "app/a", "Written.");
-  });
+  test.each(["follower", "worker", "controller"] as const)(
+    "a token with a prefix starts at its keys at a %s, and gets a clear error for others",
+    async (kind) => {
+      const page = await open({ follower, worker: workers[0]!, controller }[kind], "app");
+      await says(page, "Writes appear here");
+      expect(await page.getByRole("searchbox").inputValue()).toBe("app/");
+      await createKey(page, { key: `app/${kind}`, value: "1" });
+      await says(page, "Saved.");
+      for (const card of ["Changes", "Keys"]) await says(page, `app/${kind}`, card);
+      await createKey(page, { key: "other", value: "1" });
+      await says(page, ONLY_APP, "New key");
+      await page.getByRole("searchbox").fill("other");
+      await says(page, ONLY_APP, "Keys");
+    },
+  );
 
   test("/swagger opens with the most restricted token", async () => {
     const page = await open(leader, "app");
@@ -87,8 +104,8 @@ describe.skipIf(!hasBrowser)("pages with TLS and tokens", () => {
     // Playwright answers the password dialog once, and then cancels it.
     const httpCredentials = { username: "me", password: credentials.tokens.write };
     const page = await browser.newPage({ ignoreHTTPSErrors: true, httpCredentials });
-    await page.goto(leader.url);
-    await says(page, "write quorum 1");
+    await page.goto(`${leader.url}/#/keys`);
+    await says(page, "Writes appear here");
     credentials.admit(HOLDER_NAMES.filter((name) => name !== "write"));
     await says(page, "Your token is no longer valid.");
   });

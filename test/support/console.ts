@@ -80,3 +80,17 @@ export async function expectAccessible(page: Page): Promise<void> {
     expect({ ...place, findings, scroll }).toEqual({ ...place, findings: [], scroll: 0 });
   }
 }
+
+/** Fills in and saves the New key form of the Keys view. */
+export async function createKey(
+  page: Page,
+  { key, value, type, ttl }: { key: string; value: string; type?: string; ttl?: string },
+): Promise<void> {
+  await page.getByRole("button", { name: "New key" }).click();
+  const form = cardOf(page, "New key");
+  await form.getByLabel("Key", { exact: true }).fill(key);
+  await form.getByLabel("Value").fill(value);
+  if (type !== undefined) await form.getByLabel("Type").selectOption(type);
+  if (ttl !== undefined) await form.getByLabel("TTL").fill(ttl);
+  await form.getByRole("button", { name: "Save" }).click();
+}

@@ -1,8 +1,10 @@
 /** The type, size, version and TTL of a key. */
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { size } from "../../base/words.ts";
+import { usePoll } from "../net/use-poll.ts";
 import { Button } from "../parts/button.tsx";
 import { Form } from "../parts/form.tsx";
+import { useDenial, useSession } from "../shell/contexts.ts";
 import type { Entry } from "./entry.ts";
 import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
@@ -15,6 +17,7 @@ type SetTtl = (ttl: string | null) => Promise<boolean>;
 export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
   const { value, version, expiresAt } = props.entry;
   const { tree } = usePlace();
+  const partition = usePartitionOf(props.name);
   const measured = useMemo(() => sizeOf(value), [value]);
   // Only a listing tells whether a string is stored with quotes, as HTTP does and Redis does not.
   const bytes = (value.type === "string" && tree.bytesOf(props.name)) || measured;
@@ -32,6 +35,12 @@ export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
         <dt>Version</dt>
         <dd>{version}</dd>
       </div>
+      {partition !== undefined && (
+        <div>
+          <dt>Partition</dt>
+          <dd>{partition}</dd>
+        </div>
+      )}
       <div>
         <dt>TTL</dt>
         <dd>
@@ -40,6 +49,14 @@ export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
       </div>
     </dl>
   );
+}
+
+/** Undefined unless the page's server has the map, and the token may read it. */
+function usePartitionOf(key: string): number | undefined {
+  const hasMap = useSession().reads === "/via/any";
+  const mayAsk = useDenial("status") === undefined;
+  const path = hasMap && mayAsk ? `/map?key=${encodeURIComponent(key)}` : undefined;
+  return usePoll<{ partition: number }>(path, Number.POSITIVE_INFINITY).data?.partition;
 }
 
 function Ttl({ expiresAt, onSet }: { expiresAt: number | undefined; onSet: SetTtl }) {

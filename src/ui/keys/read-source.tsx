@@ -33,9 +33,9 @@ export function ReadSource({ name, read }: { readonly name: string; readonly rea
     ...(await readKey(ask, viaNode(node), name, "level=local")),
   });
   const compare = async () => {
- const copies = await Promise.all(nodes.map((one) => copyAt(one.name)));
- setCompared({ copies, at: Date.now() });
- };
+    const copies = await Promise.all(nodes.map((one) => copyAt(one.name)));
+    setCompared({ copies, at: Date.now() });
+  };
   const { ok, body, ms } = read.reply;
   return (
     <>

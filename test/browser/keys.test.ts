@@ -1,0 +1,252 @@
+/** The Keys view of a group, in a real browser. Each test has its own prefix. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { RedisClient } from "bun";
+import type { Locator, Page } from "playwright-core";
+import { pathOfKey } from "../../src/ui/keys/paths.ts";
+import { hrefOf, type RouteParameters } from "../../src/ui/shell/route.ts";
+import { hasBrowser } from "../support/browser.ts";
+import { call } from "../support/call.ts";
+import {
+  answerDialog,
+  cardOf,
+  consoleOpener,
+  createKey,
+  expectAccessible,
+  pressByKeyboard,
+} from "../support/console.ts";
+import { freePort } from "../support/free-port.ts";
+import { type GroupNode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+let leader: GroupNode;
+let follower: GroupNode;
+
+const urlOf = (key: string, query = "") => pathOfKey(leader.url, key, query);
+const get = (key: string) => call("GET", urlOf(key));
+const put = (key: string, value: unknown, more = {}) => call("PUT", urlOf(key), { value, ...more });
+const putAll = (keys: readonly string[]) =>
+  call("POST", `${leader.url}/batch`, { do: keys.map((key) => ({ put: key, value: 1 })) });
+
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const valueBox = (page: Page, name = "Value") => page.getByRole("group", { name });
+const editor = (page: Page) => page.locator("textarea");
+const names = (page: Page) => page.getByRole("tree").locator(".keys-name");
+
+/** Waits until the elements have exactly these texts. */
+async function untilTexts(elements: Locator, texts: readonly string[]): Promise<void> {
+  let last: readonly string[] = [];
+  const isThere = async () => {
+    last = await elements.allTextContents();
+    return Bun.deepEquals(last, texts);
+  };
+  await waitUntil(isThere, { what: "the texts" }).catch(() => expect(last).toEqual(texts));
+}
+
+describe.skipIf(!hasBrowser)("the Keys view", () => {
+  const openUrl = consoleOpener();
+  async function open(parameters: RouteParameters, node = leader): Promise<Page> {
+    const page = await openUrl(`${node.url}/${hrefOf("keys", parameters)}`);
+    await page.getByText("Writes appear here as they commit.").waitFor();
+    return page;
+  }
+
+  beforeAll(async () => {
+    const place = (NODE_ID: string) => ({ NODE_ID, HOST: "127.0.0.1", PORT: String(freePort()) });
+    follower = startNode({ ...place("follower"), ROLE: "follower" });
+    const own = { FOLLOWERS: follower.url, WRITE_QUORUM: "1", REDIS_PORT: String(freePort()) };
+    leader = startNode({ ...place("leader"), ...own });
+    await Promise.all([leader, follower].map(waitUntilReady));
+  });
+  afterAll(async () => {
+    for (const node of [leader, follower]) node?.kill("SIGKILL");
+    await Promise.all([leader?.finished, follower?.finished]);
+  });
+
+  test("opens odd keys from the tree, and shows markup as text", async () => {
+    const page = await open({});
+    await page.getByText("There are no keys yet.").waitFor();
+    const markup = '<img src="x" onerror="document.title=1">';
+    const keys = [" two  spaces", "%2F", ".", "..", markup, "a/", "a//b", "🎉".repeat(200)];
+    for (const key of keys) await put(key, `${markup} ${key}`);
+    await page.getByRole("treeitem", { name: "a/ 2 keys" }).click();
+    await page.getByRole("treeitem", { name: /^\/ 1 key/ }).click();
+    await untilTexts(names(page), [...keys.slice(0, 6), "a/", "/", "b", keys[7]!]);
+    for (const [index, key] of keys.entries()) {
+      await page.locator(".keys-row-key").nth(index).click();
+      await untilTexts(valueBox(page), [`${markup} ${key}`]);
+      expect(await cardOf(page, "Key").getByRole("heading").textContent()).toBe(key);
+    }
+    expect(await page.locator("main img").count()).toBe(0);
+    await expectAccessible(page);
+  });
+
+  test("searches, pages, opens a key and deletes a prefix by keyboard", async () => {
+    await putAll(Array.from({ length: 105 }, (_, index) => `t/many:${100 + index}`));
+    await putAll(["t/other/1", "t/z"]);
+    const page = await open({});
+    const { keyboard } = page;
+    await pressByKeyboard(page, page.getByRole("searchbox"), "t");
+    await keyboard.type("/");
+    await untilTexts(names(page), ["t/many:", "t/other/", "t/z"]);
+    await cardOf(page, "Largest prefixes").getByText("105 keys").waitFor();
+
+    await pressByKeyboard(page, page.getByRole("tree"), "ArrowRight");
+    await page.getByRole("treeitem", { name: "Show more" }).waitFor();
+    for (const key of ["End", "ArrowUp", "ArrowUp", "Enter"]) await keyboard.press(key);
+    await page.getByRole("treeitem", { name: "204" }).waitFor();
+    await keyboard.press("Enter");
+    await cardOf(page, "Key").getByRole("heading", { name: "t/many:200" }).waitFor();
+    expect(page.url()).toEndWith("#/keys?prefix=t/&key=t/many:200");
+
+    for (const key of ["ArrowLeft", "Delete"]) await keyboard.press(key);
+    await answerDialog(page, "Cancel");
+    expect((await get("t/many:100")).status).toBe(200);
+    await keyboard.press("Delete");
+    await answerDialog(page, "Delete 105 keys");
+    await untilTexts(names(page), ["t/other/", "t/z"]);
+    await page.getByText("There is no such key.").waitFor();
+
+    await page.getByRole("searchbox").fill("t/other/1");
+    await keyboard.press("Enter");
+    await untilTexts(valueBox(page), ["1"]);
+  });
+
+  test("creates, edits and deletes a key at a follower, and keeps its JSON and TTL", async () => {
+    const key = "price/€ 1.. %2F";
+    const page = await open({ prefix: "price/" }, follower);
+    await createKey(page, { key, value: '{"a":' });
+    await page.getByText("Not sent.").waitFor();
+    await createKey(page, { key, value: '{"b":1.10,"1":2.50}', ttl: "2 days" });
+    await page.getByText("The ttl 2 days is not a duration").waitFor();
+    await page.getByLabel("TTL (optional)").fill("60h");
+    await page.keyboard.press("Enter");
+    await page
+      .getByText("confirmed by 1 follower (1 required) and acknowledged by leader")
+      .waitFor();
+    await untilTexts(valueBox(page), ['{\n  "b": 1.10,\n  "1": 2.50\n}']);
+    await page.getByRole("treeitem", { name: "days left" }).waitFor();
+    await page.getByText("from follower").waitFor();
+    await page.getByLabel("Read level").selectOption("linearizable");
+    await page.getByText("from leader").waitFor();
+
+    await pressByKeyboard(page, button(page, "Edit"));
+    await editor(page).fill((await editor(page).inputValue()).replace("2.50", "3.50"));
+    // A renewal does not change the version.
+    await call("PATCH", urlOf(key), { ttl: "1000h" });
+    await pressByKeyboard(page, button(page, "Save"));
+    await valueBox(page).getByText("3.50").waitFor();
+    expect((await get(key)).text).toContain('"value":{"b":1.10,"1":3.50}');
+    await page.getByRole("timer").getByText("41 d").waitFor();
+
+    await pressByKeyboard(page, button(page, "Change TTL"));
+    await page.getByLabel("New TTL").fill("50m");
+    await page.keyboard.press("Enter");
+    await page
+      .getByRole("timer")
+      .getByText(/^4\d min \d+ s$/)
+      .waitFor();
+    await pressByKeyboard(page, button(page, "Change TTL"));
+    await pressByKeyboard(page, button(page, "Remove TTL"));
+    await page.getByRole("timer").getByText("none").waitFor();
+
+    await pressByKeyboard(page, button(page, "Delete …"));
+    await answerDialog(page, "Delete");
+    await page.getByText("No key starts with “price/”.").waitFor();
+    expect((await get(key)).status).toBe(404);
+  });
+
+  test("keeps the type of values from the Redis port, and shows the start of a large one", async () => {
+    const redis = new RedisClient(`redis://127.0.0.1:${leader.env.REDIS_PORT}`);
+    await redis.set("r:bytes", new Uint8Array([0x41, 0xff]));
+    await redis.set("r:digits", "7");
+    await redis.set("r:large", "word ".repeat(200_000));
+    redis.close();
+    const page = await open({ prefix: "r:", key: "r:bytes" });
+    const save = async (text: string) => {
+      await button(page, "Edit").click();
+      await editor(page).fill(text);
+      await button(page, "Save").click();
+      await page.getByText("Saved.").waitFor();
+    };
+    await valueBox(page).getByText("000000 41 ff A.").waitFor();
+    await save("00 fe ff");
+    expect((await get("r:bytes")).body.base64).toBe("AP7/");
+    await page.getByRole("treeitem", { name: "r:digits" }).click();
+    await untilTexts(valueBox(page), ["7"]);
+    await save("8");
+    expect((await get("r:digits")).body.value).toBe("8");
+    await page.getByRole("treeitem", { name: "r:large" }).click();
+    await page.getByText("This is only the start of the value.").waitFor();
+    expect((await valueBox(page).textContent())?.length).toBeLessThan(50_000);
+  });
+
+  test("keeps what the user types when the key changes, and shows the conflict", async () => {
+    await put("c", "first");
+    const page = await open({ prefix: "c", key: "c" });
+    await put("c", "second");
+    await untilTexts(valueBox(page), ["second"]);
+    async function conflict(theirs: string): Promise<void> {
+      await button(page, "Edit").click();
+      await editor(page).fill("mine");
+      await put("c", theirs);
+      await page.getByText("The key changed while you were editing.").waitFor();
+      await button(page, "Save").click();
+      await untilTexts(valueBox(page, "Theirs"), [theirs]);
+      expect([await editor(page).inputValue(), (await get("c")).body.value]).toEqual([
+        "mine",
+        theirs,
+      ]);
+    }
+    await conflict("third");
+    await expectAccessible(page);
+    await pressByKeyboard(page, button(page, "Take theirs"));
+    await untilTexts(valueBox(page), ["third"]);
+    await conflict("fourth");
+    await pressByKeyboard(page, button(page, "Overwrite"));
+    await untilTexts(valueBox(page), ["mine"]);
+
+    await createKey(page, { key: "c", value: "new" });
+    await page.getByText("This key already exists.").waitFor();
+    expect((await get("c")).body.value).toBe("mine");
+    await page.getByRole("treeitem").first().click();
+    await untilTexts(valueBox(page), ["mine"]);
+    await button(page, "New key").click();
+    expect(await editor(page).inputValue()).toBe("new");
+  });
+
+  test("lists a follower's changes under the prefix, also those made during a pause", async () => {
+    const page = await open({ prefix: "w/" }, follower);
+    const rows = cardOf(page, "Changes").locator("tbody tr");
+    const cells = rows.locator("> :not(:first-child)");
+    await put("elsewhere", 1);
+    const { version } = (await put("w/a", "x", { ttl: "100h" })).body;
+    await untilTexts(cells, ["w/a", '"x"', "4 days", version]);
+    await untilTexts(names(page), ["w/a"]);
+
+    await button(page, "Pause").click();
+    await page.getByText("Paused.").waitFor();
+    await call("DELETE", urlOf("w/a"));
+    await button(page, "Resume").click();
+    await rows.first().getByText("deleted").waitFor();
+    await page.getByText("Writes appear here").waitFor();
+    await putAll([..."1234567"].map((digit) => `w/b/${digit}`));
+    await rows.getByText("and 2 more").waitFor();
+    await untilTexts(rows.locator("th"), [..."12345"].map((n) => `w/b/${n}`).concat("w/a", "w/a"));
+    await untilTexts(names(page), ["w/b/"]);
+  });
+
+  test("says whether a failed write may have been applied, and keeps the input", async () => {
+    const page = await open({ prefix: "f" });
+    follower.kill("SIGKILL");
+    await waitUntil(async () => (await put("probe", 1)).body.outcome === "refused", {
+      what: "the leader to miss its follower",
+    });
+    await createKey(page, { key: "f", value: "kept" });
+    await cardOf(page, "New key").getByText("Refused.").waitFor();
+    leader.kill("SIGKILL");
+    await leader.finished;
+    await button(page, "Save").click();
+    await page.getByText("Outcome unknown.").waitFor();
+    expect(await editor(page).inputValue()).toBe("kept");
+  });
+});
