@@ -1,7 +1,8 @@
 /** The latency of a write with asynchronous, semi-synchronous and synchronous replication. */
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { duration } from "../../base/words.ts";
-import type { Lesson } from "./lesson.ts";
+import { writeCaption } from "./captions.ts";
+import { BOOK, type Lesson } from "./lesson.ts";
 import type { Stage } from "./stage.ts";
 
 /** Each follower has this much more delay than the previous one. */
@@ -12,7 +13,7 @@ export const costOfAWrite: Lesson = {
   id: "cost-of-a-write",
   title: "Asynchronous, semi-synchronous, synchronous",
   chapter:
-    "Designing Data-Intensive Applications, chapter 5: Synchronous Versus Asynchronous Replication",
+    `${BOOK}, chapter 5: Synchronous Versus Asynchronous Replication`,
   scene:
     `A write takes ${STEP_MS} ms to reach the first follower, ${2 * STEP_MS} ms to reach ` +
     "the second, and so on. The write quorum sets how many followers the leader waits for " +
@@ -27,12 +28,19 @@ export const costOfAWrite: Lesson = {
   async play(stage) {
     const { leader, followers } = stage;
     await stage.noDelay();
-    await Promise.all(
-      followers.map((node, index) => stage.slowDown(leader, node, (index + 1) * STEP_MS)),
+    const delays = followers.map((_, index) => (index + 1) * STEP_MS);
+    const { scene } = await stage.observe(() =>
+      Promise.all(followers.map((node, index) => stage.slowDown(leader, node, delays[index] ?? 0))),
     );
-    const none = await timeWrites(stage, 0, "Asynchronous");
-    const one = await timeWrites(stage, 1, "Semi-synchronous");
-    const all = await timeWrites(stage, followers.length, "Synchronous");
+    const range = `${duration(minOf(delays))} to ${duration(maxOf(delays))}`;
+    stage.report({
+      ...{ node: "", deed: "Delay the links", outcome: range, scene },
+      caption: `The links from ${leader.name} to its followers are delayed by ${range}.`,
+    });
+    const none = await timeWrites(stage, { quorum: 0, name: "Asynchronous", value: "A" });
+    const one = await timeWrites(stage, { quorum: 1, name: "Semi-synchronous", value: "B" });
+    const quorum = followers.length;
+    const all = await timeWrites(stage, { quorum, name: "Synchronous", value: "C" });
     const farthestMs = followers.length * STEP_MS;
     const togetherMs = (farthestMs * (followers.length + 1)) / 2;
     const distances = [STEP_MS, farthestMs, togetherMs].map((ms) => Math.abs(all - ms));
@@ -47,17 +55,29 @@ export const costOfAWrite: Lesson = {
   },
 };
 
-/** Returns the fastest of several writes in ms, which filters out noise from the machine. */
-async function timeWrites(stage: Stage, quorum: number, name: string): Promise<number> {
+interface Round {
+  readonly quorum: number;
+  readonly name: string;
+  readonly value: string;
+}
+
+/** Shows the fastest of several writes, which filters out noise, and returns its time in ms. */
+async function timeWrites(stage: Stage, { quorum, name, value }: Round): Promise<number> {
+  const { leader } = stage;
   await stage.setQuorum(quorum);
-  const times: number[] = [];
-  for (let number = 1; number <= WRITES; number++) {
-    const { ms } = await stage.mustWrite(stage.leader, number);
-    times.push(ms);
-  }
-  const quickest = minOf(times);
-  const deed = `${name}: ${WRITES} writes with a quorum of ${quorum}`;
-  const outcome = `${duration(quickest)} to ${duration(maxOf(times))} each`;
-  stage.report({ node: stage.leader.name, deed, outcome });
-  return quickest;
+  const first = await stage.mustWrite(leader, value);
+  const writes = [first];
+  while (writes.length < WRITES) writes.push(await stage.mustWrite(leader, value));
+  const times = writes.map(({ ms }) => ms);
+  const quickest = writes[times.indexOf(minOf(times))] ?? first;
+  stage.report({
+    node: leader.name,
+    deed: `${name}: ${WRITES} writes with a quorum of ${quorum}`,
+    outcome: `${duration(quickest.ms)} to ${duration(maxOf(times))} each`,
+    caption:
+      `${name}: the quorum is ${quorum}. ${writeCaption(leader.name, quickest)} ` +
+      `This is the fastest of ${WRITES} writes.`,
+    scene: { ...quickest.scene, before: first.scene.before },
+  });
+  return quickest.ms;
 }

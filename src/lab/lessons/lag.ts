@@ -1,11 +1,11 @@
 /** Replication lag: reading from a follower right after a write. */
 import { duration } from "../../base/words.ts";
-import type { Lesson } from "./lesson.ts";
+import { BOOK, type Lesson } from "./lesson.ts";
 
 export const lag: Lesson = {
   id: "lag",
   title: "Replication lag",
-  chapter: "Designing Data-Intensive Applications, chapter 5: Problems with Replication Lag",
+  chapter: `${BOOK}, chapter 5: Problems with Replication Lag`,
   scene:
     "The write quorum is 1, and the link to the last follower is temporarily cut. The " +
     "leader acknowledges a write. Then a client reads the key from that follower.",
@@ -16,21 +16,22 @@ export const lag: Lesson = {
     const { leader, followers, slowest } = stage;
     await stage.begin("old price");
     await stage.setQuorum(1);
-    await stage.cut(leader, [slowest]);
+    await stage.cutOff(leader, [slowest]);
     await stage.mustWrite(leader, "new price", { deed: 'Write "new price"' });
     const read = await stage.read(slowest, {
       deed: "Read from this follower right away",
+      intro: `The client reads from ${slowest.name} right away.`,
+      anomaly: "Stale read",
       tone: ({ body }) => (body.value === "new price" ? "good" : "bad"),
     });
-    const restoredAt = performance.now();
-    await stage.restore(leader, [slowest]);
-    await stage.until(`the write to reach ${slowest.name}`, async () => {
-      return (await stage.read(slowest)).body.value === "new price";
+    const { scene, ms } = await stage.observe(async () => {
+      await stage.restore(leader, [slowest]);
+      await stage.untilHas(slowest, "new price");
     });
-    const ms = performance.now() - restoredAt;
     stage.report({
       ...{ node: slowest.name, deed: "Restore the link and read until the write arrives" },
-      ...{ outcome: `"new price" after ${duration(ms)}`, tone: "good" },
+      ...{ outcome: `"new price" after ${duration(ms)}`, tone: "good", scene },
+      caption: `The link is restored. ${slowest.name} has "new price" after ${duration(ms)}.`,
     });
     return {
       answer: !read.ok ? 2 : read.body.value === "new price" ? 0 : 1,

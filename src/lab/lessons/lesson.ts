@@ -15,3 +15,6 @@ export interface Finding {
   readonly answer: number;
   readonly explanation: string;
 }
+
+/** The book that the lessons follow. */
+export const BOOK = "Martin Kleppmann, Designing Data-Intensive Applications (first edition)";

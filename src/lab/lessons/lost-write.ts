@@ -1,6 +1,7 @@
 /** A failover that loses an acknowledged write, and the quorum that prevents the loss. */
+import { duration, list } from "../../base/words.ts";
 import type { LabNode } from "../faults/local-lab.ts";
-import type { Lesson } from "./lesson.ts";
+import { BOOK, type Lesson } from "./lesson.ts";
 import { LessonError } from "./lesson-error.ts";
 import type { Answer } from "./node-calls.ts";
 import type { Stage } from "./stage.ts";
@@ -8,7 +9,7 @@ import type { Stage } from "./stage.ts";
 export const lostWrite: Lesson = {
   id: "lost-write",
   title: "A failover that loses a write",
-  chapter: "Designing Data-Intensive Applications, chapter 5: Handling Node Outages",
+  chapter: `${BOOK}, chapter 5: Handling Node Outages`,
   scene:
     "The write quorum is 0, so the leader acknowledges a write first and replicates it " +
     "afterward. It responds to a write with 200 and crashes before any follower has " +
@@ -22,12 +23,16 @@ export const lostWrite: Lesson = {
     const last = followers.at(-1) ?? first;
     await stage.begin("no order");
     const lost = await failOver(stage, { from: leader, to: first, quorum: 0, value: "order 1" });
-    await stage.act(leader, "start");
-    await stage.whole(first);
+    const { scene, ms } = await stage.observe(async () => {
+      await stage.act(leader, "start");
+      await stage.whole(first);
+    });
     stage.report({
-      node: leader.name,
-      deed: "Restart it",
+      ...{ node: leader.name, deed: "Restart it", scene },
       outcome: "it rejoins as a follower and catches up",
+      caption:
+        `${leader.name} restarts and has caught up as a follower after ${duration(ms)}. ` +
+        "The experiment is now repeated with a quorum of 1.",
     });
     const kept = await failOver(stage, { from: first, to: last, quorum: 1, value: "order 2" });
     if (kept.body.value !== "order 2") throw new LessonError("An acknowledged write was lost.");
@@ -57,27 +62,56 @@ async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Pr
   const others = [stage.leader, ...stage.followers].filter((node) => node !== from);
   const reached = others.filter((node) => node !== to).slice(0, quorum);
   await stage.setQuorum(quorum, from);
-  await stage.cut(
+  await stage.cutOff(
     from,
     others.filter((node) => !reached.includes(node)),
   );
-  const deed = `Write ${JSON.stringify(value)} with a quorum of ${quorum}`;
-  await stage.mustWrite(from, value, { deed });
-  await stage.act(from, "kill");
-  await stage.restore(from, others);
-  stage.report({
-    node: from.name,
-    deed: "Kill it",
-    outcome: "data stored only on this node is lost",
+  const json = JSON.stringify(value);
+  await stage.mustWrite(from, value, {
+    deed: `Write ${json} with a quorum of ${quorum}`,
+    intro: `The client writes ${json} with a quorum of ${quorum}.`,
   });
-  const { ok, status, body } = await stage.promote(to);
-  const refusal = `${status} ${body.error}: an acknowledged write could be lost`;
-  stage.report({ node: to.name, deed: "Promote it", outcome: ok ? "it is the leader" : refusal });
-  if (!ok) {
-    const forced = quorum === 0 && (await stage.promote(to, true)).ok;
-    if (!forced) throw new LessonError(`${to.name} could not be promoted: ${body.message}`);
-    stage.report({ node: to.name, deed: "Force the promotion", outcome: "it is the leader" });
+  await kill(stage, from, others, json);
+  const { ok, body } = await promote(stage, to, false);
+  if (!ok && !(quorum === 0 && (await promote(stage, to, true)).ok)) {
+    throw new LessonError(`${to.name} could not be promoted: ${body.message}`);
   }
-  const tone = ({ body }: Answer) => (body.value === value ? "good" : "bad");
-  return stage.read(to, { deed: "Read the key from the new leader", tone });
+  const read = await stage.read(to, {
+    deed: "Read the key from the new leader",
+    intro: "The client reads from the new leader.",
+    anomaly: "Lost write",
+    tone: ({ body }) => (body.value === value ? "good" : "bad"),
+  });
+  stage.continueFrom(read.body.value);
+  return read;
+}
+
+async function kill(stage: Stage, node: LabNode, others: readonly LabNode[], json: string) {
+  const { scene } = await stage.observe(async () => {
+    await stage.act(node, "kill");
+    await stage.restore(node, others);
+  });
+  const holders = scene.after.nodes.filter(({ value }) => value === json).map(({ name }) => name);
+  const left = holders.length === 0 ? "no running node" : list(holders);
+  stage.report({
+    ...{ node: node.name, deed: "Kill it", scene },
+    outcome: "data stored only on this node is lost",
+    caption: `${node.name} crashes. The acknowledged write ${json} is now on ${left}.`,
+  });
+}
+
+async function promote(stage: Stage, node: LabNode, force: boolean): Promise<Answer> {
+  const answer = await stage.promote(node, force);
+  const { ok, status, body, ms, scene } = answer;
+  const risk = "an acknowledged write could be lost";
+  const intro = force ? "The promotion is forced." : `${node.name} is asked to take over.`;
+  const result = ok
+    ? `${node.name} is the leader in epoch ${body.epoch} after ${duration(ms)}.`
+    : `It refuses after ${duration(ms)}, because ${risk}.`;
+  stage.report({
+    ...{ node: node.name, deed: force ? "Force the promotion" : "Promote it", scene },
+    outcome: ok ? "it is the leader" : `${status} ${body.error}: ${risk}`,
+    caption: `${intro} ${result}`,
+  });
+  return answer;
 }

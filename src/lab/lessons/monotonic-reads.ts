@@ -1,12 +1,12 @@
 /**
  * Monotonic reads: a client that reads from a fast and then a slow follower sees time go backward.
  */
-import type { Lesson } from "./lesson.ts";
+import { BOOK, type Lesson } from "./lesson.ts";
 
 export const monotonicReads: Lesson = {
   id: "monotonic-reads",
   title: "Monotonic reads",
-  chapter: "Designing Data-Intensive Applications, chapter 5: Monotonic Reads",
+  chapter: `${BOOK}, chapter 5: Monotonic Reads`,
   scene:
     "The score of a match changes from 0:0 to 1:0. One follower has received the change and " +
     "another has not. You load the page twice. The fast follower serves the first request, " +
@@ -19,16 +19,29 @@ export const monotonicReads: Lesson = {
     const [quick = leader] = followers;
     await stage.begin("0:0");
     await stage.setQuorum(1);
-    await stage.cut(leader, [slowest]);
+    await stage.cutOff(leader, [slowest]);
     const written = await stage.mustWrite(leader, "1:0", { deed: 'Write "1:0"' });
     const version = String(written.body.version);
-    const first = await stage.read(quick, { deed: "Load the page" }, `?atleast=${version}`);
+    const first = await stage.read(
+      quick,
+      { deed: "Load the page", intro: "You load the page." },
+      `?atleast=${version}`,
+    );
     const second = await stage.read(slowest, {
       deed: "Load it again",
+      intro: "You load it again, and another follower serves the request.",
+      anomaly: "Read went back in time",
       tone: ({ body }) => (body.value === first.body.value ? "good" : "bad"),
     });
-    await stage.read(quick, { deed: "Fix 1: always read from the same node", tone: () => "good" });
-    await stage.readAtLeast(slowest, version, "Fix 2: request at least the version you saw");
+    await stage.read(quick, {
+      deed: "Fix 1: always read from the same node",
+      intro: "Fix 1: you always read from the same node.",
+      tone: () => "good",
+    });
+    await stage.readAtLeast(slowest, version, {
+      deed: "Fix 2: request at least the version you saw",
+      intro: `Fix 2: you request at least the version that you saw, ${version}.`,
+    });
     const seen = [first, second].map(({ body }) => body.value).join(", then ");
     return {
       answer: this.choices.indexOf(seen),

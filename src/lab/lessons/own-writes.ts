@@ -1,10 +1,10 @@
 /** Reading your own writes, and how `?atleast=` guarantees it. */
-import type { Lesson } from "./lesson.ts";
+import { BOOK, type Lesson } from "./lesson.ts";
 
 export const ownWrites: Lesson = {
   id: "own-writes",
   title: "Reading your own writes",
-  chapter: "Designing Data-Intensive Applications, chapter 5: Reading Your Own Writes",
+  chapter: `${BOOK}, chapter 5: Reading Your Own Writes`,
   scene:
     "You post a comment. The leader stores it and returns its version. The page then " +
     "reloads from a follower that has not received it yet, and your comment is missing. You " +
@@ -21,10 +21,12 @@ export const ownWrites: Lesson = {
     const { leader, slowest } = stage;
     await stage.begin("no comment");
     await stage.setQuorum(1);
-    await stage.cut(leader, [slowest]);
+    await stage.cutOff(leader, [slowest]);
     const written = await stage.mustWrite(leader, "my comment", { deed: 'Write "my comment"' });
     await stage.read(slowest, {
       deed: "Reload the page from a follower",
+      intro: `The page reloads from ${slowest.name}.`,
+      anomaly: "Own write missing",
       tone: ({ body }) => (body.value === "my comment" ? "good" : "bad"),
     });
     const again = await stage.readAtLeast(slowest, String(written.body.version));

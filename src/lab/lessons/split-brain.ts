@@ -1,5 +1,6 @@
 /** Split brain and fencing: the old leader is cut off but keeps running. */
-import type { Lesson } from "./lesson.ts";
+import { duration } from "../../base/words.ts";
+import { BOOK, type Lesson } from "./lesson.ts";
 import { LessonError } from "./lesson-error.ts";
 import type { Answer } from "./node-calls.ts";
 
@@ -7,7 +8,7 @@ export const splitBrain: Lesson = {
   id: "split-brain",
   title: "Split brain and fencing",
   chapter:
-    "Designing Data-Intensive Applications, chapter 5: Leader Failure: Failover, and chapter " +
+    `${BOOK}, chapter 5: Leader Failure: Failover, and chapter ` +
     "8: Fencing Tokens",
   scene:
     "The leader is cut off from its followers but keeps running. A follower is promoted, so " +
@@ -24,18 +25,26 @@ export const splitBrain: Lesson = {
     const { leader } = stage;
     await stage.begin("seat free");
     const successor = await stage.replaceCutOff();
-    await stage.mustWrite(successor, "Ann's seat", { deed: 'Ann writes "Ann\'s seat"' });
+    await stage.mustWrite(successor, "Ann's seat", {
+      deed: 'Ann writes "Ann\'s seat"',
+      intro: "Ann books the seat at the new leader.",
+    });
     const written = await stage.write(leader, "Bob's seat", {
       deed: 'Bob writes "Bob\'s seat"',
+      intro: "Bob books the same seat at the old leader.",
+      anomaly: "Split brain",
       tone: ({ ok }: Answer) => (ok ? "bad" : "good"),
     });
-    await stage.restoreAll(leader);
-    const after = await stage.until(`${leader.name} to become a follower`, async () => {
-      const read = await stage.read(leader);
-      return read.body.value === "Ann's seat" && read;
+    const { scene, ms } = await stage.observe(async () => {
+      await stage.restoreAll(leader);
+      await stage.untilHas(leader, "Ann's seat");
     });
-    const outcome = `it follows ${successor.name} and has ${JSON.stringify(after.body.value)}`;
-    stage.report({ node: leader.name, deed: "Restore the network", outcome, tone: "good" });
+    const follows = `follows ${successor.name} and has "Ann's seat"`;
+    stage.report({
+      ...{ node: leader.name, deed: "Restore the network", outcome: `it ${follows}` },
+      caption: `The network is restored. After ${duration(ms)}, ${leader.name} ${follows}.`,
+      ...{ tone: "good", scene },
+    });
     if (written.ok) throw new LessonError("Both leaders acknowledged a write.");
     return {
       answer: written.body.error === "not_leader" ? 2 : 1,

@@ -3,11 +3,16 @@
  * page as a step, together with its result.
  */
 import type { LessonStep } from "../../api/lessons.ts";
-import { count, duration } from "../../base/words.ts";
+import { duration, list } from "../../base/words.ts";
 import type { LabNode, LinkFault, LocalLab, NodeAction } from "../faults/local-lab.ts";
+import { readCaption, readOutcome, writeCaption, writeOutcome } from "./captions.ts";
 import { type ClusterBefore, isHealthy, LESSON_KEYS, statusOf, until } from "./cluster-before.ts";
 import { LessonError } from "./lesson-error.ts";
 import { type Answer, askNode, type NodeCall } from "./node-calls.ts";
+import { type Observation, type ObservedAnswer, Observer } from "./observer.ts";
+
+/** How long a read with `atleast` is left waiting, so that the wait shows in its latency. */
+const READ_WAITS_MS = 200;
 
 /** How long a lesson waits for an expected condition. */
 const COMES_WITHIN_MS = 20_000;
@@ -28,7 +33,11 @@ export interface StageParts {
 /** How to report a request as a step: its description, and the tone for its response. */
 export interface StepReport {
   readonly deed: string;
+  /** The first sentence of the caption. The observed result follows it. */
+  readonly intro?: string;
   readonly tone?: (answer: Answer) => LessonStep["tone"];
+  /** The name of what the client saw, if the tone turns out to be `bad`. */
+  readonly anomaly?: string;
 }
 
 export class Stage {
@@ -36,12 +45,15 @@ export class Stage {
   readonly leader: LabNode;
   readonly followers: readonly LabNode[];
   readonly #path: string;
+  readonly #observer: Observer;
 
   constructor(parts: StageParts) {
     this.#parts = parts;
     this.leader = parts.before.leader;
     this.followers = parts.before.followers;
-    this.#path = `/kv/${encodeURIComponent(LESSON_KEYS + parts.lesson)}`;
+    const key = LESSON_KEYS + parts.lesson;
+    this.#path = `/kv/${encodeURIComponent(key)}`;
+    this.#observer = new Observer(parts.lab, key, parts.signal);
   }
 
   /** The follower that lessons make lag. It is always the last one. */
@@ -49,21 +61,37 @@ export class Stage {
     return this.followers.at(-1) ?? this.leader;
   }
 
-  report(step: Omit<LessonStep, "tone"> & Partial<LessonStep>): void {
-    this.#parts.report({ tone: "plain", ...step });
+  report(step: Omit<LessonStep, "tone" | "anomaly"> & Partial<LessonStep>): void {
+    this.#parts.report({ tone: "plain", anomaly: null, ...step });
   }
 
-  /** Writes the lesson's key, and reports a step if `report` is given. */
-  async write(node: LabNode, value: unknown, step?: StepReport): Promise<Answer> {
-    const answer = await this.ask(node, { method: "PUT", path: this.#path, body: { value } });
-    this.#reportCall(node, step, answer, showWrite(answer));
+  /** Runs an action that is not a client's request, and returns what it did to the nodes. */
+  observe(action: () => Promise<unknown>): Promise<Observation> {
+    return this.#observer.action(action);
+  }
+
+  /** Treats this value as the current one from now on, for example after a write was lost. */
+  continueFrom(value: unknown): void {
+    this.#observer.acknowledged = JSON.stringify(value);
+  }
+
+  /** Writes the lesson's key, and reports a step if `step` is given. */
+  async write(node: LabNode, value: unknown, step?: StepReport): Promise<ObservedAnswer> {
+    const json = JSON.stringify(value);
+    const answer = await this.#observer.write(node, json, () =>
+      this.ask(node, { method: "PUT", path: this.#path, body: { value } }),
+    );
+    if (step === undefined) return answer;
+    const caption = `${step.intro ?? `The client writes ${json}.`} ${writeCaption(node.name, answer)}`;
+    this.#reportCall(node, step, answer, { outcome: writeOutcome(answer), caption });
     return answer;
   }
 
   /** Reads the lesson's key. The read is local unless `query` specifies otherwise. */
-  async read(node: LabNode, step?: StepReport, query = "?level=local"): Promise<Answer> {
-    const answer = await this.ask(node, { path: this.#path + query });
-    this.#reportCall(node, step, answer, showRead(answer));
+  async read(node: LabNode, step: StepReport, query = "?level=local"): Promise<Answer> {
+    const label = query.endsWith("linearizable") ? "linearizable read" : "read";
+    const answer = await this.#observer.request(node, { label }, () => this.#get(node, query));
+    this.#reportRead(node, step, answer);
     return answer;
   }
 
@@ -71,23 +99,34 @@ export class Stage {
    * Reads at least this version from a follower that is cut off from the leader, and restores the
    * link while the read waits.
    */
-  async readAtLeast(
-    node: LabNode,
-    version: string,
-    deed = `Read again with atleast=${version}`,
-  ): Promise<Answer> {
-    const startedAt = performance.now();
-    const ask = () => this.read(node, undefined, `?atleast=${version}`);
-    const first = ask();
-    await this.restore(this.leader, [node]);
-    // If catching up takes too long, the node returns 503 and the read is retried.
-    const seen = await this.until(`version ${version}`, async () => {
-      const answer = await first.then((early) => (early.ok ? early : ask()));
-      return answer.ok && answer;
+  async readAtLeast(node: LabNode, version: string, step?: StepReport): Promise<Answer> {
+    const request = { label: `read ≥ ${version}`, blockedMs: READ_WAITS_MS };
+    const answer = await this.#observer.request(node, request, async () => {
+      const startedAt = performance.now();
+      const ask = () => this.#get(node, `?atleast=${version}`);
+      const restored = Bun.sleep(READ_WAITS_MS).then(() => this.restore(this.leader, [node]));
+      const [first] = await Promise.all([ask(), restored]);
+      // If catching up takes too long, the node returns 503 and the read is retried.
+      const seen = await this.until(`version ${version}`, async () => {
+        const answer = first.ok ? first : await ask();
+        return answer.ok && answer;
+      });
+      return { ...seen, ms: performance.now() - startedAt };
     });
-    const answer = { ...seen, ms: performance.now() - startedAt };
-    this.#reportCall(node, { deed, tone: () => "good" }, answer, showRead(answer));
+    const {
+      deed = `Read again with atleast=${version}`,
+      intro = `The client reads again with atleast=${version}.`,
+    } = step ?? {};
+    const waits = `The read waits until the link is restored, ${duration(READ_WAITS_MS)} later.`;
+    this.#reportRead(node, { deed, intro: `${intro} ${waits}`, tone: () => "good" }, answer);
     return answer;
+  }
+
+  /** Resolves when a local read from the node returns this value. */
+  async untilHas(node: LabNode, value: unknown): Promise<void> {
+    await this.until(`${JSON.stringify(value)} to reach ${node.name}`, async () => {
+      return (await this.#get(node, "?level=local")).body.value === value;
+    });
   }
 
   /** Sets how many followers must confirm a write. */
@@ -106,13 +145,23 @@ export class Stage {
   /** Writes the initial value of the lesson's key to all nodes. */
   async begin(value: unknown): Promise<void> {
     await this.setQuorum(this.followers.length);
-    await this.mustWrite(this.leader, value);
-    this.report({ node: "", deed: `Write ${JSON.stringify(value)}`, outcome: "every node has it" });
+    const { scene, ms } = await this.mustWrite(this.leader, value);
+    const json = JSON.stringify(value);
+    this.report({
+      ...{ node: "", deed: `Write ${json}`, outcome: "every node has it", scene },
+      caption:
+        `To begin, the client writes ${json}. ${this.leader.name} sends it to its followers, ` +
+        `and responds after ${duration(ms)}, when all have confirmed it.`,
+    });
   }
 
   /** Drops all messages from `from` to these nodes. */
-  async cut(from: LabNode, to: readonly LabNode[]): Promise<void> {
-    await this.#setLinks(from, to, CUT);
+  async cutOff(from: LabNode, to: readonly LabNode[]): Promise<void> {
+    const { scene } = await this.observe(() => this.#cut(from, to));
+    const names = list(to.map(({ name }) => name));
+    const outcome = `nothing reaches ${names}`;
+    const caption = `The network fails: nothing that ${from.name} sends reaches ${names}.`;
+    this.report({ node: from.name, deed: "Cut its links", outcome, caption, scene });
   }
 
   async restore(from: LabNode, to: readonly LabNode[]): Promise<void> {
@@ -133,18 +182,26 @@ export class Stage {
     const { leader, followers } = this;
     const [successor = leader] = followers;
     await this.setQuorum(1);
-    await this.cut(leader, followers);
-    await Promise.all(followers.map((node) => this.cut(node, [leader])));
+    const cut = await this.observe(async () => {
+      await this.#cut(leader, followers);
+      await Promise.all(followers.map((node) => this.#cut(node, [leader])));
+    });
     const links = `${leader.name} and its followers can't reach each other`;
-    this.report({ node: "", deed: "Cut the network", outcome: links });
-    const { ok, body } = await this.promote(successor);
+    this.report({
+      ...{ node: "", deed: "Cut the network", outcome: links, scene: cut.scene },
+      caption: `The network fails: ${links}.`,
+    });
+    const { ok, body, ms, scene } = await this.promote(successor);
     if (!ok) throw new LessonError(`${successor.name} could not be promoted: ${body.message}`);
     await this.until(
       `${successor.name} to accept writes`,
       async () => (await statusOf(successor.url)).ready,
     );
     const outcome = `it is the leader in epoch ${body.epoch}, but ${leader.name} is unaware`;
-    this.report({ node: successor.name, deed: "Promote it", outcome });
+    this.report({
+      ...{ node: successor.name, deed: "Promote it", outcome, scene },
+      caption: `${successor.name} is promoted. After ${duration(ms)}, ${outcome}.`,
+    });
     return successor;
   }
 
@@ -155,15 +212,17 @@ export class Stage {
   }
 
   /** Like `write`, but throws LessonError if the write is not acknowledged. */
-  async mustWrite(node: LabNode, value: unknown, step?: StepReport): Promise<Answer> {
+  async mustWrite(node: LabNode, value: unknown, step?: StepReport): Promise<ObservedAnswer> {
     const answer = await this.write(node, value, step);
     if (answer.ok) return answer;
     throw new LessonError(`A write was not acknowledged: ${answer.body.message}`);
   }
 
   /** Requests a promotion, which the node may refuse. */
-  async promote(node: LabNode, force = false): Promise<Answer> {
-    return this.ask(node, { method: "POST", path: "/admin/promote", body: { force } });
+  async promote(node: LabNode, force = false): Promise<ObservedAnswer> {
+    return this.#observer.request(node, { label: force ? "force promotion" : "promote" }, () =>
+      this.ask(node, { method: "POST", path: "/admin/promote", body: { force } }),
+    );
   }
 
   /** Resolves when all nodes are running and caught up with `leader`. */
@@ -200,20 +259,28 @@ export class Stage {
     await Promise.all(to.map(({ name }) => this.#parts.lab.setLink(from.name, name, fault)));
   }
 
-  #reportCall(node: LabNode, step: StepReport | undefined, answer: Answer, outcome: string): void {
-    if (step === undefined) return;
-    const { deed, tone = () => "plain" } = step;
-    this.report({ node: node.name, deed, outcome, tone: tone(answer) });
+  #cut(from: LabNode, to: readonly LabNode[]): Promise<void> {
+    return this.#setLinks(from, to, CUT);
   }
-}
 
-function showWrite({ ok, status, body, ms }: Answer): string {
-  if (!ok) return `${status} ${body.error}: ${body.outcome}, after ${duration(ms)}`;
-  const confirmed = count(Number(body.acks), "follower");
-  return `200 after ${duration(ms)}: version ${body.version}, confirmed by ${confirmed}`;
-}
+  #get(node: LabNode, query: string): Promise<Answer> {
+    return this.ask(node, { path: this.#path + query });
+  }
 
-function showRead({ ok, status, body, ms }: Answer): string {
-  if (!ok) return `${status} ${body.error}, after ${duration(ms)}`;
-  return `${JSON.stringify(body.value)}, version ${body.version}, after ${duration(ms)}`;
+  #reportRead(node: LabNode, step: StepReport, answer: ObservedAnswer): void {
+    const result = readCaption(node.name, answer, this.#observer.acknowledged);
+    const caption = `${step.intro ?? "The client reads the key."} ${result}`;
+    this.#reportCall(node, step, answer, { outcome: readOutcome(answer), caption });
+  }
+
+  #reportCall(
+    node: LabNode,
+    step: StepReport,
+    answer: ObservedAnswer,
+    words: Pick<LessonStep, "outcome" | "caption">,
+  ): void {
+    const tone = step.tone?.(answer) ?? "plain";
+    const anomaly = tone === "bad" ? (step.anomaly ?? null) : null;
+    this.report({ node: node.name, deed: step.deed, tone, anomaly, scene: answer.scene, ...words });
+  }
 }

@@ -1,11 +1,11 @@
 /** Reading from a stale leader, with and without `level=linearizable`. */
-import type { Lesson } from "./lesson.ts";
-import type { Answer } from "./node-calls.ts";
+import { BOOK, type Lesson } from "./lesson.ts";
+import type { StepReport } from "./stage.ts";
 
 export const staleLeader: Lesson = {
   id: "stale-leader",
   title: "Reading from a stale leader",
-  chapter: "Designing Data-Intensive Applications, chapter 9: Linearizability",
+  chapter: `${BOOK}, chapter 9: Linearizability`,
   scene:
     "The leader is cut off and another node is promoted. On the new leader, an account " +
     "balance changes from 100 to 20. The old leader does not know this, and a local read " +
@@ -22,15 +22,16 @@ export const staleLeader: Lesson = {
     await stage.begin(100);
     const successor = await stage.replaceCutOff();
     await stage.mustWrite(successor, 20, { deed: "Write 20" });
-    const tone = ({ body }: Answer) => (body.value === 100 ? "bad" : "good");
-    await stage.read(leader, { deed: "Local read from the old leader", tone });
+    const step = (level: string, from: string): StepReport => ({
+      deed: `${level} read from ${from}`,
+      intro: `The client sends a ${level.toLowerCase()} read to ${from}.`,
+      anomaly: "Stale read",
+      tone: ({ body }) => (body.value === 100 ? "bad" : "good"),
+    });
+    await stage.read(leader, step("Local", "the old leader"));
     const query = "?level=linearizable";
-    const read = await stage.read(
-      leader,
-      { deed: "Linearizable read from the old leader", tone },
-      query,
-    );
-    await stage.read(slowest, { deed: "Linearizable read from a follower", tone }, query);
+    const read = await stage.read(leader, step("Linearizable", "the old leader"), query);
+    await stage.read(slowest, step("Linearizable", "a follower"), query);
     return {
       answer: !read.ok ? 2 : read.body.value === 100 ? 0 : 1,
       explanation:
