@@ -22,7 +22,7 @@ const NARROW_WIDTH = 560;
 const LINKED_MAX = 10;
 
 /** Arranges boxes of the given height in a ring, two columns or a grid, whichever fits. */
-export function layOut(nodes: number, width: number, boxHeight: number): Layout {
+export function layOut(nodes: number, width: number, boxHeight: number, minHeight = 0): Layout {
   const isNarrow = width < NARROW_WIDTH;
   const box = { width: isNarrow ? Math.min(120, (width - 2 * GAP) / 2) : 148, height: boxHeight };
   const showsLinks = nodes <= LINKED_MAX;
@@ -35,7 +35,7 @@ export function layOut(nodes: number, width: number, boxHeight: number): Layout 
       ? ring
       : columnsOf(nodes)
     : gridOf(nodes, columns);
-  const spanY = (rows - 1) * spacing;
+  const spanY = Math.max((rows - 1) * spacing, minHeight - boxHeight);
   // Few nodes would be far apart on a wide screen.
   const spanX = Math.min(width - box.width, showsLinks ? 130 * (nodes + 0.5) : width);
   const centers = places.map(({ x, y }) => ({
@@ -89,6 +89,9 @@ export interface Curve {
   /** SVG path data, from center to center. */
   readonly path: string;
   readonly middle: Point;
+  readonly control: Point;
+  readonly start: Point;
+  readonly end: Point;
 }
 
 /** Bends toward the middle of the picture, so that it passes no other box. */
@@ -102,6 +105,7 @@ export function curveOf({ centers, width, height, box }: Layout, from: number, t
   return {
     path: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}`,
     middle: between(straight, control, 0.5),
+    ...{ start, control, end },
   };
 }
 

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import type { Tone } from "../parts/pill.tsx";
 import { useWidth } from "../parts/use-width.ts";
-import { type Curve, curveOf, layOut } from "./layout.ts";
+import { type Curve, curveOf, type Layout, layOut } from "./layout.ts";
 
 export interface PictureNode {
   readonly name: string;
@@ -29,13 +29,18 @@ interface PictureProps {
   readonly links: readonly PictureLink[];
   /** The height of each node's box, in CSS pixels. */
   readonly boxHeight?: number;
+  /** Spreads the boxes over at least this height, to make room for an overlay. */
+  readonly minHeight?: number;
   /** Draws on top of the links, such as messages that move along them. */
-  readonly overlay?: (curve: (from: string, to: string) => Curve) => ComponentChildren;
+  readonly overlay?: (
+    curve: (from: string, to: string) => Curve,
+    layout: Layout,
+  ) => ComponentChildren;
 }
 
-export function Picture({ nodes, links, boxHeight = 84, overlay }: PictureProps) {
+export function Picture({ nodes, links, boxHeight = 84, minHeight, overlay }: PictureProps) {
   const [element, width] = useWidth();
-  const layout = layOut(nodes.length, width, boxHeight);
+  const layout = layOut(nodes.length, width, boxHeight, minHeight);
   const { box, centers, height } = layout;
   const indexOf = (name: string) => nodes.findIndex((node) => node.name === name);
   const curve = (from: string, to: string) => curveOf(layout, indexOf(from), indexOf(to));
@@ -64,7 +69,7 @@ export function Picture({ nodes, links, boxHeight = 84, overlay }: PictureProps)
           </li>
         ))}
       </ul>
-      {overlay?.(curve)}
+      {overlay?.(curve, layout)}
     </div>
   );
 }
