@@ -12,8 +12,7 @@ const WRITES = 5;
 export const costOfAWrite: Lesson = {
   id: "cost-of-a-write",
   title: "Asynchronous, semi-synchronous, synchronous",
-  chapter:
-    `${BOOK}, chapter 5: Synchronous Versus Asynchronous Replication`,
+  chapter: `${BOOK}, chapter 5: Synchronous Versus Asynchronous Replication`,
   scene:
     `A write takes ${STEP_MS} ms to reach the first follower, ${2 * STEP_MS} ms to reach ` +
     "the second, and so on. The write quorum sets how many followers the leader waits for " +

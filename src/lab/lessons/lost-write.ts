@@ -60,7 +60,7 @@ interface Failover {
  */
 async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Promise<Answer> {
   const others = [stage.leader, ...stage.followers].filter((node) => node !== from);
-  const reached = others.filter((node) => node !== to).slice(0, quorum);
+  const reached = others.filter((node) => node !== to).reverse().slice(0, quorum);
   await stage.setQuorum(quorum, from);
   await stage.cutOff(
     from,
@@ -92,11 +92,11 @@ async function kill(stage: Stage, node: LabNode, others: readonly LabNode[], jso
     await stage.restore(node, others);
   });
   const holders = scene.after.nodes.filter(({ value }) => value === json).map(({ name }) => name);
-  const left = holders.length === 0 ? "no running node" : list(holders);
+  const left = holders.length === 0 ? "No running node" : `Only ${list(holders)}`;
   stage.report({
     ...{ node: node.name, deed: "Kill it", scene },
     outcome: "data stored only on this node is lost",
-    caption: `${node.name} crashes. The acknowledged write ${json} is now on ${left}.`,
+    caption: `${node.name} crashes. ${left} has the acknowledged write ${json}.`,
   });
 }
 
@@ -106,7 +106,7 @@ async function promote(stage: Stage, node: LabNode, force: boolean): Promise<Ans
   const risk = "an acknowledged write could be lost";
   const intro = force ? "The promotion is forced." : `${node.name} is asked to take over.`;
   const result = ok
-    ? `${node.name} is the leader in epoch ${body.epoch} after ${duration(ms)}.`
+    ? `After ${duration(ms)}, ${node.name} is the leader.`
     : `It refuses after ${duration(ms)}, because ${risk}.`;
   stage.report({
     ...{ node: node.name, deed: force ? "Force the promotion" : "Promote it", scene },

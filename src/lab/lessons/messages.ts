@@ -46,7 +46,13 @@ export function tracedMessages(
     const copy = trace.copies.find(({ node }) => node === name);
     if (copy === undefined) return [];
     const link = state.links.find(({ from, to }) => from === leader && to === name);
-    const write = { from: leader, to: name, kind: "write", label: value, sentMs: acceptedMs } as const;
+    const write = {
+      from: leader,
+      to: name,
+      kind: "write",
+      label: value,
+      sentMs: acceptedMs,
+    } as const;
     const { leftMs, arrivedMs, heldMs, confirmedMs } = copy;
     if (confirmedMs === null) return link?.cut ? [{ ...write, arrivedMs: null, fate: "lost" }] : [];
     // The trace assumes that both directions are equally fast, which a delayed link is not.
@@ -91,7 +97,7 @@ export function changeMessages(
       return source ? [{ ...message, from: source.name, kind: "write", label: value }] : [];
     }
     if (node === leader || epoch !== leader.epoch || epoch === old?.epoch) return [];
-    return [{ ...message, from: leader.name, kind: "epoch", label: `epoch ${epoch}` }];
+    return [{ ...message, from: leader.name, kind: "epoch", label: "new epoch" }];
   });
 }
 

@@ -50,7 +50,11 @@ export class Observer {
   }
 
   /** Observes a request that is not a write. */
-  async request(node: LabNode, what: Request, send: () => Promise<Answer>): Promise<ObservedAnswer> {
+  async request(
+    node: LabNode,
+    what: Request,
+    send: () => Promise<Answer>,
+  ): Promise<ObservedAnswer> {
     const before = await this.#look();
     const startedAt = performance.now();
     const answer = await send();

@@ -7,9 +7,7 @@ import type { Answer } from "./node-calls.ts";
 export const splitBrain: Lesson = {
   id: "split-brain",
   title: "Split brain and fencing",
-  chapter:
-    `${BOOK}, chapter 5: Leader Failure: Failover, and chapter ` +
-    "8: Fencing Tokens",
+  chapter: `${BOOK}, chapter 5: Leader Failure: Failover, and chapter 8: Fencing Tokens`,
   scene:
     "The leader is cut off from its followers but keeps running. A follower is promoted, so " +
     "two nodes now believe that they are the leader. A client that does not know about the " +

@@ -158,7 +158,8 @@ export class Stage {
   /** Drops all messages from `from` to these nodes. */
   async cutOff(from: LabNode, to: readonly LabNode[]): Promise<void> {
     const { scene } = await this.observe(() => this.#cut(from, to));
-    const names = list(to.map(({ name }) => name));
+    const isAll = to.length === this.followers.length;
+    const names = isAll ? "its followers" : list(to.map(({ name }) => name));
     const outcome = `nothing reaches ${names}`;
     const caption = `The network fails: nothing that ${from.name} sends reaches ${names}.`;
     this.report({ node: from.name, deed: "Cut its links", outcome, caption, scene });
@@ -200,7 +201,9 @@ export class Stage {
     const outcome = `it is the leader in epoch ${body.epoch}, but ${leader.name} is unaware`;
     this.report({
       ...{ node: successor.name, deed: "Promote it", outcome, scene },
-      caption: `${successor.name} is promoted. After ${duration(ms)}, ${outcome}.`,
+      caption:
+`${successor.name} is promoted, which takes ${duration(ms)}. The old leader does not ` +
+"hear of it, so two nodes now believe that they are the leader.",
     });
     return successor;
   }
