@@ -60,7 +60,10 @@ interface Failover {
  */
 async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Promise<Answer> {
   const others = [stage.leader, ...stage.followers].filter((node) => node !== from);
-  const reached = others.filter((node) => node !== to).reverse().slice(0, quorum);
+  const reached = others
+    .filter((node) => node !== to)
+    .reverse()
+    .slice(0, quorum);
   await stage.setQuorum(quorum, from);
   await stage.cutOff(
     from,

@@ -202,8 +202,8 @@ export class Stage {
     this.report({
       ...{ node: successor.name, deed: "Promote it", outcome, scene },
       caption:
-`${successor.name} is promoted, which takes ${duration(ms)}. The old leader does not ` +
-"hear of it, so two nodes now believe that they are the leader.",
+        `${successor.name} is promoted, which takes ${duration(ms)}. The old leader does not ` +
+        "hear of it, so two nodes now believe that they are the leader.",
     });
     return successor;
   }

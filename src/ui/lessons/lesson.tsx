@@ -53,7 +53,12 @@ export function Lesson({ lesson, all, onAnswer }: LessonProps) {
               disabled={run !== undefined || other !== undefined}
             >
               {text}
-              {answer === choice && <strong class="lesson-came-true"> ✓<span class="unseen"> observed</span></strong>}
+              {answer === choice && (
+                <strong class="lesson-came-true">
+                  {" "}
+                  ✓<span class="unseen"> observed</span>
+                </strong>
+              )}
             </Button>
           ))}
         </fieldset>
@@ -93,10 +98,7 @@ function RunControls(props: { state: LessonRun["state"]; stop(): unknown; again(
     <>
       {state === "tidying" && <span class="hint">Restoring the cluster …</span>}
       {state === "stopped" && <span class="hint">Stopped before the end.</span>}
-      <Button
-        onClick={isRunning ? stop : again}
-        disabled={state === "tidying"}
-      >
+      <Button onClick={isRunning ? stop : again} disabled={state === "tidying"}>
         {isRunning ? "Stop" : "Run again"}
       </Button>
     </>

@@ -31,7 +31,11 @@ export function LessonsView({ parameters }: { readonly parameters: RouteParamete
               >
                 {title}
                 {marks[id] !== undefined && (
-                  <span class="lesson-mark" role="img" aria-label={marks[id] ? "correct" : "incorrect"}>
+                  <span
+                    class="lesson-mark"
+                    role="img"
+                    aria-label={marks[id] ? "correct" : "incorrect"}
+                  >
                     {marks[id] ? "✓" : "✗"}
                   </span>
                 )}
