@@ -1,6 +1,6 @@
 /** Each lesson shows what it claims on real nodes, and restores the cluster afterward. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import type { LessonRun } from "../../src/api/lessons.ts";
+import type { LessonRun, LessonStep } from "../../src/api/lessons.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
 import { askLessons, runUntil } from "../support/lessons.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -15,6 +15,20 @@ async function stateOf(cluster: LabCluster) {
   const read = async (path: string) => (await fetch(leader?.url + path)).json();
   const { role, possibleLoss } = (await read("/status?data=false")) as Record<string, unknown>;
   return { role, possibleLoss, config: await read("/config"), keys: await read("/kv") };
+}
+
+/** The messages of a step that this node sent or received. */
+function messagesAt(node: string, { scene }: LessonStep): string[] {
+  return scene.messages
+    .filter(({ from, to }) => from === node || to === node)
+    .map(
+      ({ from, to, label, fate }) => `${from} > ${to}: ${label}${fate === "lost" ? " lost" : ""}`,
+    );
+}
+
+/** Each node's role, value and standing after a step. */
+function nodesAfter({ scene }: LessonStep): string[] {
+  return scene.after.nodes.map(({ role, value, standing }) => `${role} ${value} ${standing}`);
 }
 
 describe("a lesson", () => {
@@ -33,13 +47,23 @@ describe("a lesson", () => {
     await cluster.stop();
   });
 
+  let steps: readonly LessonStep[] = [];
+
+  /** A step of the lesson that was played last. */
+  function step(deed: string): LessonStep {
+    const found = steps.findLast((one) => one.deed.startsWith(deed));
+    if (found === undefined) throw new Error(`There is no step "${deed}".`);
+    return found;
+  }
+
   async function play(lesson: string): Promise<string> {
     const { status } = await askLessons(cluster.url, "run", { lesson });
     expect(status).toBe(200);
     const run = await runUntil(cluster.url, hasEnded);
     expect(run).toMatchObject({ lesson, state: "done", problem: null });
     expect(await stateOf(cluster)).toEqual(before);
-    return run.steps
+    steps = run.steps;
+    return steps
       .map(({ tone, node, deed, outcome }) => `${tone} ${node}: ${deed}: ${outcome}`)
       .join("\n");
   }
@@ -51,17 +75,45 @@ describe("a lesson", () => {
     // A write cannot be faster than the delays of the followers that it waits for.
     expect(quickest[1]).toBeGreaterThanOrEqual(40);
     expect(quickest[2]).toBeGreaterThanOrEqual(120);
+    const { messages, required } = step("Synchronous").scene;
+    const acks = messages.filter(({ kind }) => kind === "ack");
+    expect({ required, acks: acks.length }).toEqual({ required: 3, acks: 3 });
+    for (const [index, { sentMs }] of acks.entries()) {
+      expect(sentMs).toBeGreaterThanOrEqual(40 * (index + 1));
+    }
+    // The reply leaves with the last acknowledgement that the quorum needs.
+    expect(messages.at(-1)?.sentMs).toBe(Math.max(...acks.map(({ arrivedMs }) => arrivedMs ?? 0)));
+    const early = step("Asynchronous").scene.messages.filter(({ kind }) => kind === "ack");
+    expect(early.map(({ fate }) => fate)).toEqual(["late", "late", "late"]);
   });
 
   test("on lag reads an old value after a newer one was acknowledged", async () => {
     const reported = await play("lag");
     expect(reported).toMatch(/leader: Write "new price": 200 .*\nbad follower3: .* "old price"/);
     expect(reported).toMatch(/good follower3: .* "new price" after/);
+    const write = step('Write "new price"');
+    expect(write.scene.before.links).toMatchObject([
+      { from: "leader", to: "follower3", cut: true },
+    ]);
+    expect(messagesAt("follower1", write)).toEqual([
+      'leader > follower1: "new price"',
+      "follower1 > leader: ack",
+    ]);
+    expect(messagesAt("follower3", write)).toEqual(['leader > follower3: "new price" lost']);
+    expect(nodesAfter(write).slice(2)).toEqual([
+      'follower "new price" current',
+      'follower "old price" stale',
+    ]);
   });
 
   test("on read-your-writes misses a write, then finds it with atleast", async () => {
     const reported = await play("own-writes");
     expect(reported).toMatch(/bad follower3: .* "no comment".*\ngood follower3: .* "my comment"/);
+    expect(messagesAt("follower3", step("Read again"))).toEqual([
+      expect.stringContaining("client > follower3: read"),
+      'leader > follower3: "my comment"',
+      'follower3 > client: "my comment"',
+    ]);
   });
 
   test("on monotonic reads shows a read going back in time, and two fixes", async () => {
@@ -78,6 +130,10 @@ describe("a lesson", () => {
     expect(reported).toMatch(
       /follower3: Promote it: it is the leader\ngood follower3: .* "order 2"/,
     );
+    expect(steps.flatMap(({ anomaly }) => anomaly ?? [])).toEqual(["Lost write"]);
+    expect(messagesAt("follower3", step("Promote it"))).toContain(
+      'follower2 > follower3: "order 2"',
+    );
   });
 
   test("on split brain shows that the old leader acknowledges nothing", async () => {
@@ -86,6 +142,10 @@ describe("a lesson", () => {
       /follower1: Ann writes .*: 200 .*\ngood leader: Bob writes .*: 50[34]/,
     );
     expect(reported).toMatch(/good leader: Restore the network: .*Ann/);
+    expect(nodesAfter(step("Ann writes")).slice(0, 2)).toEqual([
+      'leader "seat free" stale',
+      `leader "Ann's seat" current`,
+    ]);
   });
 
   test("on a stale leader returns an old value for local but not linearizable reads", async () => {

@@ -6,7 +6,9 @@ import { statusOf } from "./cluster-before.ts";
 import { changeMessages, clientMessages, leaderOf, tracedMessages } from "./messages.ts";
 import { type Answer, askNode } from "./node-calls.ts";
 
-/** How long a step waits for messages in flight. After that, its scene shows the nodes as they are. */
+/**
+ * How long a step waits for messages in flight. After that, its scene shows the nodes as they are.
+ */
 const SETTLE_MS = 5_000;
 const LOOK_EVERY_MS = 20;
 

@@ -1,4 +1,6 @@
-/** Places the labels of a still picture along their links, so that they cover as little as possible. */
+/**
+ * Places the labels of a still picture along their links, so that they cover as little as possible.
+ */
 import type { Layout, Point } from "../picture/layout.ts";
 
 /** A generous estimate, because labels are placed before they are rendered. */

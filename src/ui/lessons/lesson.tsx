@@ -107,16 +107,14 @@ function RunControls(props: { state: LessonRun["state"]; stop(): unknown; again(
 
 /** An anomaly is a warning even if the user predicted it. */
 function Verdict({ run, prediction, choice }: Attempt & { choice: string }) {
-  const anomaly = run.steps.find((step) => step.anomaly !== null)?.anomaly;
+  const index = run.steps.findIndex((step) => step.anomaly !== null);
+  const anomaly = run.steps[index]?.anomaly;
   const isRight = prediction === run.answer;
   const correction = `${prediction === undefined ? "" : "Not quite. "}The answer is: ${choice}.`;
   return (
-    <p class={`note lesson-verdict${anomaly || !isRight ? " note-uncertain" : ""}`}>
-      <strong>
-        {isRight ? "Correct." : correction}
-        {anomaly && ` Anomaly: ${anomaly.toLowerCase()}.`}
-      </strong>{" "}
-      {run.explanation}
+    <p class={`note${anomaly || !isRight ? " note-uncertain" : ""}`}>
+      <strong>{isRight ? "Correct." : correction}</strong> {run.explanation}
+      {anomaly && <strong>{` Anomaly in step ${index + 1}: ${anomaly.toLowerCase()}.`}</strong>}
     </p>
   );
 }

@@ -39,7 +39,7 @@ export function Messages({ frame, curve, layout, isCrowded }: MessagesProps) {
       candidates: all.slice(0, 1).flatMap(({ message: { from, to }, lane }) => {
         const { start, end } = curve(from, to);
         const { x, y } = from === "client" ? start : end;
-        const away = box.height / 2 + 12 * all.length + 2;
+        const away = box.height / 2 + 11 * all.length + 10;
         const byBox = [y - away, y + away].filter((one) => one > 0 && one < height);
         const [onLink, atBox] = [LABEL_SHARES.map(lane), byBox.map((one) => ({ x, y: one }))];
         return isCrowded ? [...atBox, ...onLink] : onLink;

@@ -1,6 +1,6 @@
 /** The picture of a lesson with its caption and controls. */
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import type { LessonStep } from "../../api/lessons.ts";
 import type { Overview } from "../../api/overview.ts";
 import { Button } from "../parts/button.tsx";
@@ -28,7 +28,7 @@ export function Player(props: PlayerProps) {
   const hasStarted = actions !== undefined;
   const element = useRef<HTMLElement>(null);
   // On a phone, the picture is below the question.
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (!hasStarted) return;
     element.current?.focus({ preventScroll: true });
     element.current?.scrollIntoView({ block: "nearest" });

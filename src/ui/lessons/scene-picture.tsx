@@ -1,16 +1,16 @@
 /** One moment of a lesson on the picture of the nodes. The client is one more box. */
 import type { LessonStep, SceneNode } from "../../api/lessons.ts";
-import { duration } from "../../base/words.ts";
+import { count, duration } from "../../base/words.ts";
 import { useWidth } from "../parts/use-width.ts";
 import { Picture, type PictureLink, type PictureNode } from "../picture/picture.tsx";
 import type { Frame } from "./frame.ts";
 import { Messages } from "./messages.tsx";
 
 const BOX_HEIGHT = 68;
-const HEIGHT = 410;
+const HEIGHT = 396;
 /** Below this width, labels go between the rows of boxes. */
 const CROWDED_WIDTH = 700;
-const CROWDED_ROW_HEIGHT = 120;
+const CROWDED_ROW_HEIGHT = 128;
 
 /** `step` is undefined before the experiment has begun. */
 export function ScenePicture({ frame, step }: { frame: Frame; step: LessonStep | undefined }) {
@@ -40,15 +40,18 @@ function boxOf(node: SceneNode, frame: Frame, step: LessonStep | undefined): Pic
   const isCurrent = standing === "current";
   const rival = frame.nodes.find((one) => one !== node && one.role === "leader");
   const age = leads && rival ? ((epoch ?? 0) > (rival.epoch ?? 0) ? "new " : "old ") : "";
+  const badge = acksOf(name, frame, step) || (isCurrent ? "" : standing);
   return {
     ...{ name, leads, tone: isCurrent ? "ok" : "warn" },
-    caption: [age + (role ?? "unknown"), acksOf(name, frame, step)].filter(Boolean).join(" · "),
+    caption: age + (role ?? "unknown"),
     detail: step && (
-      <span class="lesson-value">
-        {/* A new key replays the highlight when the value changes. */}
-        <code key={value}>{value ?? "no value"}</code>
-        {!isCurrent && <b>{standing === "stale" ? " stale" : " no ack"}</b>}
-      </span>
+      <>
+        <span class="lesson-value">
+          {/* A new key replays the highlight when the value changes. */}
+          <code key={value}>{value ?? "no value"}</code>
+        </span>{" "}
+        {badge && <b class="lesson-badge">{badge}</b>}
+      </>
     ),
   };
 }
@@ -59,7 +62,7 @@ function acksOf(name: string, { messages }: Frame, step: LessonStep | undefined)
   const received = messages.filter(({ to, progress }) => to === name && progress === 1);
   if (required === 0 || !received.some(({ kind }) => kind === "request")) return "";
   const acks = received.filter(({ kind, fate }) => kind === "ack" && fate === "delivered");
-  return `${Math.min(acks.length, required)}/${required} ✓`;
+  return `${Math.min(acks.length, required)} of ${count(required, "ack")}`;
 }
 
 function clientBox({ messages }: Frame, step: LessonStep | undefined): PictureNode {

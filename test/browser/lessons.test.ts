@@ -1,0 +1,146 @@
+/** The lessons in the console, played on a real local cluster. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import type { Page } from "playwright-core";
+import { hasBrowser } from "../support/browser.ts";
+import { cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
+import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
+
+const BOOK = "Martin Kleppmann, Designing Data-Intensive Applications (first edition), chapter";
+
+function partsOf(page: Page) {
+  const player = cardOf(page, "Experiment");
+  const nodes = player.getByRole("list", { name: "Nodes" }).getByRole("listitem");
+  return {
+    player,
+    button: (name: string) => page.getByRole("main").getByRole("button", { name: RegExp(`^${name}`) }),
+    box: (name: string) => nodes.filter({ has: page.getByTitle(name, { exact: true }) }),
+    caption: player.locator("[aria-live]"),
+    labels: player.getByRole("list", { name: "Messages" }),
+    moving: player.locator(".lesson-moving"),
+    verdict: player.getByRole("status").locator("p"),
+  };
+}
+
+describe.skipIf(!hasBrowser)("lessons", () => {
+  const open = consoleOpener();
+  let lab: LabCluster;
+  const urlOf = (lesson: string) => `${lab.url}/#/lab?part=lessons&lesson=${lesson}`;
+
+  beforeAll(async () => {
+    lab = await startLabCluster();
+  });
+
+  afterAll(() => lab.stop());
+
+  /** Predicts by keyboard, and waits until the cluster is restored. */
+  async function predict(page: Page, choice: string): Promise<void> {
+    const { button } = partsOf(page);
+    await pressByKeyboard(page, button(choice));
+    await button("Run again").and(page.locator(":not([aria-disabled])")).waitFor();
+  }
+
+  test("each has a link and names the book, and docs/teaching.md uses their titles", async () => {
+    const page = await open(urlOf("unknown"));
+    await partsOf(page).box("follower2").waitFor();
+    const links = page.getByRole("navigation", { name: "Lessons", exact: true }).getByRole("link");
+    const titles = await links.allTextContents();
+    expect(titles).toHaveLength(7);
+    for (const title of titles) {
+      await links.filter({ hasText: title }).click();
+      await cardOf(page, title).getByText(BOOK).waitFor();
+    }
+    expect(page.url()).toBe(urlOf("stale-leader"));
+    const plan = readFileSync(new URL("../../docs/teaching.md", import.meta.url), "utf8");
+    const [, table = ""] = /^\| lesson \|(.+?)\n\n/ms.exec(plan) ?? [];
+    const cited = [...table.matchAll(/^\| \*(.+?)\* \|/gm)].map(([, title = ""]) => title);
+    expect(cited).not.toBeEmpty();
+    expect(titles).toEqual(expect.arrayContaining(cited));
+  });
+
+  test("steps are still pictures by keyboard, and an anomaly ends in a warning", async () => {
+    const page = await open(urlOf("lag"), { reducedMotion: "reduce" });
+    const { player, button, box, caption, labels, verdict } = partsOf(page);
+    await predict(page, "The new value");
+    await page.keyboard.press("Home");
+    await page.keyboard.press("ArrowRight");
+    await pressByKeyboard(page, button("Next"));
+    await caption.getByText("The write does not reach follower2.").waitFor();
+    expect(await labels.textContent()).toMatch(/follower1 to leader: ack [\d.]+ m?s/);
+    expect(await labels.textContent()).toContain('leader to follower2: "new price" blocked');
+    expect(await box("follower2").textContent()).toContain('"old price" stale');
+    expect(await verdict.count()).toBe(0);
+    await expectAccessible(page);
+
+    await page.keyboard.press("Enter");
+    await caption.getByText("Stale read.").waitFor();
+    await page.keyboard.press("End");
+    await verdict.getByText("Not quite. The answer is: The old value.").waitFor();
+    expect(await verdict.textContent()).toEndWith("Anomaly in step 4: stale read.");
+    expect(await verdict.getAttribute("class")).toContain("note-uncertain");
+    expect(await page.evaluate<number>("document.documentElement.scrollHeight")).toBe(800);
+    await pressByKeyboard(page, button("Previous"));
+    await player.getByText("Step 4 of 5").waitFor();
+
+    await pressByKeyboard(page, button("Run again"));
+    await predict(page, "The old value");
+    await page.keyboard.press("End");
+    await verdict.getByText("Correct.").waitFor();
+    await page.getByRole("img", { name: "correct", exact: true }).waitFor();
+    await expectAccessible(page);
+  });
+
+  test("messages travel at a pace that does not depend on the run", async () => {
+    const page = await open(urlOf("lag"));
+    await page.clock.install({ time: 0 });
+    await page.reload();
+    const { player, button, box, labels, moving } = partsOf(page);
+    await predict(page, "The old value");
+    await page.keyboard.press("Home");
+    await button("Play").waitFor();
+    await page.clock.pauseAt(3_600_000);
+    /** Advances the page's clock until the locator matches. */
+    const playUntil = async (wanted: typeof player) => {
+      while ((await wanted.count()) === 0) await page.clock.runFor(200);
+    };
+    await page.keyboard.press(" ");
+    await playUntil(moving.getByText('write "old price"'));
+    expect(await box("leader").textContent()).toContain("no value");
+    await playUntil(moving.getByText('"old price"', { exact: true }));
+    expect(await box("leader").textContent()).toContain('"old price" 0 of 2 acks');
+    expect(await box("follower1").textContent()).toContain("no value");
+    await playUntil(moving.getByText("200 OK"));
+    expect(await box("leader").textContent()).toContain("2 of 2 acks");
+    expect(await box("follower1").textContent()).toContain('"old price"');
+    await playUntil(player.getByText("Step 2 of 5"));
+
+    await pressByKeyboard(page, button("Replay"));
+    await playUntil(moving);
+    await pressByKeyboard(page, button("Pause"), "Space");
+    await labels.waitFor();
+    expect(await moving.count()).toBe(0);
+
+    await page.keyboard.press("Space");
+    await playUntil(moving);
+    await page.emulateMedia({ reducedMotion: "reduce" });
+    await labels.waitFor();
+    expect(await moving.count()).toBe(0);
+  });
+
+  test("a lesson can be stopped, and one that can't start says why", async () => {
+    const page = await open(urlOf("split-brain"));
+    const { player, button } = partsOf(page);
+    // Holding back the progress keeps the Stop button on the page, however fast the run is.
+    await page.route(/after=/, () => {});
+    await button("A redirect").click();
+    const stopped = page.waitForResponse(/lessons\/stop/);
+    await button("Stop").click();
+    expect((await stopped).ok()).toBe(true);
+    await page.unroute(/after=/);
+    await button("Run again").click();
+
+    await lab.post("/lab/node", { node: "follower2", deed: "freeze" });
+    await button("A redirect").click();
+    await player.getByText("follower2 is frozen.").waitFor();
+  });
+});
