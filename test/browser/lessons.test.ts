@@ -13,7 +13,8 @@ function partsOf(page: Page) {
   const nodes = player.getByRole("list", { name: "Nodes" }).getByRole("listitem");
   return {
     player,
-    button: (name: string) => page.getByRole("main").getByRole("button", { name: RegExp(`^${name}`) }),
+    button: (name: string) =>
+      page.getByRole("main").getByRole("button", { name: RegExp(`^${name}`) }),
     box: (name: string) => nodes.filter({ has: page.getByTitle(name, { exact: true }) }),
     caption: player.locator("[aria-live]"),
     labels: player.getByRole("list", { name: "Messages" }),
