@@ -67,7 +67,7 @@ describe.skipIf(!hasBrowser)("lessons", () => {
     await page.keyboard.press("ArrowRight");
     await pressByKeyboard(page, button("Next"));
     await caption.getByText("The write does not reach follower2.").waitFor();
-    expect(await labels.textContent()).toMatch(/follower1 to leader: ack [\d.]+ m?s/);
+    expect(await labels.textContent()).toMatch(/follower1 to leader: ack at [\d.]+ m?s/);
     expect(await labels.textContent()).toContain('leader to follower2: "new price" blocked');
     expect(await box("follower2").textContent()).toContain('"old price" stale');
     expect(await verdict.count()).toBe(0);
@@ -102,7 +102,7 @@ describe.skipIf(!hasBrowser)("lessons", () => {
     await page.clock.pauseAt(3_600_000);
     /** Advances the page's clock until the locator matches. */
     const playUntil = async (wanted: typeof player) => {
-      while ((await wanted.count()) === 0) await page.clock.runFor(200);
+      while ((await wanted.count()) === 0) await page.clock.fastForward(200);
     };
     await page.keyboard.press(" ");
     await playUntil(moving.getByText('write "old price"'));
@@ -118,13 +118,13 @@ describe.skipIf(!hasBrowser)("lessons", () => {
     await pressByKeyboard(page, button("Replay"));
     await playUntil(moving);
     await pressByKeyboard(page, button("Pause"), "Space");
-    await labels.waitFor();
+    await labels.waitFor({ state: "attached" });
     expect(await moving.count()).toBe(0);
 
     await page.keyboard.press("Space");
     await playUntil(moving);
     await page.emulateMedia({ reducedMotion: "reduce" });
-    await labels.waitFor();
+    await labels.waitFor({ state: "attached" });
     expect(await moving.count()).toBe(0);
   });
 

@@ -82,7 +82,8 @@ export class Stage {
       this.ask(node, { method: "PUT", path: this.#path, body: { value } }),
     );
     if (step === undefined) return answer;
-    const caption = `${step.intro ?? `The client writes ${json}.`} ${writeCaption(node.name, answer)}`;
+    const { intro = `The client writes ${json}.` } = step;
+    const caption = `${intro} ${writeCaption(node.name, answer)}`;
     this.#reportCall(node, step, answer, { outcome: writeOutcome(answer), caption });
     return answer;
   }

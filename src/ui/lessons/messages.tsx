@@ -111,7 +111,7 @@ function Label({ message, lane }: Drawn) {
 function remarkOf({ kind, arrivedMs, fate }: SentMessage): string {
   if (arrivedMs === null) return "blocked";
   if (kind !== "ack" && kind !== "reply") return "";
-  return fate === "late" ? `${duration(arrivedMs)}, late` : duration(arrivedMs);
+  return `at ${duration(arrivedMs)}${fate === "late" ? ", late" : ""}`;
 }
 
 function classOf({ kind, fate }: SentMessage): string {

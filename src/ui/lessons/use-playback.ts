@@ -31,28 +31,30 @@ export function usePlayback(steps: readonly LessonStep[], isComplete: boolean): 
   const frame = step && timeline && frameAt(step.scene, timeline, shownMs);
   const isLast = index >= steps.length - 1;
   const isAtEnd = isComplete && isLast && frame?.isStill !== false;
-  const endMs = timeline?.endMs ?? 0;
-  const ticks = playing && !isAtEnd && !(isLast && atMs >= endMs);
+  const moves = frame?.isStill === false;
+  const restMs = playing && !moves && !isLast ? (timeline?.endMs ?? 0) - atMs : undefined;
 
+  // Both effects check the position, because the user may have moved on since they began.
   useEffect(() => {
-    if (!ticks) return undefined;
+    if (!moves) return undefined;
     let lastMs = performance.now();
     const tick = () => {
       const passedMs = Math.min(FRAME_MAX_MS, performance.now() - lastMs);
       lastMs = performance.now();
-      setPosition((now) => {
-        // The user may have moved on since this effect began.
-        if (!now.playing || now.index !== index) return now;
-        const goesOn = now.atMs >= endMs && !isLast;
-        return goesOn
-          ? { ...now, index: index + 1, atMs: 0 }
-          : { ...now, atMs: now.atMs + passedMs };
-      });
+      setPosition((now) => (now.playing ? { ...now, atMs: now.atMs + passedMs } : now));
       request = requestAnimationFrame(tick);
     };
     let request = requestAnimationFrame(tick);
     return () => cancelAnimationFrame(request);
-  }, [ticks, index, endMs, isLast]);
+  }, [moves]);
+  useEffect(() => {
+    if (restMs === undefined) return undefined;
+    const timer = setTimeout(() => {
+      const next = { index: index + 1, atMs: 0, playing: true };
+      setPosition((now) => (now.playing && now.index === index ? next : now));
+    }, restMs);
+    return () => clearTimeout(timer);
+  }, [restMs, index]);
 
   const goTo = (wanted: number, plays: boolean) => {
     const within = Math.max(0, Math.min(wanted, steps.length - 1));

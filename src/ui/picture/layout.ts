@@ -101,7 +101,11 @@ export function curveOf({ centers, width, height, box }: Layout, from: number, t
   const straight = between(start, end, 0.5);
   const isCrowded = width < NARROW_WIDTH;
   const pull = isCrowded && Math.abs(start.y - end.y) > 1.5 * box.height ? 1 : 0.45;
-  const control = centers.length <= 3 ? straight : between(straight, middle, pull);
+  const bent = centers.length <= 3 ? straight : between(straight, middle, pull);
+  // From above two columns, a link runs down between them and then turns toward its box.
+  const [upper, lower] = start.y < end.y ? [start, end] : [end, start];
+  const turns = width < NARROW_WIDTH && centers.length > 3 && Math.abs(upper.x - middle.x) < 1;
+  const control = turns ? { x: upper.x, y: lower.y } : bent;
   return {
     path: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}`,
     middle: between(straight, control, 0.5),
