@@ -40,7 +40,8 @@ function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
   const down = all.filter(({ follower }) => follower?.connected === false);
   const missing = down.length > 0 ? down : all.filter(({ follower }) => follower?.synced === false);
   if (missing.length > 0) {
-    const who = `${list(missing.map((one) => uniqueName(one, all)))} ${missing.length === 1 ? "is" : "are"}`;
+    const names = missing.map((one) => uniqueName(one, all));
+    const who = `${list(names)} ${names.length === 1 ? "is" : "are"}`;
     const title = `${who} ${down.length > 0 ? "not connected" : "catching up"}.`;
     return { tone: "warn", title, sentence };
   }

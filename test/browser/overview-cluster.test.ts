@@ -53,7 +53,7 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await expectAccessible(page);
   });
 
-  test("at a worker, drains another after a confirmation, and outlives the controller", async () => {
+  test("at a worker, drains another after a question, and outlives the controller", async () => {
     const { workers } = (await call("GET", `${cluster.url}/workers`)).body;
     const page = await open(workers[0].address);
     const drain = page.getByRole("button", { name: "Drain worker3" });
