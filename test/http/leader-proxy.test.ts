@@ -31,6 +31,13 @@ test("the leader's errors are relayed unchanged", async () => {
   expect([answer.status, answer.body.field]).toEqual([400, "ttl"]);
 });
 
+test("preconditions on a key are passed on", async () => {
+  const create = () => call("PUT", `${via}/kv/once`, { value: 1 }, { "if-none-match": "*" });
+  expect([(await create()).status, (await create()).status]).toEqual([200, 412]);
+  const prefix = await call("DELETE", `${via}/kv?prefix=once`, undefined, { "if-match": "*" });
+  expect(prefix.status).toBe(400);
+});
+
 test("only the console's requests are proxied, and no cross-site requests", async () => {
   for (const path of ["/transact", "/restore", "/kv/../transact", "/via/leader/kv/a"])
     expect([path, (await call("PUT", via + path, {})).status]).toEqual([path, 404]);

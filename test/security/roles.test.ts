@@ -23,10 +23,11 @@ const REFUSALS = new Set(["unauthenticated", "forbidden"]);
 function admitted(call: string): readonly (Holder | undefined)[] {
   if (/^GET \/(health|ready)$/.test(call)) return [undefined, ...HOLDER_NAMES];
   if (/^POST \/(heartbeat|presence|hold|watch|transact|steps\/\w+)$|\/peer$/.test(call)) return [];
+  if (/ \/via\/(leader|any)\//.test(call)) return admitted(call.replace(/\/via\/\w+/, ""));
   if (/^(POST|PATCH) \/(admin|config|restore|replicate|pull|via)/.test(call)) return ["admin"];
   if (/^(POST|DELETE) \/members/.test(call)) return ["admin"];
   if (/ \/(slowlog|clients)$/.test(call)) return ["admin"];
-  const onKeys = / \/(kv|usage|via\/leader|watch|batch|settle|get|set|put|read|write)\b/.test(call);
+  const onKeys = / \/(kv|usage|watch|batch|settle|get|set|put|read|write)\b/.test(call);
   const harmless = / \/($|ui|swagger|stories|ping)/.test(call);
   return [
     ...(call.startsWith("GET") ? (["read"] as const) : []),
@@ -192,6 +193,19 @@ test("proxied requests keep the permissions of their token", async () => {
   expect(await put(at.follower, "leader/kv/app/a", "app")).toBe(200);
   expect(await put(at.follower, "leader/kv/secret", "app")).toBe(403);
   expect(await put(at.controller, "w2/kv/a", "write")).toBe(200);
+  expect(await put(at.controller, "any/kv/app/a", "app")).toBe(200);
+  for (const [node, via] of [
+    [at.follower, "/via/leader"],
+    [at.controller, "/via/any"],
+  ] as const) {
+    const status = async (method: string, path: string, body?: unknown) =>
+      (await nodes.ask(node, `${method} ${via}${path}`, { as: "app", body })).status;
+    expect(await status("PATCH", "/kv/app/a", { ttl: "1h" })).toBe(200);
+    expect(await status("PATCH", "/kv/secret", { ttl: "1h" })).toBe(403);
+    for (const path of ["/kv/secret", "/kv?prefix=s", "/usage?prefix=s", "/watch?prefix=s"]) {
+      expect([path, await status("GET", path)]).toEqual([path, 403]);
+    }
+  }
 });
 
 test("workers authenticate with the secret for backups and pulls", async () => {

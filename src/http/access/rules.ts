@@ -14,6 +14,13 @@ export interface Rule {
   readonly namesNodes?: true;
 }
 
+/** The console's calls on keys. The node that they are proxied to checks the token's prefix. */
+function proxied(method: string, ...paths: string[]): string[] {
+  return ["leader", "any"].flatMap((alias) =>
+    paths.map((path) => `${method} /via/${alias}${path}`),
+  );
+}
+
 /** A trailing `*` matches the rest of the path. `GET` includes `HEAD`. */
 const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health", "GET /ready"],
@@ -21,6 +28,7 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     { needs: "read", withPrefix: true },
     ...["GET /kv/*", "GET /kv", "GET /usage", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
     ...["GET /ui/*", "GET /stories", "GET /swagger", "GET /swagger/*"],
+    ...proxied("GET", "/kv/*", "/kv", "/usage", "/watch"),
   ],
   [{ needs: "read", withPrefix: true, namesNodes: true }, "GET /"],
   [
@@ -38,7 +46,8 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     { needs: "write", withPrefix: true },
     ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv"],
     ...["POST /batch", "POST /settle", "POST /set", "POST /write", "PUT /put/*", "POST /put/*"],
-    ...["PUT /via/leader/kv/*", "DELETE /via/leader/kv/*", "DELETE /via/leader/kv"],
+    ...["PUT", "PATCH", "DELETE"].flatMap((method) => proxied(method, "/kv/*")),
+    ...proxied("DELETE", "/kv"),
   ],
   [{ needs: "write", withPrefix: true, audited: true }, "DELETE /kv"],
   [{ needs: "write" }, "PUT /via/*", "DELETE /via/*"],

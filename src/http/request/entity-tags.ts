@@ -68,7 +68,7 @@ export function refuseConditionalWrites(handle: Fetch): Fetch {
       return handle(request);
     }
     const name = CONDITIONS.find((header) => request.headers.has(header));
-    if (name === undefined) return handle(request);
+    if (name === undefined || PROXIED_KEY.test(url)) return handle(request);
     return errorAnswer(
       invalidRequest(
         `Only /kv/{key} supports ${name}; send this ${method} without it, or use conditions ` +
@@ -80,4 +80,6 @@ export function refuseConditionalWrites(handle: Fetch): Fetch {
 
 /** The search for a URL's path starts here, after the slashes of the scheme. */
 const ORIGIN_MIN = "https://".length;
+/** The proxy passes both headers on. */
+const PROXIED_KEY = /^https?:\/\/[^/]+\/via\/[^/?]+\/kv\//;
 const CONDITIONS = ["If-Match", "If-None-Match"];

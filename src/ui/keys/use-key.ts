@@ -4,6 +4,7 @@ import { ask } from "../net/ask.ts";
 import type { Call, Reply } from "../net/reply.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { failureNote, type Note } from "../parts/note.tsx";
+import { useSession } from "../shell/contexts.ts";
 import { created } from "./drafts.ts";
 import { pathOfKey } from "./paths.ts";
 import { usePlace } from "./place.ts";
@@ -15,6 +16,7 @@ const WAITING: Note = { tone: "busy", title: "Waiting for the response …", sen
 
 export function useKey(key: string) {
   const { writes, tree, partitioned } = usePlace();
+  const session = useSession();
   const confirm = useConfirm();
   const confirmed = (title: string, reply: Reply): Note => {
     const sentence = reply.body.version ? confirmedText(reply, partitioned) : "";
@@ -33,7 +35,9 @@ export function useKey(key: string) {
 
   async function send(title: string, call: Omit<Call, "path">): Promise<boolean> {
     setNote(WAITING);
-    const reply = await ask({ ...call, path: pathOfKey(writes, key) });
+    // Only an admin may send a PATCH to a node by name.
+    const base = call.method === "PATCH" ? session.writes : writes;
+    const reply = await ask({ ...call, path: pathOfKey(base, key) });
     void written(reply.body.existed === false ? "Nothing to delete." : title, reply);
     return reply.ok;
   }
