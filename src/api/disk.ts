@@ -18,3 +18,9 @@ export function isMuchFaster(disk: DiskStatus | null | undefined, than: DiskStat
     disk != null && than.commitMs >= SLOW_COMMIT_MS && disk.commitMs * FASTER_BY <= than.commitMs
   );
 }
+
+/** One disk commit, shared by all requests of its turn. Both times are NaN until it has ended. */
+export interface CommitTimes {
+  readonly startedMs: number;
+  readonly endedMs: number;
+}

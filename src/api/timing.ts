@@ -2,13 +2,8 @@
  * A stopwatch that records what one request waits for, for the slow log. A listener passes it along
  * with the request, and reuses it for later ones. Requests without one are not timed.
  */
+import type { CommitTimes } from "./disk.ts";
 import type { Transaction } from "./transaction.ts";
-
-/** One disk commit, shared by all requests of its turn. Both times are NaN until it has ended. */
-export interface CommitTimes {
-  readonly startedMs: number;
-  readonly endedMs: number;
-}
 
 type Wait = "nothing" | "queue" | "leader" | "disk" | "quorum";
 

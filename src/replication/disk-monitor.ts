@@ -6,8 +6,7 @@
  * with a commit, which means that an idle disk keeps its last verdict.
  */
 
-import { type DiskStatus, SLOW_COMMIT_MS } from "../api/disk.ts";
-import type { CommitTimes } from "../api/timing.ts";
+import { type CommitTimes, type DiskStatus, SLOW_COMMIT_MS } from "../api/disk.ts";
 import type { Logger } from "../base/log.ts";
 
 /** The length of a window without FAILOVER_TIMEOUT, as on a worker. */

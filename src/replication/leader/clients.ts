@@ -4,9 +4,9 @@
  * no request has a timer of its own.
  */
 
+import type { CommitTimes } from "../../api/disk.ts";
 import type { Engine } from "../../api/engine.ts";
 import type { Downtime, Proposer, Waiter } from "../../api/proposer.ts";
-import type { CommitTimes } from "../../api/timing.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { Entry, Write } from "../../entries/entry.ts";
