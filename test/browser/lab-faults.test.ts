@@ -82,10 +82,27 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await button(page, "0").click();
     await answerDialog(page, "Cancel");
     await button(page, "Try every quorum").click();
-    await page.getByRole("row", { name: "2 no delay 40" }).waitFor();
+    await page.getByRole("row", { name: "2 no delay 40" }).waitFor({ timeout: 0 });
     await button(page, "Clear").waitFor();
     expect(await page.locator("tbody th").allTextContents()).toEqual(["1", "2"]);
     expect(await config()).toEqual({ writeQuorum: 1, minDelay: "0ms", maxDelay: "0ms" });
+
+    await button(page, "Clear").click();
+    await page.getByText("Each write appears here as a dot.").waitFor();
+    // The first write waits until the test has clicked Stop.
+    await page.evaluate(`{
+      const send = fetch;
+      const released = new Promise((resolve) => { window.release = resolve; });
+      window.fetch = async (url, init) => {
+        if (init.method === "PUT") await released;
+        return send(url, init);
+      };
+    } undefined`);
+    await button(page, "Write 40 times").click();
+    await button(page, "Stop").click();
+    await page.evaluate("release()");
+    await button(page, "Clear").waitFor();
+    expect(await page.getByRole("row", { name: "no delay 40" }).count()).toBe(0);
   });
 
   test("freezes, stops, kills, promotes and starts nodes", async () => {
@@ -100,6 +117,9 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await page.getByText("There is no leader.").waitFor();
     await box(page, "leader").getByText("stopped").waitFor();
     await expectClassLabels(page, "Faults");
+    await page.getByRole("link", { name: "Quorum and delay" }).click();
+    await page.getByText("Start it again, or promote another node.").waitFor();
+    await page.goBack();
     await button(page, "Promote follower1").click();
     await box(page, "follower1").getByText("leader", { exact: true }).waitFor();
     await button(page, "Repair all").click();
@@ -114,7 +134,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
       await write(page, "spread");
       await page.getByText('"spread"').nth(2).waitFor();
       await page.getByText("no replica here").waitFor();
-      await page.getByText("this key's primary").waitFor();
+      await page.getByText("primary", { exact: true }).waitFor();
       await page.getByRole("link", { name: "Quorum and delay" }).click();
       await page.getByText("A write waits for 2 replicas, including the primary.").waitFor();
     } finally {

@@ -21,7 +21,7 @@ export function boxOf(node: NodeView, state: LabState) {
   if (role === "controller") return box("assigns partitions");
   if (role === "worker") {
     if (controllerState !== "heard") return box("lost the controller", "warn");
-    return box(copy ? `this key's ${copy}` : `leads ${count(primaries, "partition")}`);
+    return box(copy ?? `leads ${count(primaries, "partition")}`);
   }
   if (status.removed) return box("removed", "warn");
   const missing = (leader?.status?.watermark ?? 0) - watermark;

@@ -1,6 +1,7 @@
 /** The part of the Lab view that sets the quorum and the delay, and measures their effect. */
 import { useEffect, useState } from "preact/hooks";
 import type { ConfigAnswer } from "../../../api/config.ts";
+import type { Finding } from "../../../api/overview.ts";
 import type { Reply } from "../../net/reply.ts";
 import { usePoll } from "../../net/use-poll.ts";
 import { Button } from "../../parts/button.tsx";
@@ -16,6 +17,12 @@ import { experiment, settings } from "./page-experiment.ts";
 import { SettingsCard } from "./settings-card.tsx";
 import { TraceCard } from "./trace-card.tsx";
 
+const NO_LEADER: Finding = {
+  tone: "bad",
+  title: "There is no leader.",
+  sentence: "The quorum and the delay are set there. Start it again, or promote another node.",
+};
+
 export function QuorumView() {
   const isLab = useSession().kind === "lab";
   const overview = useOverview();
@@ -28,6 +35,8 @@ export function QuorumView() {
 
   const trouble = failure && <Banner finding={{ ...failureNote(failure), tone: "bad" }} />;
   if (config === undefined || body === undefined) return trouble ?? null;
+  // Without a leader, another node may answer in its place.
+  if (status.role !== "leader") return <Banner finding={NO_LEADER} />;
 
   const allows = async (action: Action) => {
     const question = questionBefore(action, { isLab, status, config });
