@@ -10,7 +10,7 @@ const NOT_DESCRIBED = new Set([
   ...["GET /swagger", "GET /swagger/json", "GET /swagger/scalar.js"],
   ...["GET /ui/page.js", "GET /ui/page.css", "GET /ui/icon.svg"],
   ...["GET /ui/stories.js", "GET /ui/stories.css"],
-  ...["PUT /kv", "DELETE /kv", "PUT /kv/", "GET /kv/", "DELETE /kv/", "PATCH /kv/"],
+  ...["PUT /kv", "PUT /kv/", "GET /kv/", "DELETE /kv/", "PATCH /kv/"],
 ]);
 
 /** These return HTML, which needs no example. */

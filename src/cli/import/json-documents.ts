@@ -31,6 +31,9 @@ export function isObject(value: unknown): value is JsonObject {
 function kvnodeDocument(object: JsonObject): JsonDocument | undefined {
   const { items, next, key, version, error, message, store } = object;
   const isPage = Array.isArray(items) && (next === null || typeof next === "string");
+  if (isPage && (Array.isArray(object.prefixes) || items.some(lacksValue))) {
+    return refused(`this listing leaves out values or the keys below a prefix; ${USE_EXPORT}`);
+  }
   if (isPage && items.every(isRecord) && hasOnly(object, ["items", "next", "warning", "node"])) {
     if (next === null) return { kind: "list", field: "items" };
     return refused(
@@ -87,6 +90,11 @@ function ambiguousDocument(object: JsonObject): JsonDocument | undefined {
 
 function isRecord(value: unknown): boolean {
   return isObject(value) && "key" in value && ("value" in value || "base64" in value);
+}
+
+/** An item of a listing with `values=false`. */
+function lacksValue(item: unknown): boolean {
+  return isObject(item) && "key" in item && "bytes" in item && !isRecord(item);
 }
 
 function isDumped(value: unknown): boolean {

@@ -93,6 +93,13 @@ describe("a Consul export", () => {
   });
 });
 
+test.each([
+  '{"items":[{"key":"a","bytes":3,"version":"1.1"}],"next":null}',
+  '{"items":[],"prefixes":["a/"],"next":null}',
+])("a listing without all keys and values is refused: %s", async (content) => {
+  expect(await refusal("a.json", content)).toContain("this listing leaves out");
+});
+
 test("an object that only resembles an export is read as keys and values", async () => {
   const keysOf = async (content: string, options?: ReadOptions) =>
     (await read("output", content, options)).map(({ key }) => key);
