@@ -8,10 +8,16 @@ const NEVER_FAIL = new Set(["GET /health"]);
 /** Routes that are not API endpoints, or that only report a missing key. */
 const NOT_DESCRIBED = new Set([
   ...["GET /swagger", "GET /swagger/json", "GET /swagger/scalar.js"],
-  ...["GET /ui/page.js", "GET /ui/page.css", "GET /ui/icon.svg"],
+  ...["GET /ui/page.js", "GET /ui/page.css", "GET /ui/icon.svg", "GET /ui/session"],
   ...["GET /ui/stories.js", "GET /ui/stories.css"],
   ...["PUT /kv", "PUT /kv/", "GET /kv/", "DELETE /kv/", "PATCH /kv/"],
 ]);
+
+/** The wildcards that do not stand for a key. */
+const TEMPLATES: Readonly<Record<string, string>> = {
+  "/members/*": "/members/{node}",
+  "/via/*": "/via/{node}/{path}",
+};
 
 /** These return HTML, which needs no example. */
 const PAGES = new Set(["/", "/stories"]);
@@ -43,10 +49,7 @@ export async function expectDescribed(
     Object.keys(operations).map((method) => `${method.toUpperCase()} ${path}`),
   );
   const routes = all
-    .map(
-      ({ method, path }) =>
-        `${method} ${path.replace("/members/*", "/members/{node}").replace(/\*$/, "{key}")}`,
-    )
+    .map(({ method, path }) => `${method} ${TEMPLATES[path] ?? path.replace(/\*$/, "{key}")}`)
     .filter((route) => !NOT_DESCRIBED.has(route));
   expect(described.toSorted()).toEqual(routes.toSorted());
   expect(described.length).toBeGreaterThan(20);
