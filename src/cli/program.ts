@@ -58,7 +58,7 @@ First steps:
   kvnode cluster                start a leader and five followers on this machine
   kvnode put greeting hello     write a key
   kvnode status                 show all nodes
-  kvnode cluster --partitioned  start a controller and four workers, with a web page
+  kvnode cluster --partitioned  start a controller and four workers, with a console
   kvnode serve --help           list every node setting
 `;
 

@@ -50,7 +50,8 @@ describe("the page", () => {
       expect([path, part.status]).toEqual([path, 200]);
       expect(part.headers.get("x-content-type-options")).toBe("nosniff");
       expect(part.text.length).toBeGreaterThan(100);
-      const withoutNames = part.text.replaceAll("http://www.w3.org/2000/svg", "");
+      // XML namespaces look like URLs, but are never fetched.
+      const withoutNames = part.text.replaceAll("http://www.w3.org/", "");
       expect(withoutNames.match(/https?:\/\/\w[^\s"'`)]*/g)).toBeNull();
     }
   });

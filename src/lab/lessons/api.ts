@@ -1,4 +1,4 @@
-/** The lesson endpoints of the faults page. */
+/** The lesson endpoints of the console. */
 import type { LessonsAnswer } from "../../api/lessons.ts";
 import type { LabHandler } from "../faults/lab-handler.ts";
 import { bodyOf, LabRequestError, refused } from "../faults/lab-request.ts";
