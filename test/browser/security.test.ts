@@ -50,7 +50,7 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
     const page = await open(controller, "admin");
     await says(page, "Writes appear here");
     await createKey(page, { key: "demo/1", value: "00 ff", type: "Bytes (hex)" });
-    await says(page, "confirmed by 2 replicas (2 required)");
+    await says(page, "confirmed by 1 other replica (1 required)");
     await says(page, "2 bytes: 00 ff", "Changes");
     const { partition } = (await nodes.ask(controller, "GET /map?key=demo/1", { as: "read" })).body;
     await says(page, `Partition${partition}`, "Key");

@@ -3,9 +3,9 @@ import { useEffect, useMemo } from "preact/hooks";
 import { clockTime } from "../../base/words.ts";
 import { Card } from "../parts/card.tsx";
 import { useLive } from "../shell/contexts.ts";
-import type { ChangeRow, ChangesState } from "./changes.ts";
+import { type ChangeRow, type ChangesState, ROWS_MAX } from "./changes.ts";
 import { usePlace } from "./place.ts";
-import { useRedraw } from "./use-redraw.ts";
+import { useNow, useRedraw } from "./use-redraw.ts";
 import { timeLeft } from "./wording.ts";
 
 const HEADINGS = ["Time", "Key", "Value", "TTL", "Version"];
@@ -27,10 +27,17 @@ export function ChangesCard() {
     redraw();
     return changes.observe(redraw);
   }, [changes, redraw]);
+  // Sampling ends without an event.
+  useNow(changes.state === "sampling");
   const { prefix } = tree.root;
+  let lines = 0;
   const rows = changes.rows
     .filter((row) => row.count === 0 || row.changes.some(({ key }) => key.startsWith(prefix)))
-    .reverse();
+    .reverse()
+    .filter((row) => {
+      lines += row.changes.length;
+      return lines <= ROWS_MAX;
+    });
   const state = running ? STATES[changes.state] : "Paused. Changes appear when you resume.";
   const view = hrefWith({ key: undefined, new: undefined });
   return (

@@ -67,7 +67,9 @@ export class Changes {
   }
 
   get state(): ChangesState {
-    return this.#state;
+    // It stays `sampling` between skips, so that its text does not flicker.
+    const hasSkipped = Date.now() - this.#skippedAt < 3 * SECOND_MS;
+    return this.#state === "live" && hasSkipped ? "sampling" : this.#state;
   }
 
   /** Returns a function that unsubscribes. */
@@ -122,7 +124,7 @@ export class Changes {
     } else if (type === "caught-up") {
       this.#after = id;
       this.#caughtUp = true;
-      this.#enter(this.#liveState());
+      this.#enter("live");
       // The stream does not have what changed between the last listing and its start.
       this.#tell(undefined);
     } else {
@@ -148,13 +150,8 @@ export class Changes {
       this.#skippedAt = now;
       this.#skip("sampling");
     } else {
-      this.#enter(this.#caughtUp ? this.#liveState() : this.#state);
+      this.#enter(this.#state);
     }
-  }
-
-  /** The state stays `sampling` between skips, so that its text does not flicker. */
-  #liveState(): ChangesState {
-    return Date.now() - this.#skippedAt < 3 * SECOND_MS ? "sampling" : "live";
   }
 
   #skip(state: ChangesState): void {

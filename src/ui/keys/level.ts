@@ -91,6 +91,8 @@ export class Level {
 
   showMore(): void {
     this.#wanted += PAGE_ROWS;
+    // The last count may not cover the new rows.
+    this.#countsAtOnce ||= this.usage?.prefixes.length === LIMIT_MAX;
     void this.#listing.now();
   }
 
@@ -137,12 +139,16 @@ export class Level {
     if (!reply.ok) return onChange();
     this.usage = reply.body as unknown as LevelUsage;
     const sizes = new Map<string, Usage>(this.usage.prefixes.map((one) => [one.prefix, one]));
+    // The response has only the largest prefixes. The others are small, so they count quickly.
+    const children = sizes.size < LIMIT_MAX ? [] : (this.children ?? []);
+    const others = children.filter(({ kind, path }) => kind === "prefix" && !sizes.has(path));
+    for (const { path } of others) {
+      const last = this.sizes.get(path);
+      if (last !== undefined) sizes.set(path, last);
+    }
     this.sizes = sizes;
     onChange();
-    if (sizes.size < LIMIT_MAX) return;
-    // The response has only the largest prefixes. The others are small, so they count quickly.
-    for (const { kind, path } of this.children ?? []) {
-      if (kind === "key" || sizes.has(path)) continue;
+    for (const { path } of others) {
       const one = await usageOf(prefixQuery(path));
       if (signal.aborted || !one.ok) return;
       sizes.set(path, one.body as unknown as Usage);

@@ -49,9 +49,9 @@ function putOf(base: string, { key, value, version, ttl }: Save): Call {
   return { method: "PUT", path: pathOfKey(base, key), headers, body };
 }
 
-/** Says who confirmed an acknowledged write. A partition's count includes its primary. */
+/** Says who confirmed an acknowledged write. The count leaves out the leader or primary. */
 export function confirmedText({ body, ms }: Reply, partitioned: boolean): string {
-  const by = count(Number(body.acks), partitioned ? "replica" : "follower");
+  const by = count(Number(body.acks), partitioned ? "other replica" : "follower");
   return (
     `Version ${body.version}, confirmed by ${by} (${body.required} required) and acknowledged ` +
     `by ${body.node} in ${duration(ms)}.`

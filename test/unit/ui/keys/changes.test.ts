@@ -82,4 +82,6 @@ test.each([
   expect(paths()).toEqual(["/watch?prefix=k&after=now"]);
   send("caught-up", "life.30000");
   expect(told.at(-1)).toBeUndefined();
+  jest.advanceTimersByTime(2_000);
+  expect(changes.state).toBe("live");
 });
