@@ -68,6 +68,8 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     const markup = '<img src="x" onerror="document.title=1">';
     const keys = [" two  spaces", "%2F", ".", "..", markup, "a/", "a//b", "🎉".repeat(200)];
     for (const key of keys) await put(key, `${markup} ${key}`);
+    // Counts follow live changes only after a pause, which grows with the machine's load.
+    await page.reload();
     await page.getByRole("treeitem", { name: "a/ 2 keys" }).click();
     await page.getByRole("treeitem", { name: /^\/ 1 key/ }).click();
     await untilTexts(names(page), [...keys.slice(0, 6), "a/", "/", "b", keys[7]!]);
@@ -124,6 +126,7 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
       .getByText("confirmed by 1 follower (1 required) and acknowledged by leader")
       .waitFor();
     await untilTexts(valueBox(page), ['{\n  "b": 1.10,\n  "1": 2.50\n}']);
+    expect(await page.locator(":focus").getAttribute("aria-label")).toBe("Key");
     await page.getByRole("treeitem", { name: "days left" }).waitFor();
     await page.getByText("from follower").waitFor();
     await page.getByLabel("Read level").selectOption("linearizable");
@@ -155,7 +158,7 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     expect((await get(key)).status).toBe(404);
   });
 
-  test("keeps the type of values from the Redis port, and shows the start of a large one", async () => {
+  test("keeps the type of Redis values, and shows the start of a large one", async () => {
     const redis = new RedisClient(`redis://127.0.0.1:${leader.env.REDIS_PORT}`);
     await redis.set("r:bytes", new Uint8Array([0x41, 0xff]));
     await redis.set("r:digits", "7");

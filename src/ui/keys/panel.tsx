@@ -14,13 +14,12 @@ interface PanelProps {
 export function Panel({ label, title, actions, children }: PanelProps) {
   const { hrefWith } = usePlace();
   const element = useRef<HTMLElement>(null);
-  const focused = useRef<Element | null>(document.activeElement);
+  const focused = useRef<Element | null>(null);
   // Take the focus if its owner has just been hidden or removed, as the tree and the editor are.
   useLayoutEffect(() => {
-    const last = focused.current;
     const active = document.activeElement;
-    const isLost = active === document.body || active === last;
-    if (isLost && last?.checkVisibility() === false) element.current?.focus();
+    const owner = active === document.body ? focused.current : active;
+    if (!owner?.checkVisibility()) element.current?.focus({ preventScroll: true });
     focused.current = document.activeElement;
   });
   return (
