@@ -38,8 +38,9 @@ const OF_ALL = {
     "This address sent an invalid token or peer secret proof. `tries` counts the " +
     "consecutive failures.",
   audit:
-    "A request tried to change the leader, the tokens, the quorum or a drain. The fields " +
-    "are `who`, `from`, `what` and `outcome`. It is logged at every LOG_LEVEL except silent.",
+    "A request tried to change the leader, the tokens, the quorum or a drain, or to delete a " +
+    "prefix. The fields are `who`, `from`, `what` and `outcome`. It is logged at every " +
+    "LOG_LEVEL except silent.",
   "tokens.unusable":
     "TOKENS_FILE can't be used. `reason` says why, and which tokens apply in the meantime.",
   "certificate.renewed": "The TLS files changed, and new connections use them.",

@@ -27,15 +27,14 @@ function untilOverview(expected: string): Promise<Overview> {
 
 describe("/via/{node} at a follower", () => {
   test("reaches the leader, another follower and itself", async () => {
-    const other = group.followers[1]!;
-    const names = ["leader", "follower2", `127.0.0.1:${other.port}`, "follower1"];
+    const names = ["leader", "follower2", "id:leader", "follower1"];
     const answers = await Promise.all(
       names.map((name) => call("GET", `${follower.url}/via/${name}/status?data=false`)),
     );
     expect(answers.map(({ body }) => body.node)).toEqual([
       "leader",
       "follower2",
-      "follower2",
+      "leader",
       "follower1",
     ]);
   });

@@ -100,8 +100,8 @@ function docOf(method: string, parameter: "node" | "worker", body?: typeof BODY)
       {
         ...{ ...inPath, name: parameter, example: "w1" },
         description:
-          "A node's ID. In a group also its host and port, or `leader` for the current leader. " +
-          "In a partitioned cluster also `any` for any live worker.",
+          "A node's ID. In a group, `leader` is the current leader, and `id:leader` a node so named. " +
+          "In a partitioned cluster, `any` is any live worker.",
       },
       {
         ...{ ...inPath, name: "path", example: "kv/greeting" },

@@ -23,7 +23,7 @@ export function memberDirectory(parts: HttpParts): Directory {
     morePaths: /^(admin\/promote|lab\/write)$/,
     async find(request, name) {
       const { role, leader } = service.status();
-      if (name === "leader" ? role === "leader" : name === service.nodeId) return "here";
+      if (name === "leader" ? role === "leader" : idOf(name) === service.nodeId) return "here";
       if (name !== "leader") return named(name, survey.last, () => look(request));
       if (leader === null) throw noLeader();
       return { target: leaderAt(leader) };
@@ -131,8 +131,7 @@ async function named(
   last: Overview | undefined,
   look: () => Promise<Overview>,
 ): Promise<Destination> {
-  const find = (seen: Overview | undefined) =>
-    seen?.nodes.find((node) => node.name === name || node.address === `http://${name}`);
+  const find = (seen: Overview | undefined) => seen?.nodes.find((node) => node.name === idOf(name));
   const { address } = find(last) ?? find(await look()) ?? {};
   if (address === undefined) {
     throw refusal("not_found", `There is no node ${quoted(name)}; GET /overview lists them.`);
@@ -141,6 +140,11 @@ async function named(
   return {
     target: { address, name: `The node ${name}`, details, unreachable: "worker_unreachable" },
   };
+}
+
+/** `id:leader` is the node with that ID, and not the current leader. */
+function idOf(name: string): string {
+  return name.replace(/^id:/, "");
 }
 
 /** The leader as the target of a proxied request. */

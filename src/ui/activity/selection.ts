@@ -1,6 +1,7 @@
 /** Which node the Activity view shows, and how to reach it. */
 import type { Overview } from "../../api/overview.ts";
 import type { Session } from "../../api/session.ts";
+import { viaNode } from "../net/via.ts";
 
 export interface Selection {
   /** The nodes that store keys. */
@@ -30,5 +31,5 @@ export function selectionOf(
   if (node !== undefined && !nodes.some(({ name }) => name === node)) {
     options.push({ name: node, label: node });
   }
-  return { options, node, base: node === own ? "" : `/via/${encodeURIComponent(node ?? "")}` };
+  return { options, node, base: node === own ? "" : viaNode(node ?? "") };
 }

@@ -2,6 +2,7 @@
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { ask } from "../net/ask.ts";
 import { listen } from "../net/listen.ts";
+import { viaNode } from "../net/via.ts";
 import { useLive, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
 import { Changes } from "./changes.ts";
@@ -9,7 +10,7 @@ import { ChangesCard } from "./changes-card.tsx";
 import { KeyPanel } from "./key-panel.tsx";
 import { KeyTree } from "./key-tree.ts";
 import { NewKeyPanel } from "./new-key-panel.tsx";
-import { commonPrefix, viaNode } from "./paths.ts";
+import { commonPrefix } from "./paths.ts";
 import { type Place, PlaceContext } from "./place.ts";
 import { Toolbar } from "./toolbar.tsx";
 import { TreeCard } from "./tree-card.tsx";

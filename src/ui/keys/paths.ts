@@ -21,11 +21,6 @@ export function levelQuery(prefix: string): string {
   return prefixQuery(prefix) + delimiters.join("");
 }
 
-/** The base path for requests to a node. */
-export function viaNode(name: string): string {
-  return `/via/${encodeURIComponent(name)}`;
-}
-
 /** Returns why a key is invalid, or undefined if it is valid. */
 export function problemOfKey(key: string): string | undefined {
   if (key === "") return "Enter a key.";

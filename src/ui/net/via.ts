@@ -1,9 +1,7 @@
-import type { OverviewNode } from "../../api/overview.ts";
-
 /**
- * What to put before a path to reach this very node. One that is named like an alias, such as the
- * first `leader` of `kvnode cluster`, goes by its host and port.
+ * What to put before a path to reach the node with this name. The first node of `kvnode cluster` is
+ * named `leader`, which alone would mean whichever node leads now.
  */
-export function viaOf({ name, address }: Pick<OverviewNode, "name" | "address">): string {
-  return `/via/${name === "leader" ? new URL(address).host : encodeURIComponent(name)}`;
+export function viaNode(name: string): string {
+  return `/via/${name === "leader" ? "id:leader" : encodeURIComponent(name)}`;
 }

@@ -1,6 +1,6 @@
 /** The requests and questions of the Members card. */
 import type { OverviewNode } from "../../api/overview.ts";
-import { viaOf } from "../net/via.ts";
+import { viaNode } from "../net/via.ts";
 import type { AdminAction } from "./use-admin.ts";
 
 export function adding(address: string, readOnly: boolean): AdminAction {
@@ -27,8 +27,7 @@ export function removing({ name, address, role }: OverviewNode): AdminAction {
   };
 }
 
-export function promoting(node: OverviewNode, force: boolean): AdminAction {
-  const { name } = node;
+export function promoting({ name }: OverviewNode, force: boolean): AdminAction {
   const question = force
     ? {
         title: `Force the promotion of ${name}?`,
@@ -40,7 +39,7 @@ export function promoting(node: OverviewNode, force: boolean): AdminAction {
         text: "It becomes the leader. The current leader, if it is running, becomes a follower.",
         yes: `Promote ${name}`,
       };
-  const path = `${viaOf(node)}/admin/promote`;
+  const path = `${viaNode(name)}/admin/promote`;
   return {
     question,
     call: { method: "POST", path, body: JSON.stringify({ force }) },

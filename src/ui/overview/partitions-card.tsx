@@ -3,6 +3,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { ControllerStatus, MoveView, WorkerView } from "../../api/status.ts";
 import { ago, count, duration } from "../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
+import { viaNode } from "../net/via.ts";
 import { Button, Denied } from "../parts/button.tsx";
 import { Card } from "../parts/card.tsx";
 import { Answer } from "../parts/note.tsx";
@@ -20,7 +21,7 @@ const MOVES_SHOWN = 8;
 /** `controller` is the name of the leading controller, or null if none responds. */
 export function PartitionsCard({ controller }: { readonly controller: string | null }) {
   const isHere = useSession().kind === "controller";
-  const base = isHere ? "" : `/via/${encodeURIComponent(controller ?? "")}`;
+  const base = isHere ? "" : viaNode(controller ?? "");
   const { data: status, refresh } = usePoll<ControllerStatus>(
     controller ? `${base}/status` : undefined,
   );
