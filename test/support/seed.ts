@@ -9,6 +9,6 @@ const { TEST_SEED = "1" } = process.env;
 export const SEED =
   TEST_SEED === "random" ? Math.floor(Math.random() * 2 ** 31) : Number(TEST_SEED);
 if (!Number.isInteger(SEED)) throw new Error("Set TEST_SEED to an integer or to random.");
-if (TEST_SEED === "random") console.log(`TEST_SEED=${SEED}`);
+if (TEST_SEED === "random") process.stderr.write(`TEST_SEED=${SEED}\n`);
 
 fc.configureGlobal({ seed: SEED });

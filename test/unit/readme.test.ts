@@ -66,9 +66,9 @@ describe("the README", () => {
     expect(firstFault).toBeLessThan(45);
   });
 
-  test("names the benchmark, Docker Compose and the faults page on its first screen", () => {
+  test("names the benchmark, Docker Compose and the console on its first screen", () => {
     const firstScreen = README.split("\n").slice(0, 30).join("\n");
-    for (const name of ["npm run bench", "docker compose up", "faults page"]) {
+    for (const name of ["npm run bench", "docker compose up", "console"]) {
       expect(firstScreen).toContain(name);
     }
   });

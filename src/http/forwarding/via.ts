@@ -100,7 +100,8 @@ function docOf(method: string, parameter: "node" | "worker", body?: typeof BODY)
       {
         ...{ ...inPath, name: parameter, example: "w1" },
         description:
-          "A node's ID. In a group, `leader` is the current leader, and `id:leader` a node so named. " +
+          "A node's ID. In a group, `leader` is the current leader, and `id:leader` a node " +
+          "with that ID. " +
           "In a partitioned cluster, `any` is any live worker.",
       },
       {
