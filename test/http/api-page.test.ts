@@ -54,18 +54,17 @@ describe("the OpenAPI document", () => {
     const { body } = await call("GET", `${url}/swagger/json`);
     const paths = body.paths as Record<string, Record<string, Operation>>;
     for (const [path, operations] of Object.entries(paths)) {
-      for (const [method, { requestBody }] of Object.entries(operations)) {
+      for (const [method, { requestBody, parameters = [] }] of Object.entries(operations)) {
         const example = requestBody?.content["application/json"]?.example;
         // These fail on a leader without followers: a quorum of 3, manual entries, a new member.
         const needsFollowers = ["/config", "/admin/set_quorum", "/replicate", "/members"].includes(
           path,
         );
         if (example === undefined || needsFollowers) continue;
-        const answer = await call(
-          method.toUpperCase(),
-          url + path.replace("{key}", "greeting"),
-          example,
-        );
+        const filled = path.replace(/\{(\w+)\}/g, (_, name) => {
+          return String(parameters.find((parameter) => parameter.name === name)?.example);
+        });
+        const answer = await call(method.toUpperCase(), url + filled, example);
         expect([method, path, answer.status]).toEqual([method, path, 200]);
       }
     }

@@ -25,7 +25,11 @@ const PAGES = new Set(["/", "/stories"]);
 export interface Operation {
   readonly summary?: string;
   readonly tags?: readonly string[];
-  readonly parameters?: readonly { readonly name: string; readonly in: string }[];
+  readonly parameters?: readonly {
+    readonly name: string;
+    readonly in: string;
+    readonly example?: unknown;
+  }[];
   readonly requestBody?: { readonly content: Record<string, Described> };
   readonly responses: Record<string, { description?: string; content?: Record<string, Described> }>;
 }

@@ -74,20 +74,27 @@ export function splitVia(url: string): [name: string, path: string] {
 /** `parameter` is what the OpenAPI document calls the node. */
 export function via(send: SendVia, parameter: "node" | "worker") {
   const pass = ({ request }: { request: Request }) => send(request, ...splitVia(request.url));
-  const options = (method: string, body?: typeof BODY) => {
-    return { parse: "none", detail: docOf(method, parameter, body) } as const;
+  const options = (method: string, path: string, example?: object) => {
+    return { parse: "none", detail: docOf({ method, parameter, path, example }) } as const;
   };
+  const key = "kv/greeting";
   return new Elysia({ name: "via" })
-    .get("/via/*", pass, { detail: docOf("GET", parameter) })
-    .put("/via/*", pass, options("PUT", BODY))
-    .post("/via/*", pass, options("POST", BODY))
-    .patch("/via/*", pass, options("PATCH", BODY))
-    .delete("/via/*", pass, options("DELETE"));
+    .get("/via/*", pass, options("GET", key))
+    .put("/via/*", pass, options("PUT", key, { value: "hello" }))
+    .post("/via/*", pass, options("POST", parameter === "node" ? "admin/promote" : "pull", {}))
+    .patch("/via/*", pass, options("PATCH", key, { ttl: "1h" }))
+    .delete("/via/*", pass, options("DELETE", key));
 }
 
-const BODY = { schema: ANY_OBJECT, example: { value: "hello" }, required: false };
+interface ExampleCall {
+  readonly method: string;
+  readonly parameter: string;
+  readonly path: string;
+  /** The body. */
+  readonly example: object | undefined;
+}
 
-function docOf(method: string, parameter: "node" | "worker", body?: typeof BODY) {
+function docOf({ method, parameter, path, example }: ExampleCall) {
   const inPath = { in: "path", required: true } as const;
   return describeRoute({
     tag: parameter === "worker" ? "workers" : "cluster",
@@ -98,18 +105,18 @@ function docOf(method: string, parameter: "node" | "worker", body?: typeof BODY)
       "The console uses this because the browser may not be able to reach the other nodes.",
     parameters: [
       {
-        ...{ ...inPath, name: parameter, example: "w1" },
+        ...{ ...inPath, name: parameter, example: parameter === "node" ? "leader" : "any" },
         description:
           "A node's ID. In a group, `leader` is the current leader, and `id:leader` a node " +
           "with that ID. " +
           "In a partitioned cluster, `any` is any live worker.",
       },
       {
-        ...{ ...inPath, name: "path", example: "kv/greeting" },
+        ...{ ...inPath, name: "path", example: path },
         description: "The path on that node, including the query.",
       },
     ],
-    ...(body && { body }),
+    ...(example && { body: { schema: ANY_OBJECT, example, required: false } }),
     answers: { 200: { description: "The other node's response.", example: {} } },
     errors: [
       "invalid_request",
