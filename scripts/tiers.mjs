@@ -14,6 +14,12 @@ export const SLOW_FILES = [
   "test/process/members/killed-leaders.test.ts",
   "test/process/etcd/**",
   "test/fuzz/fuzz.test.ts",
+  // Real processes that fill their memory, stay away for long, or run under load.
+  "test/process/{downtime,gray-failures,loading,long-absence,max-memory,prove}.test.ts",
+  "test/process/members/under-load.test.ts",
+  // Searches over many states of a group.
+  "test/unit/cli/status-recovery.test.ts",
+  "test/unit/replication/stale-members.test.ts",
   // These start a simulator process for each injected bug.
   "test/simulation/{schedules,stories,transactions}/**",
   "test/simulation/partitioned/schedules/**",
