@@ -1,6 +1,7 @@
 /**
  * The interface between a node and its HTTP and Redis listeners. Methods throw, or reject with, a
- * KvError for any failure that a client can cause.
+ * KvError for any failure that a client can cause. Those that take a `timing` record their waits
+ * in it.
  */
 
 import type { ErrorCode } from "../base/errors.ts";
@@ -9,10 +10,21 @@ import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
+import type { Usage } from "./answers.ts";
 import type { BarrierReader, Freshness } from "./freshness.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { MemberService } from "./members.ts";
+import type {
+  DeletedBatch,
+  DeletePrefixOptions,
+  DeleteStep,
+  ListedEntry,
+  UsageOptions,
+  UsagePage,
+  UsageStep,
+} from "./prefixes.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
+import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
 import type { WriteTrace } from "./write-trace.ts";
@@ -53,8 +65,30 @@ export interface LabConfig {
   readonly maxDelayMs: number;
 }
 
+/** The settings that a temporary change will restore. The others are undefined. */
+export interface PendingRevert {
+  /** Undefined on a follower, which does not know the deadline. 0 while it is being retried. */
+  readonly afterMs: number | undefined;
+  readonly writeQuorum: number | undefined;
+  readonly minDelayMs?: number | undefined;
+  readonly maxDelayMs?: number | undefined;
+}
+
+export interface CurrentConfig extends LabConfig {
+  readonly revert?: PendingRevert | undefined;
+}
+
+export interface ConfigureOptions {
+  readonly force?: boolean;
+  /**
+   * Makes the change temporary, and sets the deadline of all temporary changes. With an empty
+   * change it only renews them, and 0 ends them.
+   */
+  readonly revertAfterMs?: number | undefined;
+}
+
 export interface ListPage {
-  readonly items: readonly ReadEntry[];
+  readonly items: readonly ListedEntry[];
   /** The `after` of the next page, or null on the last one. Any page may be short or empty. */
   readonly next: string | null;
   /** For a forwarded request: the partitions that these keys come from, with their generations. */
@@ -92,17 +126,17 @@ export interface KvService {
    * Leader only (else `not_leader`). Applies the transaction atomically, and resolves at the write
    * quorum. The error's outcome tells whether a failed transaction may have been applied.
    */
-  execute(transaction: Transaction): Promise<TransactionAnswer>;
+  execute(transaction: Transaction, timing?: Timing): Promise<TransactionAnswer>;
   /**
    * Leader only (else `not_leader`). Determines the final outcome of a request. `key` is any key
    * that the request used.
    */
-  settle(request: InDoubtRequest): Promise<Settled>;
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled>;
   /**
    * Returns this node's current entry. A tombstone's value is undefined. Throws `recovering` if the
    * node is empty. Returns a promise if the node has no replica for the key and must forward.
    */
-  readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined>;
+  readLocal(key: string, timing?: Timing): FoundEntry | undefined | Promise<FoundEntry | undefined>;
   /** Returns the stored bytes of the value. If undefined, call `readLocal` instead. */
   peekLocal?(key: string): BodyBytes | undefined;
   /**
@@ -111,12 +145,22 @@ export interface KvService {
    */
   readBarrier?(reader: BarrierReader): Freshness | undefined;
   /** Leader only. Returns the committed entry, after confirming that this node is still leader. */
-  readLinearizable(key: string): Promise<FoundEntry | undefined>;
+  readLinearizable(key: string, timing?: Timing): Promise<FoundEntry | undefined>;
   /**
    * Lists the live keys that start with `prefix` and follow `after`, in code point order. Returns a
    * promise if other nodes must be asked. `atLeader` asks the leader, if this node forwards.
    */
   list(options: ListOptions, atLeader?: boolean): ListPage | Promise<ListPage>;
+  /** Counts the keys that `list` would return, in time slices. It is not a snapshot. */
+  usage(options: UsageOptions): Promise<Usage>;
+  /**
+   * Leader only (else `not_leader`). Deletes every key with the prefix that was acknowledged before
+   * this call, in batches, and resolves to their number. If it fails after a batch, the error is
+   * `interrupted` and has `deleted` in its details.
+   */
+  deletePrefix(options: DeletePrefixOptions): Promise<number>;
+  /** Leader only (else `not_leader`). One step of `deletePrefix`, which may run on another node. */
+  deleteBatch(step: DeleteStep): Promise<DeletedBatch>;
   /**
    * Yields every live key in no particular order. Safe to consume slowly during writes. It yields
    * undefined while it passes deleted and expired keys, so that the caller can pause there too.
@@ -133,14 +177,14 @@ export interface KvService {
   traceWrite?(): WriteTrace | undefined;
   /** Absent on workers, whose replicas the controller assigns. */
   readonly members?: MemberService;
-  config(): LabConfig;
+  config(): CurrentConfig;
   /**
    * Leader only (else `not_leader`). The change is atomic; `invalid_request` names an invalid
    * field. A lower quorum takes effect once it is committed under the old one. If that is
    * impossible, `not_enough_replicas` lists the missing members. With `force` it takes effect
    * immediately, and is logged as possible data loss.
    */
-  configure(change: Partial<LabConfig>, options?: { readonly force: boolean }): Promise<LabConfig>;
+  configure(change: Partial<LabConfig>, options?: ConfigureOptions): Promise<CurrentConfig>;
   /**
    * Starts an election and resolves once this node is leader (immediately if it already is).
    * Rejects with `unsafe` if an acknowledged write could be lost; `missing` lists the members whose
@@ -181,7 +225,15 @@ export interface WriteMeter {
 export type KeyService = Writes &
   Pick<
     KvService,
-    "readLocal" | "peekLocal" | "readLinearizable" | "holds" | "list" | "watch" | "settle"
+    | "readLocal"
+    | "peekLocal"
+    | "readLinearizable"
+    | "holds"
+    | "list"
+    | "watch"
+    | "settle"
+    | "usage"
+    | "deletePrefix"
   >;
 
 /** The extra methods of a worker, which holds replicas of some of the cluster's partitions. */
@@ -201,6 +253,8 @@ export interface PartitionedService {
   /** URLs of the workers that should have a replica of the partition. */
   workersWith(partition: number): readonly string[];
   status(): WorkerStatus;
+  /** One step of another worker's `usage`. It covers the partitions that this worker leads. */
+  usagePage(step: UsageStep): UsagePage;
   /** Watches the local replicas of the given partitions. */
   watchReplicas(options: ReplicasWatchOptions): ReplicasWatch;
   /** Pauses writes to its primaries and waits for those in progress, or releases the pause. */

@@ -38,8 +38,9 @@ const OF_ALL = {
     "This address sent an invalid token or peer secret proof. `tries` counts the " +
     "consecutive failures.",
   audit:
-    "A request tried to change the leader, the tokens, the quorum or a drain. The fields " +
-    "are `who`, `from`, `what` and `outcome`. It is logged at every LOG_LEVEL except silent.",
+    "A request tried to change the leader, the tokens, the quorum or a drain, or to delete a " +
+    "prefix. The fields are `who`, `from`, `what` and `outcome`. It is logged at every " +
+    "LOG_LEVEL except silent.",
   "tokens.unusable":
     "TOKENS_FILE can't be used. `reason` says why, and which tokens apply in the meantime.",
   "certificate.renewed": "The TLS files changed, and new connections use them.",
@@ -93,6 +94,7 @@ const OF_NODES_AND_WORKERS = {
     "The leader sends this node no data, because it would exceed MAX_MEMORY. `reason` says how " +
     "much it needs.",
   "group.founded": "This node created a new, empty group.",
+  "quorum.changed": "The leader accepted a request to change the write quorum (`from`, `to`).",
   "takeover.waits":
     "The node is a candidate but can't win the election yet. `reason` says which nodes must " +
     "come back.",
@@ -131,6 +133,11 @@ const OF_NODES_AND_WORKERS = {
     "A follower is sent no data, because it would exceed its MAX_MEMORY. Raise that to at least " +
     "`neededBytes`, or delete keys.",
   "follower.resumed": "The data fits in a paused follower again, and it is catching up.",
+  "config.reverted":
+    "A temporary write quorum or delay has ended. The fields are the restored values and `cause`.",
+  "config.revert_delayed":
+    "A temporary write quorum has ended, but too few followers can confirm the lower one. The " +
+    "leader keeps trying, and `reason` says what to do.",
   "member.promoted": "A new member has caught up and becomes a voter.",
   "member.demoted": "A member that is being removed stops being a voter.",
   "member.moved": "A member has returned at another address.",

@@ -1,5 +1,6 @@
 /** Requests that only the leader can serve. Commands follow a follower's redirect to it. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { shellWord } from "../base/words.ts";
 import { isAccessError } from "./call-errors.ts";
 import { type ClientOptions, clientOf } from "./client-options.ts";
 import {
@@ -9,7 +10,7 @@ import {
   refusal,
   requestKeys,
 } from "./node-client.ts";
-import { printLine, printNote, shellWord } from "./output.ts";
+import { printLine, printNote } from "./output.ts";
 import { clientForAddress } from "./reach.ts";
 
 /** The most redirects to follow. The leader may change in between, but not indefinitely. */
@@ -92,7 +93,11 @@ export function errorOfReply(reply: Reply): CommandError {
     error === "method_not_allowed" ||
     (error === "not_found" && key === undefined) ||
     (error === "invalid_request" && UNSUPPORTED_FIELD.test(String(message)));
-  if (!isOld) return refusal(reply);
+  return isOld ? olderNode() : refusal(reply);
+}
+
+/** The error for a request that the node's release does not know. */
+export function olderNode(): CommandError {
   return new CommandError(
     "The node runs an older kvnode that does not support this: upgrade it first.",
     EXIT.no,

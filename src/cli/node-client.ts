@@ -1,6 +1,8 @@
 /** Sends HTTP requests to one node, and converts failures to messages and exit codes. */
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { within } from "../client/event-stream.ts";
 import { parseObject } from "../client/exchange.ts";
+import { type LastLine, readProgress } from "../client/progress.ts";
 import { transport } from "./access/transport.ts";
 import {
   DeniedError,
@@ -9,6 +11,7 @@ import {
   LoadingError,
   NeverSentError,
   UnknownHostError,
+  UnreachableError,
 } from "./call-errors.ts";
 
 /** A node's response, successful or not. */
@@ -28,6 +31,8 @@ export interface NodeRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** Aborts the request. */
   readonly signal?: AbortSignal | undefined;
+  /** Set for a request that reports progress. The timeout then applies to each report. */
+  readonly onProgress?: (deleted: number) => void;
 }
 
 /** Error codes of a failed connection attempt, which mean that nothing was sent. */
@@ -38,13 +43,26 @@ const POLL_MS = 100;
 
 /** A client of the node at `url`; every request ends within `timeoutMs`. */
 export class NodeClient {
-  readonly url: string;
+  readonly #url: string;
   readonly timeoutMs: number;
 
   constructor(url: string, timeoutMs: number) {
-    this.url = url;
+    this.#url = url;
     this.timeoutMs = timeoutMs;
   }
+
+  /** The node in use. If there are several, it is only meaningful after a request or `connect`. */
+  get url(): string {
+    return this.#url;
+  }
+
+  /** Every node that this client may use. */
+  get urls(): readonly string[] {
+    return [this.#url];
+  }
+
+  /** Chooses the node to use, if there are several. Throws CommandError if none responds. */
+  async connect(_signal?: AbortSignal): Promise<void> {}
 
   /** Returns a client for another node, with the same timeout. */
   at(url: string): NodeClient {
@@ -58,6 +76,7 @@ export class NodeClient {
 
   /** Throws CommandError if there is no response, or if it is not a JSON object. */
   async request(request: NodeRequest): Promise<Reply> {
+    if (request.onProgress !== undefined) return this.#requestLong(request);
     const { signal } = request;
     const timeout = AbortSignal.timeout(this.timeoutMs);
     const ended = signal === undefined ? timeout : AbortSignal.any([timeout, signal]);
@@ -65,6 +84,17 @@ export class NodeClient {
       return await this.#replyOf(await this.#send(request, ended));
     } catch (error) {
       throw this.#explain(error, isWrite(request));
+    }
+  }
+
+  async #requestLong(request: NodeRequest): Promise<Reply> {
+    const options = { silenceMs: this.timeoutMs, onProgress: request.onProgress };
+    const late = new AbortController();
+    try {
+      const response = await within(this.timeoutMs, this.#send(request, late.signal), late);
+      return this.#parse(await readProgress(response, options, late));
+    } catch (error) {
+      throw this.#explain(late.signal.aborted ? { name: "TimeoutError" } : error, true);
     }
   }
 
@@ -102,13 +132,16 @@ export class NodeClient {
 
   async #replyOf(response: Response): Promise<Reply> {
     const { status, ok } = response;
-    const text = await response.text();
+    return this.#parse({ status, ok, text: await response.text() });
+  }
+
+  #parse({ status, ok, text }: LastLine): Reply {
     // A 304 Not Modified response has no body.
     const body = status === 304 ? {} : parseObject(text);
     if (body !== undefined) return { status, ok, text, body };
-    throw new CommandError(
+    throw new UnreachableError(
       `The server at ${this.url} is not a kvnode (HTTP ${status}): check the address.`,
-      EXIT.unreachable,
+      `not a kvnode, HTTP ${status}`,
     );
   }
 
@@ -136,10 +169,11 @@ export class NodeClient {
       );
     }
     const late = name === "TimeoutError";
-    const what = late
-      ? `${this.url} did not respond within ${this.timeoutMs} ms`
-      : `${this.url} closed the connection without responding`;
-    if (!write) return new CommandError(`${what}.`, EXIT.unreachable);
+    const reason = late
+      ? `did not respond within ${this.timeoutMs} ms`
+      : "closed the connection without responding";
+    const what = `${this.url} ${reason}`;
+    if (!write) return new UnreachableError(`${what}.`, reason);
     return new CommandError(
       `${what}; the write may or may not have been applied: read the key to check.`,
       EXIT.indeterminate,

@@ -2,6 +2,7 @@
  * The command line: registers all commands and reports their errors. `src/main.ts` supplies the
  * node and the lab.
  */
+
 import { Command, CommanderError } from "commander";
 import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
@@ -14,6 +15,7 @@ import { addBackup } from "./backup.ts";
 import { addBatch } from "./batch.ts";
 import { addCertificates } from "./certificates.ts";
 import { addCheck } from "./check.ts";
+import { addCompletion } from "./completion.ts";
 import { addDelete } from "./delete.ts";
 import { addDrain } from "./drain.ts";
 import { addExport } from "./export.ts";
@@ -33,8 +35,10 @@ import { addQuorum } from "./quorum.ts";
 import { addRestore } from "./restore.ts";
 import { addServe, type Serve } from "./serve.ts";
 import { addSettle } from "./settle.ts";
+import { addSlowlog } from "./slowlog.ts";
 import { addStatus } from "./status.ts";
 import { addToken } from "./token.ts";
+import { addUsage } from "./usage.ts";
 import { addWatch } from "./watch.ts";
 
 /** The commands' dependencies on the rest of the program. */
@@ -54,7 +58,7 @@ First steps:
   kvnode cluster                start a leader and five followers on this machine
   kvnode put greeting hello     write a key
   kvnode status                 show all nodes
-  kvnode cluster --partitioned  start a controller and four workers, with a web page
+  kvnode cluster --partitioned  start a controller and four workers, with a console
   kvnode serve --help           list every node setting
 `;
 
@@ -76,6 +80,7 @@ export function createProgram(parts: ProgramParts): Command {
   addBatch(program);
   addSettle(program);
   addList(program);
+  addUsage(program);
   addWatch(program);
   addLock(program);
   addBackup(program);
@@ -83,6 +88,7 @@ export function createProgram(parts: ProgramParts): Command {
   addExport(program);
   addImport(program);
   addStatus(program);
+  addSlowlog(program);
   addCheck(program);
   parts.lab.addProve(program);
   addPromote(program);
@@ -92,6 +98,7 @@ export function createProgram(parts: ProgramParts): Command {
   addHealth(program);
   addToken(program);
   addCertificates(program);
+  addCompletion(program);
   addRolesToHelp(program);
   return program;
 }

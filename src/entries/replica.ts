@@ -12,7 +12,7 @@
 import { type BodyBytes, readBody, valueStartAt } from "./body.ts";
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
-import type { Entry } from "./entry.ts";
+import type { Entry, WalkedEntry } from "./entry.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
 import type { ExpiryStats } from "./expiry-totals.ts";
 import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
@@ -20,20 +20,26 @@ import { compareKeys } from "./key-order.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
-import { EntryStore } from "./store/entry-store.ts";
+import { EntryStore, type RunStart } from "./store/entry-store.ts";
+import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionIndex } from "./version-index.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
-export interface ListOptions {
+export interface KeyRange {
   readonly prefix: string;
   /** Lists only keys after this one. Null starts at the beginning. */
   readonly after: string | null;
-  /** At most this many entries, ≥ 1. */
-  readonly limit: number;
+  /** If false, every value is empty and `valueBytes` gives its size, so no value is decoded. */
+  readonly values?: boolean | undefined;
 }
 
-export type KeyRange = Omit<ListOptions, "limit">;
+export interface ListOptions extends KeyRange {
+  /** At most this many entries, ≥ 1. */
+  readonly limit: number;
+  /** Lists each common prefix once, instead of its keys; see api/prefixes.ts. */
+  readonly delimiters?: readonly string[] | undefined;
+}
 
 export class Replica {
   readonly #store = new EntryStore();
@@ -307,10 +313,10 @@ export class Replica {
   }
 
   /** Like `ordered`, but includes tombstones, so that each step takes a short time. */
-  *walk({ prefix, after }: KeyRange): Generator<Entry> {
+  *walk({ prefix, after, values = true }: KeyRange): Generator<WalkedEntry> {
     this.flush();
     const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
-    for (const entry of this.#store.from(from)) {
+    for (const entry of this.#store.from(from, values)) {
       const { key } = entry;
       if (!key.startsWith(prefix)) {
         return;
@@ -321,10 +327,16 @@ export class Replica {
         }
       } else if (key.startsWith(INTERNAL_PREFIX) && compareKeys(key, LAST_INTERNAL_KEY) < 0) {
         // There may be half a million of these.
-        yield* this.walk({ prefix, after: LAST_INTERNAL_KEY });
+        yield* this.walk({ prefix, after: LAST_INTERNAL_KEY, values });
         return;
       }
     }
+  }
+
+  /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */
+  run(start: RunStart, count: number, nowMs: number): KeyRun {
+    this.flush();
+    return this.#store.run(start, count, nowMs);
   }
 
   /**

@@ -2,7 +2,9 @@
  * The service of every node that stores keys: it finds a request's partition, and serves the
  * request here or forwards it to the partition's leader. A group is a cluster with one partition.
  */
+import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../api/prefixes.ts";
 import type { FoundEntry, KvService } from "../api/service.ts";
+import type { Timing } from "../api/timing.ts";
 import type {
   InDoubtRequest,
   Settled,
@@ -14,6 +16,8 @@ import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
+import { deleteBatch } from "./prefixes/delete-batch.ts";
+import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions } from "./refusals.ts";
 import { entriesOf } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
@@ -21,7 +25,7 @@ import type { Router } from "./router.ts";
 import type { Topology } from "./topology.ts";
 
 /** The requests for a range of keys, which may span partitions. */
-export type Ranges = Pick<KvService, "list" | "watch" | "moment">;
+export type Ranges = Pick<KvService, "list" | "usage" | "watch" | "moment">;
 
 /** The requests about the node itself. */
 export type Admin = Required<Omit<KvService, keyof Service | keyof Ranges | Optional>>;
@@ -29,7 +33,7 @@ type Optional = "here" | "copies" | "partitioned" | "readBarrier" | "traceWrite"
 
 const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
   writes: false,
-  here: (leader, key) => leader.engine.read(key),
+  here: (leader, key, timing) => leader.engine.read(key, timing),
   there: (port, to, key) => port.read(to, key, "linearizable"),
 };
 
@@ -56,42 +60,70 @@ export class Service {
     return this.#node.warning;
   }
 
-  execute(transaction: Transaction): Promise<TransactionAnswer> {
-    return this.#atLeader(this.#partitionOfAll(transaction), this.#execute, transaction);
+  execute(transaction: Transaction, timing?: Timing): Promise<TransactionAnswer> {
+    if (timing !== undefined) timing.transaction = transaction;
+    return this.#atLeader(this.#partitionOfAll(transaction), this.#execute, transaction, timing);
   }
 
   readonly #execute: LeaderCall<Transaction, TransactionAnswer> = {
     writes: true,
     recovers: true,
-    here: (leader, transaction, recovery) => {
+    here: (leader, transaction, timing, recovery) => {
       const paused = this.#topology.admitWrite();
-      if (paused === undefined) return leader.engine.execute(transaction, recovery);
+      if (paused === undefined) return leader.engine.execute(transaction, timing, recovery);
       // The leader may change during the pause, so the request is routed again.
-      return paused.then(this.execute.bind(this, transaction));
+      return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
     },
     there: (port, to, transaction) => port.execute(to, transaction),
   };
 
-  settle(request: InDoubtRequest): Promise<Settled> {
-    return this.#atLeader(this.#topology.partitionToWrite(request.key), this.#settle, request);
+  settle(request: InDoubtRequest, timing?: Timing): Promise<Settled> {
+    return this.#atLeader(
+      this.#topology.partitionToWrite(request.key),
+      this.#settle,
+      request,
+      timing,
+    );
   }
 
   readonly #settle: LeaderCall<InDoubtRequest, Settled> = {
     writes: true,
-    here: (leader, request) =>
-      this.#topology.admitWrite()?.then(() => this.settle(request)) ??
-      leader.engine.settle(request),
+    here: (leader, request, timing) => {
+      const paused = this.#topology.admitWrite();
+      if (paused === undefined) return leader.engine.settle(request, timing);
+      return this.#after(paused, this.settle.bind(this, request, timing), timing);
+    },
     there: (port, to, request) => port.settle(to, request),
   };
 
-  readLinearizable(key: string): Promise<FoundEntry | undefined> {
-    return this.#atLeader(this.#topology.partitionOf(key), READ_LINEARIZABLE, key);
+  async deletePrefix(options: DeletePrefixOptions): Promise<number> {
+    const { clock } = this.#node;
+    const partitions = this.#topology.partitionsWith(options.prefix);
+    return deletePrefix({ clock, partitions, deleteBatch: this.deleteBatch.bind(this) }, options);
   }
 
-  readLocal(key: string): FoundEntry | undefined | Promise<FoundEntry | undefined> {
+  deleteBatch(step: DeleteStep): Promise<DeletedBatch> {
+    return this.#atLeader(step.partition, this.#deleteBatch, step);
+  }
+
+  readonly #deleteBatch: LeaderCall<DeleteStep, DeletedBatch> = {
+    writes: true,
+    here: (leader, step) =>
+      this.#topology.admitWrite()?.then(() => this.deleteBatch(step)) ?? deleteBatch(leader, step),
+    there: (port, to, step) => port.deleteBatch(to, step),
+  };
+
+  readLinearizable(key: string, timing?: Timing): Promise<FoundEntry | undefined> {
+    return this.#atLeader(this.#topology.partitionOf(key), READ_LINEARIZABLE, key, timing);
+  }
+
+  readLocal(
+    key: string,
+    timing?: Timing,
+  ): FoundEntry | undefined | Promise<FoundEntry | undefined> {
     const partition = this.#topology.partitionOf(key);
     const group = this.#topology.replicaOf(partition);
-    if (group === undefined) return this.#atLeader(partition, this.#readLocal, key);
+    if (group === undefined) return this.#atLeader(partition, this.#readLocal, key, timing);
     this.#topology.checkReadable();
     return group.read(key);
   }
@@ -125,11 +157,27 @@ export class Service {
     return [...this.#node.groups.values()].map((group) => group.expiryStats);
   }
 
-  #atLeader<R, A>(partition: number, call: LeaderCall<R, A>, request: R): Promise<A> {
-    if (this.#router) return new RoutedRequest(this.#router, partition, call, request).attempt();
+  #atLeader<R, A>(
+    partition: number,
+    call: LeaderCall<R, A>,
+    request: R,
+    timing?: Timing,
+  ): Promise<A> {
+    const router = this.#router;
+    if (router) return new RoutedRequest(router, partition, call, request).start(timing);
     const leader = this.#node.groups.get(partition)?.leader;
     if (leader === undefined) throw this.#topology.notLeader(partition);
-    return call.here(leader, request);
+    return call.here(leader, request, timing);
+  }
+
+  /** Runs a write again when a pause has ended. */
+  #after<A>(paused: Promise<void>, again: () => Promise<A>, timing?: Timing): Promise<A> {
+    const { clock } = this.#node;
+    timing?.start("queue", clock.nowMs());
+    return paused.then(() => {
+      timing?.stop(clock.nowMs());
+      return again();
+    });
   }
 
   /** Throws `many_partitions` unless all keys of the transaction are in one partition. */

@@ -1,6 +1,6 @@
 /** `/via/leader/kv/{key}`, which a follower's page uses to write, tested on real nodes. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { pathOfKey } from "../../src/ui/keys.ts";
+import { pathOfKey } from "../../src/ui/keys/paths.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 
@@ -31,14 +31,15 @@ test("the leader's errors are relayed unchanged", async () => {
   expect([answer.status, answer.body.field]).toEqual([400, "ttl"]);
 });
 
-test("only key requests are proxied, and no cross-site requests", async () => {
-  for (const path of [
-    "/config",
-    "/admin/promote",
-    "/kv",
-    "/kv/../admin/promote",
-    "/via/leader/kv/a",
-  ])
+test("preconditions on a key are passed on", async () => {
+  const create = () => call("PUT", `${via}/kv/once`, { value: 1 }, { "if-none-match": "*" });
+  expect([(await create()).status, (await create()).status]).toEqual([200, 412]);
+  const prefix = await call("DELETE", `${via}/kv?prefix=once`, undefined, { "if-match": "*" });
+  expect(prefix.status).toBe(400);
+});
+
+test("only the console's requests are proxied, and no cross-site requests", async () => {
+  for (const path of ["/transact", "/restore", "/kv/../transact", "/via/leader/kv/a"])
     expect([path, (await call("PUT", via + path, {})).status]).toEqual([path, 404]);
   const foreign = { "sec-fetch-site": "cross-site", origin: "https://example.org" };
   const answer = await call("PUT", `${via}/kv/foreign`, { value: 1 }, foreign);

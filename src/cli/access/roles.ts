@@ -14,9 +14,9 @@ export const COMMAND_RULES: readonly CommandRule[] = [
   {
     needs: "nothing",
     withPrefix: true,
-    commands: ["serve", "cluster", "health", "token", "certificates"],
+    commands: ["serve", "cluster", "health", "token", "certificates", "completion"],
   },
-  { needs: "read", withPrefix: true, commands: ["get", "list", "watch", "export"] },
+  { needs: "read", withPrefix: true, commands: ["get", "list", "usage", "watch", "export"] },
   { needs: "read", withPrefix: false, commands: ["status", "check", "backup"] },
   {
     needs: "write",
@@ -27,7 +27,7 @@ export const COMMAND_RULES: readonly CommandRule[] = [
   {
     needs: "admin",
     withPrefix: false,
-    commands: ["restore", "promote", "quorum", "member", "drain"],
+    commands: ["restore", "promote", "quorum", "member", "drain", "slowlog"],
   },
 ];
 

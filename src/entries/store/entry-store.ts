@@ -8,11 +8,12 @@
 
 import { invariant } from "../../base/invariant.ts";
 import type { BodyBytes } from "../body.ts";
-import type { Entry } from "../entry.ts";
+import type { Entry, WalkedEntry } from "../entry.ts";
 import { isInternal } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
+import { KeyRun } from "./key-run.ts";
 import { KeyTable } from "./key-table.ts";
 import { NO_RECORD, Places } from "./places.ts";
 import { Reclaimer } from "./reclaimer.ts";
@@ -36,6 +37,11 @@ const FREE_SHARE = 1 / 4;
 const FREE_MIN = 16;
 /** How many numbers or buckets one step handles, in well under a millisecond. */
 const COMPACTED_AT_ONCE = 128;
+
+export interface RunStart {
+  readonly prefix: string;
+  readonly after: string | null;
+}
 
 export class EntryStore {
   readonly #places = new Places();
@@ -249,14 +255,18 @@ export class EntryStore {
     return true;
   }
 
+  /** The first `count` records with the prefix. `after` must be null or one of its keys. */
+  run({ prefix, after }: RunStart, count: number, nowMs: number): KeyRun {
+    probe.set(after ?? prefix);
+    const numbers = this.#index.numbersFrom(probe, after !== null, count);
+    return new KeyRun(this.#records, { numbers, prefix, nowMs });
+  }
+
   /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */
-  *from(first: string): Generator<Entry> {
+  from(first: string, values = true): IteratorObject<WalkedEntry> {
+    const entries = this.#index.from(first.slice(0, LONGEST_FIRST), probe, values);
+    // A key that sorts after the truncated `first` may still sort before the full one.
     const isShort = first.length <= LONGEST_FIRST;
-    for (const entry of this.#index.from(isShort ? first : first.slice(0, LONGEST_FIRST), probe)) {
-      // A key that sorts after the truncated `first` may still sort before the full one.
-      if (isShort || compareKeys(entry.key, first) >= 0) {
-        yield entry;
-      }
-    }
+    return isShort ? entries : entries.filter(({ key }) => compareKeys(key, first) >= 0);
   }
 }

@@ -13,8 +13,15 @@
  * padded size. Otherwise it is written elsewhere, and the old bytes become garbage.
  */
 
-import { type BodyBytes, expiryAt, readBody, TOMBSTONE_TYPE } from "../body.ts";
-import type { Entry } from "../entry.ts";
+import {
+  type BodyBytes,
+  clientVersionAt,
+  expiryAt,
+  readBody,
+  TOMBSTONE_TYPE,
+  valueStartAt,
+} from "../body.ts";
+import type { Entry, WalkedEntry } from "../entry.ts";
 import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
@@ -22,6 +29,8 @@ import type { Segment, Segments } from "./segments.ts";
 
 const HEADER = 24;
 const CACHE_LINE = 64;
+/** Never read. It keeps the compiler from eliminating the prefetching reads. */
+const touched = new Int32Array(1);
 
 export class Records {
   readonly #places: Places;
@@ -78,10 +87,40 @@ export class Records {
     );
   }
 
+  /**
+   * Loads these records into the CPU cache. Neighbors in key order may be anywhere in memory, and
+   * these short loops let the CPU overlap their cache misses.
+   */
+  prefetch(numbers: Int32Array, from: number, to: number): void {
+    let sum = 0;
+    for (let at = from; at < to; at++) sum += this.#places.segment(numbers[at] as number);
+    for (let at = from; at < to; at++) {
+      const number = numbers[at] as number;
+      const { bytes } = this.#segments.at(this.#places.segment(number));
+      const offset = this.#places.offset(number);
+      sum += (bytes[offset] as number) + (bytes[offset + HEADER + this.keyBytes(number)] as number);
+    }
+    touched[0] = sum;
+  }
+
   /** Decodes the record. Pass `key` if it is known, to avoid decoding it. */
   entry(number: number, key = this.key(number)): Entry {
     const version = { epoch: this.epoch(number), sequence: this.sequence(number) };
     return readBody(this.body(number), key, version);
+  }
+
+  /** Decodes the record with an empty value, which takes the same time however large it is. */
+  withoutValue(number: number): WalkedEntry {
+    const { bytes, bodyStart, bodyEnd } = this.body(number);
+    return {
+      key: this.key(number),
+      value: bytes[bodyStart] === TOMBSTONE_TYPE ? undefined : "",
+      valueBytes: bodyEnd - valueStartAt(bytes, bodyStart),
+      expiresAtMs: expiryAt(bytes, bodyStart),
+      clientVersion: clientVersionAt(bytes, bodyStart),
+      epoch: this.epoch(number),
+      sequence: this.sequence(number),
+    };
   }
 
   /** The location of the body, which is valid until the next write. */
@@ -104,6 +143,21 @@ export class Records {
       }
     }
     return true;
+  }
+
+  startsWith(number: number, { length, bytes }: KeyProbe): boolean {
+    const stored = this.#locate(number).bytes;
+    const start = this.#offset + HEADER;
+    let at = 0;
+    while (at < length && stored[start + at] === bytes[at]) at += 1;
+    return at === length && length <= this.#keyLength;
+  }
+
+  /** The bytes of the key and the value. */
+  dataBytes(number: number): number {
+    const { bytes, words } = this.#locate(number);
+    const end = this.#offset + (words[(this.#offset >> 2) + 1] as number);
+    return this.#keyLength + end - valueStartAt(bytes, this.#bodyStart);
   }
 
   /** Negative if the record's key sorts before the probe, 0 if equal, and positive otherwise. */

@@ -1,7 +1,11 @@
-/** Writes an audit log line for each request that changes the leader, members or write quorum. */
+/**
+ * Writes an audit log line for each request that administers the cluster or copies or deletes
+ * keys in bulk.
+ */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LogFields, Logger } from "../../base/log.ts";
 import { type Fetch, pathOf } from "../metrics/requests.ts";
+import { errorCodeOf } from "../response/answers.ts";
 import type { Connections } from "../server/connections.ts";
 import { callerOf } from "./caller.ts";
 import { ruleOf } from "./rules.ts";
@@ -14,6 +18,13 @@ const AUDITED_FIELDS = new WeakMap<Request, LogFields>();
 export function noteAudited<T extends LogFields>(request: Request, asked: T): T {
   AUDITED_FIELDS.set(request, asked);
   return asked;
+}
+
+const LATE_OUTCOMES = new WeakMap<Request, Promise<string>>();
+
+/** Delays the audit line of a request whose outcome is known only when its response ends. */
+export function noteOutcome(request: Request, outcome: Promise<string>): void {
+  LATE_OUTCOMES.set(request, outcome);
 }
 
 export class Audit {
@@ -40,8 +51,11 @@ export class Audit {
       // Read the address first: the client may disconnect before the response is ready.
       const from = this.#connections?.addressOf(request);
       return Promise.resolve(handle(request)).then(async (answer) => {
-        if (rule.audited || AUDITED_FIELDS.has(request)) {
-          this.write(request, { from, outcome: await outcomeOf(answer) });
+        const late = LATE_OUTCOMES.get(request);
+        if (late !== undefined) {
+          void late.then((outcome) => this.write(request, { from, outcome }));
+        } else if (rule.audited || AUDITED_FIELDS.has(request)) {
+          this.write(request, { from, outcome: answer.ok ? "done" : await errorCodeOf(answer) });
         }
         return answer;
       });
@@ -54,10 +68,4 @@ function nameOfCaller(request: Request): string {
   if (caller !== "node") return caller?.name ?? "(anonymous)";
   const node = request.headers.get(FORWARDED_HEADER)?.slice(0, TEXT_MAX);
   return node === undefined ? "(node)" : `(node ${node})`;
-}
-
-async function outcomeOf(answer: Response): Promise<string> {
-  if (answer.ok) return "done";
-  const text = await answer.clone().text();
-  return /"(?:error|code)":"(\w+)"/.exec(text)?.[1] ?? String(answer.status);
 }

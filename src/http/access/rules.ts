@@ -14,19 +14,27 @@ export interface Rule {
   readonly namesNodes?: true;
 }
 
+/** The console's calls on keys. The node that they are proxied to checks the token's prefix. */
+function proxied(method: string, ...paths: string[]): string[] {
+  return ["leader", "any"].flatMap((alias) =>
+    paths.map((path) => `${method} /via/${alias}${path}`),
+  );
+}
+
 /** A trailing `*` matches the rest of the path. `GET` includes `HEAD`. */
 const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health", "GET /ready"],
   [
     { needs: "read", withPrefix: true },
-    ...["GET /kv/*", "GET /kv", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
+    ...["GET /kv/*", "GET /kv", "GET /usage", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
     ...["GET /ui/*", "GET /stories", "GET /swagger", "GET /swagger/*"],
+    ...proxied("GET", "/kv/*", "/kv", "/usage", "/watch"),
   ],
   [{ needs: "read", withPrefix: true, namesNodes: true }, "GET /"],
   [
     { needs: "read", namesNodes: true },
     ...["GET /status", "GET /lab/write", "GET /map", "GET /workers", "GET /events"],
-    "GET /members",
+    ...["GET /members", "GET /overview"],
   ],
   [
     { needs: "read" },
@@ -36,16 +44,19 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [{ needs: "read", audited: true }, "GET /backup"],
   [
     { needs: "write", withPrefix: true },
-    ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv", "DELETE /kv"],
+    ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv"],
     ...["POST /batch", "POST /settle", "POST /set", "POST /write", "PUT /put/*", "POST /put/*"],
-    ...["PUT /via/leader/kv/*", "DELETE /via/leader/kv/*"],
+    ...["PUT", "PATCH", "DELETE"].flatMap((method) => proxied(method, "/kv/*")),
+    ...proxied("DELETE", "/kv"),
   ],
+  [{ needs: "write", withPrefix: true, audited: true }, "DELETE /kv"],
   [{ needs: "write" }, "PUT /via/*", "DELETE /via/*"],
   [
     { needs: "admin", audited: true, namesNodes: true },
     ...["PATCH /config", "POST /admin/set_quorum", "POST /admin/promote", "POST /admin/drain"],
-    ...["POST /restore", "POST /via/*", "POST /members", "DELETE /members/*"],
+    ...["POST /restore", "POST /via/*", "PATCH /via/*", "POST /members", "DELETE /members/*"],
   ],
+  [{ needs: "admin" }, "GET /slowlog", "DELETE /slowlog", "GET /clients"],
   [{ needs: "admin or node" }, "POST /replicate", "POST /replicate/*", "POST /pull"],
   [
     { needs: "node" },
@@ -55,6 +66,8 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
     "POST /hold",
     "POST /watch",
     "POST /transact",
+    "POST /steps/delete",
+    "POST /steps/usage",
   ],
 ];
 

@@ -22,7 +22,7 @@ import {
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
 import { createKeyWrites } from "./key-writes.ts";
-import { keyOfPath } from "./keys.ts";
+import { failWithoutKey, keyOfPath } from "./keys.ts";
 import { isRaw, rawAnswer } from "./raw.ts";
 
 const PREFIX = "/kv/";
@@ -50,7 +50,9 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     if (query !== undefined && isBlocking(query)) return getBlocking(request, key, query);
     const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
     if (level === "linearizable") return getLinearizable(request, key);
-    const found = keysFor(request, parts).service.readLocal(key);
+    // Only a worker may have to forward a local read.
+    const timing = partitioned && parts.slow.timingOf(request);
+    const found = keysFor(request, parts).service.readLocal(key, timing);
     if (found instanceof Promise) {
       return found.then((entry) => answerRead(request, key, entry, nameOf(entry?.node)));
     }
@@ -58,12 +60,14 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
   }
 
   async function getLinearizable(request: Request, key: string): Promise<Response> {
+    const timing = parts.slow.timingOf(request);
     let entry: FoundEntry | undefined;
     try {
-      entry = await keysFor(request, parts).service.readLinearizable(key);
+      entry = await keysFor(request, parts).service.readLinearizable(key, timing);
     } catch (error) {
       if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
-      return readAtLeader(request, key);
+      timing.start("leader", performance.now());
+      return readAtLeader(request, key).finally(() => timing.stop(performance.now()));
     }
     return answerRead(request, key, entry, nameOf(entry?.node));
   }
@@ -109,7 +113,6 @@ export function kv(calls: KeyHandlers) {
       .get("/kv/*", get, { detail: GET_DOC })
       .delete("/kv/*", remove, { parse: "none", detail: DELETE_DOC })
       .put("/kv", failWithoutKey, hidden)
-      .delete("/kv", failWithoutKey, hidden)
       // The path has an empty key, but `?key=` may supply one. The wildcard does not match these
       // paths, because the routes without a trailing slash take precedence.
       .put("/kv/", put, hidden)
@@ -190,8 +193,4 @@ function notFound(key: string, version: string | undefined): KvError {
     message: "There is no such key.",
     details: { key, ...(version === undefined ? {} : { version }) },
   });
-}
-
-function failWithoutKey(): never {
-  throw invalidRequest("The key is missing; put it in the path: /kv/{key}.", { field: "key" });
 }

@@ -1,62 +1,65 @@
 /**
- * The page for injecting faults into a local cluster. Only a browser on this machine may use it,
- * and only from this page. In a DNS rebinding attack `Host` holds another site's name, so the
+ * The console of `kvnode cluster`, which can inject faults. Only a browser on this machine may use
+ * it, and only from its page. In a DNS rebinding attack `Host` holds another site's name, so the
  * request is rejected. See also server/cross-site.ts.
  */
-import { refusal } from "../../base/errors.ts";
-import icon from "../../ui/icon.svg" with { type: "text" };
-import base from "../../ui/styles/base.css" with { type: "text" };
-import faults from "../../ui/styles/faults.css" with { type: "text" };
-import forms from "../../ui/styles/forms.css" with { type: "text" };
-import frame from "../../ui/styles/frame.css" with { type: "text" };
-import lab from "../../ui/styles/lab.css" with { type: "text" };
-import lessons from "../../ui/styles/lessons.css" with { type: "text" };
-import phone from "../../ui/styles/phone.css" with { type: "text" };
-import tables from "../../ui/styles/tables.css" with { type: "text" };
+import type { Session } from "../../api/session.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import { createVia, splitVia } from "../forwarding/via.ts";
 import type { Fetch } from "../metrics/requests.ts";
-import { errorAnswer } from "../response/answers.ts";
+import { type LabNodes, labDirectory } from "../overview/directories.ts";
+import { errorAnswer, jsonOf } from "../response/answers.ts";
 import { refuseCrossSiteWrites } from "../server/cross-site.ts";
-import { pageScript } from "./page-script.ts";
 import { STORY_PARTS, storiesDocument } from "./stories.ts";
-import { documentOf, PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
+import { CONSOLE_DOCUMENT, CONSOLE_PARTS, PAGE_HEADERS, type PagePart, part } from "./ui.ts";
 
 const THIS_MACHINE = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i;
 
-const DOCUMENT = documentOf({ part: "lab", title: "Fault injection – kvnode", kind: "lab" });
-
 const PARTS: Readonly<Record<string, PagePart>> = {
-  "/ui/lab.js": { text: () => pageScript("lab"), type: SCRIPT_TYPE },
-  "/ui/lab.css": {
-    text: () => [base, forms, frame, tables, lab, phone, faults, lessons].join("\n"),
-    type: STYLE_TYPE,
-  },
+  ...CONSOLE_PARTS,
   "/ui/stories.js": STORY_PARTS["stories.js"],
   "/ui/stories.css": STORY_PARTS["stories.css"],
-  "/ui/icon.svg": { text: () => icon, type: "image/svg+xml" },
 };
 
 /** Handles a request, or returns undefined if the request is not for this handler. */
 export type LabHandler = (request: Request) => Promise<Response | undefined>;
 
-/** Serves the page, its assets and the routes of the given handlers. */
-export function labPage(handlers: readonly LabHandler[]): Fetch {
-  const answer = refuseCrossSiteWrites(async (request) => {
-    const { pathname } = new URL(request.url);
+/** These concern the whole group or cluster, so the leader or controller answers them. */
+const AT_LEADER = /^\/(members|status|map|events|admin\/drain|swagger)(\/|$)/;
+/** Longer than a write or an election takes. A frozen node never responds. */
+const FORWARD_TIMEOUT_MS = 9_000;
+
+/** Serves the console for these nodes, and the routes of the given handlers. */
+export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
+  const directory = labDirectory(lab);
+  const send = createVia(directory, FORWARD_TIMEOUT_MS);
+  const keys = lab.partitioned ? "/via/any" : "/via/leader";
+  const session: Session = { kind: "lab", node: "lab", reads: keys, writes: keys, token: null };
+  const stories = storiesDocument({ parts: "/ui/", home: "/" });
+
+  async function route(request: Request): Promise<Response> {
+    const { pathname, search } = new URL(request.url);
     const known = PARTS[pathname];
     if (known !== undefined) return part(request, known);
-    if (pathname === "/") {
-      return new Response(DOCUMENT, { headers: PAGE_HEADERS });
-    }
-    if (pathname === "/stories") {
-      const stories = storiesDocument({ parts: "/ui/", home: "/" });
-      return new Response(stories, { headers: PAGE_HEADERS });
-    }
+    if (pathname === "/") return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
+    if (pathname === "/stories") return new Response(stories, { headers: PAGE_HEADERS });
+    if (pathname === "/ui/session") return jsonOf(session);
+    if (pathname === "/overview") return jsonOf(await directory.look(request));
+    if (pathname.startsWith("/via/")) return send(request, ...splitVia(request.url));
+    if (AT_LEADER.test(pathname)) return send(request, "leader", pathname.slice(1) + search);
     for (const handler of handlers) {
       const answered = await handler(request);
       if (answered !== undefined) return answered;
     }
-    return errorAnswer(refusal("not_found", "This path does not exist; the page is at /."));
-  });
+    throw refusal("not_found", "This path does not exist; the console is at /.");
+  }
+
+  const answer = refuseCrossSiteWrites((request) =>
+    route(request).catch((error: unknown) => {
+      if (error instanceof KvError) return errorAnswer(error);
+      throw error;
+    }),
+  );
   return (request) => {
     const host = request.headers.get("host") ?? "";
     if (THIS_MACHINE.test(host)) return answer(request);

@@ -1,4 +1,4 @@
-/** Serves the faults page from the parent process, so that it stays up when any node fails. */
+/** Serves the lab's console from the parent process, so that it stays up when any node fails. */
 import type { Server } from "bun";
 import { printNote } from "../../cli/output.ts";
 import type { NodePlan } from "../cluster/node-plan.ts";
@@ -11,6 +11,7 @@ import type { LocalLab } from "./local-lab.ts";
 /** Builds a request handler from the page's assets and these handlers, with its access checks. */
 export type LabPage = (
   handlers: readonly LabHandler[],
+  lab: Pick<LocalLab, "partitioned" | "nodes">,
 ) => (request: Request) => Response | Promise<Response>;
 
 /** The page is only reachable from this machine, regardless of where the nodes listen. */
@@ -41,16 +42,16 @@ export function serveLab(lab: LocalLab, options: LabOptions): ServedLab {
   const { above, page, keepsData, guarded } = options;
   if (guarded) {
     printNote(
-      "kvnode cluster: the faults page is disabled, because it would bypass TLS, tokens and " +
-        "the peer secret. Start without them to enable it.",
+      "kvnode cluster: faults and lessons are disabled, because they would bypass TLS, " +
+        "tokens and the peer secret. Start without them to enable them.",
     );
     return { url: undefined, stop: async () => {} };
   }
   const ended = new AbortController();
-  const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })]);
+  const fetch = page([labApi(lab), lessonsApi(lab, { keepsData, ended: ended.signal })], lab);
   const server = listen(above + lab.nodes.length, options.nodes, fetch);
   if (server === undefined) {
-    printNote("kvnode cluster: no port is free for the faults page. The nodes run without it.");
+    printNote("kvnode cluster: no port is free for the lab, so faults and lessons are off.");
   }
   return {
     url: server === undefined ? undefined : `http://${HOST}:${server.port}/`,
@@ -72,7 +73,12 @@ function listen(
     .find((one) => one <= 65_535 && findTakenPorts(HOST, [one]).length === 0);
   if (port === undefined) return undefined;
   return Bun.serve({
-    ...{ hostname: HOST, port, fetch },
+    ...{ hostname: HOST, port },
+    fetch(request, server) {
+      // The proxy has its own time limits, and deleting a large prefix may take minutes.
+      if (request.url.includes("/via/")) server.timeout(request, 0);
+      return fetch(request);
+    },
     ...{ development: false, reusePort: false, idleTimeout: IDLE_SECONDS },
   });
 }

@@ -4,6 +4,7 @@
  * no request has a timer of its own.
  */
 
+import type { CommitTimes } from "../../api/disk.ts";
 import type { Engine } from "../../api/engine.ts";
 import type { Downtime, Proposer, Waiter } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
@@ -15,7 +16,7 @@ import { Handover } from "../election/handover.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
 import type { PendingWrite, ReleasedWrite } from "./pending-writes.ts";
-import { QuorumChange } from "./quorum-change.ts";
+import { QuorumChange, type WantedQuorum } from "./quorum-change.ts";
 import { Reads } from "./reads.ts";
 import {
   handingOver,
@@ -128,6 +129,14 @@ export class Clients implements Proposer {
     }
   }
 
+  get nextCommit(): CommitTimes {
+    return this.#parts.disk.nextCommit;
+  }
+
+  monotonicMs(): number {
+    return this.#parts.clock.nowMs();
+  }
+
   clockMs(): number {
     return this.#parts.host.clock.read();
   }
@@ -142,8 +151,8 @@ export class Clients implements Proposer {
   }
 
   /** See GroupLeader. */
-  changeQuorum(target: number, force: boolean): Promise<void> {
-    return this.#quorumChange.ask({ target, force, deadlineMs: this.deadlineMs() });
+  changeQuorum(wanted: WantedQuorum): Promise<void> {
+    return this.#quorumChange.ask(wanted, this.deadlineMs());
   }
 
   /** The reason why writes are rejected right now, if they are. */

@@ -1,5 +1,6 @@
 /** Assembles the service of a group member. */
 import type { LeaderForward } from "../../api/forward-port.ts";
+import type { UsageStep } from "../../api/prefixes.ts";
 import type { KvService, ListPage } from "../../api/service.ts";
 import type { WatchOptions } from "../../api/watch.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -7,7 +8,10 @@ import { isLeaving } from "../../entries/membership.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import type { Node } from "../../replication/node.ts";
 import { cutOffError } from "../../replication/watching/contact.ts";
+import { checkRevertible } from "../lab-config.ts";
 import { listPage } from "../list-page.ts";
+import { measureUsage } from "../prefixes/usage.ts";
+import { usagePage } from "../prefixes/usage-page.ts";
 import { type PullMap, pull } from "../pull.ts";
 import { keysOf } from "../replicas.ts";
 import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
@@ -34,7 +38,7 @@ export function createForwardingService(
   const here = createGroupService(node);
   const timeoutMs = node.settings.replicationTimeoutMs;
   const routed = <R, A>(call: LeaderCall<R, A>, request: R) =>
-    new RoutedRequest(router, ONLY, call, request).attempt();
+    new RoutedRequest(router, ONLY, call, request).start();
   const list: LeaderCall<ListOptions, ListPage> = {
     writes: false,
     here: async (_leader, page) => here.list(page),
@@ -45,10 +49,12 @@ export function createForwardingService(
     list: (page, atLeader) =>
       atLeader || here.readLevel === "linearizable" ? routed(list, page) : here.list(page),
     readBarrier: (reader) => node.group.barriers.request(reader),
-    configure(change, options = { force: false }) {
+    async configure(change, options = {}) {
       const local = () => here.configure(change, options);
       // A leader fails immediately instead of retrying, because no other node could succeed.
       if (node.group.leader !== undefined) return local();
+      // A leader of an earlier release would only call the field unknown.
+      checkRevertible(node, options);
       const there = (_port: unknown, to: string) => forward.configure(to, change, options);
       return routed({ writes: true, here: local, there }, undefined);
     },
@@ -78,8 +84,9 @@ export function createRedirectingService(
       ? forwarding
       : forwarding.here;
   return Object.assign(createGroupService(node), {
-    execute: (transaction) => forWrites().execute(transaction),
-    settle: (request) => forWrites().settle(request),
+    execute: (transaction, timing) => forWrites().execute(transaction, timing),
+    settle: (request, timing) => forWrites().settle(request, timing),
+    deletePrefix: (options) => forWrites().deletePrefix(options),
   } satisfies Partial<KvService>);
 }
 
@@ -89,11 +96,16 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     if (options.requireLeader && group.cutOff) throw cutOffError();
     return group.watch(options);
   }
+  async function read(step: UsageStep) {
+    topology.checkReadable();
+    return [usagePage({ clock, replicas: [group], countsManual: true }, step)];
+  }
   return {
     watch,
+    usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
     list(options) {
       topology.checkReadable();
-      return listPage(group.walk(options), options.limit, clock);
+      return listPage([group.walk.bind(group)], options, clock);
     },
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.

@@ -1,0 +1,41 @@
+/** Sends requests to the node that served the page. */
+import type { Ask } from "./reply.ts";
+
+/** The request timeout. It is long because a write may first run into the node's own timeout. */
+const TIMEOUT_MS = 15_000;
+
+/** Sends a request to the page's own server. Never rejects. */
+export const ask: Ask = async ({ method = "GET", path, body, headers, signal, keepalive }) => {
+  const startedAt = performance.now();
+  try {
+    // A relative path would inherit a password from the page's URL, which `fetch` rejects.
+    const response = await fetch(location.origin + path, {
+      method,
+      keepalive: keepalive ?? false,
+      cache: "no-store",
+      signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
+      headers: {
+        // Only a same-origin page can send this header; see src/http/server/cross-site.ts.
+        "x-kvnode-page": "1",
+        ...(body === undefined ? {} : { "content-type": "application/json" }),
+        ...headers,
+      },
+      ...(body === undefined ? {} : { body }),
+    });
+    const text = await response.text();
+    const ms = performance.now() - startedAt;
+    return { status: response.status, ok: response.ok, text, body: toObject(text), ms };
+  } catch {
+    return { status: 0, ok: false, text: "", body: {}, ms: performance.now() - startedAt };
+  }
+};
+
+function toObject(text: string): Record<string, unknown> {
+  try {
+    const value: unknown = JSON.parse(text);
+    const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
+    return isObject ? (value as Record<string, unknown>) : {};
+  } catch {
+    return {};
+  }
+}

@@ -1,0 +1,61 @@
+/** The result of a request to the page's node, and how to explain a failure to the user. */
+
+/** The result of a request. Status 0 means that there was no response. */
+export interface Reply {
+  readonly status: number;
+  readonly ok: boolean;
+  /** The raw body. Empty if there was no response. */
+  readonly text: string;
+  /** The parsed body. Empty unless it is a JSON object. */
+  readonly body: Readonly<Record<string, unknown>>;
+  /** The time from sending the request to receiving the whole response. */
+  readonly ms: number;
+}
+
+export interface Call {
+  readonly method?: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+  readonly path: string;
+  /** The body as JSON, or bytes with a `content-type` in `headers`. */
+  readonly body?: string | Uint8Array<ArrayBuffer>;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Ends the request. It replaces the default timeout. */
+  readonly signal?: AbortSignal;
+  /** Completes the request even if the page is closed. */
+  readonly keepalive?: boolean;
+}
+
+export type Ask = (call: Call) => Promise<Reply>;
+
+/** A failure as shown to the user. Only an `uncertain` one may have changed something. */
+export interface Failure {
+  readonly kind: "refused" | "uncertain" | "failed";
+  /** For example, `Refused` or `Outcome unknown`. */
+  readonly title: string;
+  /** What went wrong and what to do. */
+  readonly sentence: string;
+}
+
+/** Explains in plain words why a request failed. */
+export function explain(reply: Reply, { isWrite }: { readonly isWrite: boolean }): Failure {
+  const { message, outcome, error } = reply.body;
+  if (reply.status === 0) {
+    const advice = "Check that this page's server is still running.";
+    return isWrite
+      ? uncertain(
+          `There was no response, so the write may or may not have been applied. ${advice} Then ` +
+            "read the key to find out.",
+        )
+      : { kind: "failed", title: "No response", sentence: advice };
+  }
+  const sentence =
+    typeof message === "string" ? message : `The server responded with status ${reply.status}.`;
+  if (outcome === "indeterminate") return uncertain(sentence);
+  if (error === "forbidden") return { kind: "refused", title: "Not allowed", sentence };
+  if (error === "not_found") return { kind: "failed", title: "Not found", sentence };
+  if (isWrite && outcome === "refused") return { kind: "refused", title: "Refused", sentence };
+  return { kind: "failed", title: "Request failed", sentence };
+}
+
+function uncertain(sentence: string): Failure {
+  return { kind: "uncertain", title: "Outcome unknown", sentence };
+}
