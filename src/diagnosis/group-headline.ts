@@ -33,10 +33,10 @@ function withoutLeader(statuses: readonly StatusAnswer[]): Finding {
 }
 
 function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
-  const { node, members, automaticFailover = false } = status;
+  const { members, automaticFailover = false } = status;
   const writeQuorum = status.writeQuorum ?? 0;
   const voters = count(votingFollowers(status).length, "follower");
-  const sentence = `${node} leads, and a write waits for ${writeQuorum} of ${voters}.`;
+  const sentence = `A write waits for ${writeQuorum} of ${voters}.`;
   const down = all.filter(({ follower }) => follower?.connected === false);
   const missing = down.length > 0 ? down : all.filter(({ follower }) => follower?.synced === false);
   if (missing.length > 0) {

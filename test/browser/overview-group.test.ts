@@ -35,7 +35,7 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
       call("PUT", `${group.leader.url}/kv/${encodeURIComponent(key)}`, { value: 1 });
     await write();
     const page = await open(group.leader.url);
-    await page.getByText("a write waits for 1 of 2 followers").waitFor();
+    await page.getByText("A write waits for 1 of 2 followers").waitFor();
     await boxOf(page, group.followers[0]!.id).getByText("no lag").waitFor();
     const latency = cardOf(page, "Traffic").getByRole("definition").last();
     await waitUntil(async () => (await write()) && /\d m?s/.test(await latency.innerText()), {

@@ -26,7 +26,7 @@ const EXAMPLE: Overview = {
   headline: {
     tone: "warn",
     title: "db2 is not connected.",
-    sentence: "db1 leads, and a write waits for 1 of 2 followers.",
+    sentence: "A write waits for 1 of 2 followers.",
   },
   warnings: [
     { message: "Start db2. Replace or remove a member that is permanently lost.", commands: [] },

@@ -85,7 +85,7 @@ function member(name: string, own: object | undefined): Member {
 }
 
 describe("the headline of a group", () => {
-  const WAITS = "a leads, and a write waits for 1 of 2 followers.";
+  const WAITS = "A write waits for 1 of 2 followers.";
   const REFUSED = "Writes are refused until a node leads.";
   const ALONE = { ready: false, leader: null };
   test.each<[string, ...(object | undefined)[]]>([
@@ -93,13 +93,13 @@ describe("the headline of a group", () => {
     [`warn: c is not connected. ${WAITS}`, leading(READY, { connected: false }), {}, undefined],
     [`warn: b is catching up. ${WAITS}`, leading({ ...READY, synced: false }, READY), {}, {}],
     [
-      "ok: Healthy. a leads, and a write waits for 1 of 1 follower.",
+      "ok: Healthy. A write waits for 1 of 1 follower.",
       leading(READY, { ...READY, learner: true }),
       {},
       {},
     ],
     [
-      "warn: No safe failover. a leads, and a write waits for 0 of 2 followers.",
+      "warn: No safe failover. A write waits for 0 of 2 followers.",
       leading(READY, READY, { writeQuorum: 0 }),
       {},
       {},

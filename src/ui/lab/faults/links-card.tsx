@@ -104,7 +104,7 @@ function Link({ state, from, to, toggle }: LinkProps) {
 function hintOf({ partitioned, leader }: LabState, key: string): string {
   if (!partitioned) {
     return (
-      "The leader's row carries the writes, and its column the acknowledgments. The other links " +
+      "The leader's row carries the writes, and its column the acknowledgements. The other links " +
       "matter only during an election."
     );
   }
