@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { hasBrowser, startBrowser } from "../support/browser.ts";
-import { answerDialog, cardOf, createKey } from "../support/console.ts";
+import { answerDialog, boxOf, cardOf, createKey } from "../support/console.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
@@ -67,6 +67,24 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
     await says(page, "Deleted 1 key");
     await says(page, "There is no such key.");
   });
+
+  test.each(["follower", "worker"] as const)(
+    "a token that may only read sees all nodes at a %s, and why it can't change them",
+    async (kind) => {
+      const isGroup = kind === "follower";
+      const page = await open(isGroup ? follower : workers[0]!, "read");
+      await page.getByRole("link", { name: "Overview" }).click();
+      await says(page, "Healthy.");
+      // Only a node's own response has its memory.
+      await boxOf(page, isGroup ? leader.id : workers[1]!.id)
+        .getByText("MiB")
+        .waitFor();
+      await says(page, "This needs a token with the role admin; read has the role read.");
+      const control = page.getByRole("button", { name: isGroup ? "Add member" : "Drain w1" });
+      expect(await control.isDisabled()).toBe(true);
+      expect(await page.getByRole("main").innerText()).not.toContain("http://");
+    },
+  );
 
   test("a token that may only read sees a key, and why it can't change it", async () => {
     await nodes.ask(leader, "PUT /kv/seen", { as: "admin", body: { value: "visible" } });
