@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import { hasBrowser, startBrowser } from "../support/browser.ts";
-import { answerDialog, boxOf, cardOf, createKey } from "../support/console.ts";
+import { answerDialog, cardOf, createKey } from "../support/console.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
@@ -75,10 +75,8 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
       const page = await open(isGroup ? follower : workers[0]!, "read");
       await page.getByRole("link", { name: "Overview" }).click();
       await says(page, "Healthy.");
-      // Only a node's own response has its memory.
-      await boxOf(page, isGroup ? leader.id : workers[1]!.id)
-        .getByText("MiB")
-        .waitFor();
+      // A second node's memory is known only if that node has accepted the token.
+      await cardOf(page, "Nodes").getByText("MiB").nth(1).waitFor();
       await says(page, "This needs a token with the role admin; read has the role read.");
       const control = page.getByRole("button", { name: isGroup ? "Add member" : "Drain w1" });
       expect(await control.isDisabled()).toBe(true);
