@@ -80,16 +80,3 @@ export const PHONE: BrowserContextOptions = {
 export async function sidewaysScroll(page: Page): Promise<number> {
   return await page.evaluate<number>("document.documentElement.scrollWidth - innerWidth");
 }
-
-/** Controls that a screen reader would have no name for, as HTML. */
-export async function namelessControls(page: Page): Promise<readonly string[]> {
-  return await page.evaluate<string[]>(`
-    [...document.querySelectorAll("input, select, textarea, button, svg[role=img]")]
-      .filter((control) => {
-        const names = [control.ariaLabel, control.textContent, control.labels?.[0]?.textContent];
-        const own = control.matches("select, textarea") ? [names[0], names[2]] : names;
-        return !own.some((name) => (name ?? "").trim() !== "");
-      })
-      .map((control) => control.outerHTML.slice(0, 120))
-  `);
-}

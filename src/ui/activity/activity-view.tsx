@@ -1,5 +1,6 @@
 /** The Activity view: one node's slow requests, clients and events. */
 
+import type { Finding, OverviewNode } from "../../api/overview.ts";
 import { Denied } from "../parts/button.tsx";
 import { Card } from "../parts/card.tsx";
 import { Banner } from "../parts/note.tsx";
@@ -10,8 +11,6 @@ import { ClientsCard } from "./clients-card.tsx";
 import { EventsCard } from "./events-card.tsx";
 import { type Selection, selectionOf } from "./selection.ts";
 import { SlowCard } from "./slow-card.tsx";
-
-const WHILE_DOWN = "Start it, or select another node to see its events.";
 
 export function ActivityView({ parameters }: { readonly parameters: RouteParameters }) {
   const session = useSession();
@@ -27,7 +26,7 @@ export function ActivityView({ parameters }: { readonly parameters: RouteParamet
   if (overview === undefined) return null;
   const selection = selectionOf(session, overview, parameters.node);
   const { node, base } = selection;
-  const isDown = overview.nodes.some(({ name, state }) => name === node && state === "down");
+  const obstacle = obstacleOf(overview.nodes.find(({ name }) => name === node));
   const showsCluster = overview.partitioned && session.kind !== "worker";
   return (
     <>
@@ -36,8 +35,8 @@ export function ActivityView({ parameters }: { readonly parameters: RouteParamet
       ) : (
         <>
           <NodeSelector selection={selection} />
-          {isDown ? (
-            <Banner finding={{ tone: "warn", title: `${node} is down.`, sentence: WHILE_DOWN }} />
+          {obstacle ? (
+            <Banner finding={obstacle} />
           ) : (
             <NodeActivity key={node} node={node} base={base} />
           )}
@@ -46,6 +45,18 @@ export function ActivityView({ parameters }: { readonly parameters: RouteParamet
       {showsCluster && <EventsCard title="Cluster events" path="/events" />}
     </>
   );
+}
+
+/** Why a node's activity can't be shown, if it can't. */
+function obstacleOf(node: OverviewNode | undefined): Finding | undefined {
+  if (node?.state === "down") {
+    const sentence = "Start it, or select another node to see its events.";
+    return { tone: "warn", title: `${node.name} is down.`, sentence };
+  }
+  // A node that responds without traffic counters has no slow log either.
+  if (node === undefined || node.keys === null || node.traffic !== null) return undefined;
+  const sentence = "Upgrade it to see its activity, or select another node.";
+  return { tone: "warn", title: `${node.name} runs an earlier release.`, sentence };
 }
 
 function NodeActivity({ node, base }: { readonly node: string; readonly base: string }) {

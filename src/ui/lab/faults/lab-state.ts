@@ -1,6 +1,6 @@
 /** Interprets the lab's view of its nodes: who leads, and which values are stale. */
 import type { LabView, SeenLink, SeenNode } from "../../../api/lab-view.ts";
-import { type NodeStatus, toNodeStatus } from "../../status/node-status.ts";
+import { type NodeStatus, toNodeStatus } from "../node-status.ts";
 
 export interface NodeView extends Omit<SeenNode, "status"> {
   /** Undefined if the node does not respond. */

@@ -2,7 +2,7 @@
 import type { ConfigAnswer } from "../../../api/config.ts";
 import { votingFollowers } from "../../../api/quorum-risk.ts";
 import { count, list } from "../../../base/words.ts";
-import { type NodeStatus, riskOf } from "../../status/node-status.ts";
+import { type NodeStatus, riskOf } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
 import { network } from "./leader.ts";
 import { type Change, REVERT_AFTER_SECONDS } from "./leader-settings.ts";

@@ -6,7 +6,7 @@ import { Card } from "../../parts/card.tsx";
 import { Answer, failureNote } from "../../parts/note.tsx";
 import { Table } from "../../parts/table.tsx";
 import { useWidth } from "../../parts/use-width.ts";
-import type { NodeStatus } from "../../status/node-status.ts";
+import type { NodeStatus } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
 import type { Action } from "./lab-questions.ts";
 import { latencyChart } from "./latency-chart.ts";

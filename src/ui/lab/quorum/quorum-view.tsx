@@ -8,7 +8,7 @@ import { Button } from "../../parts/button.tsx";
 import { useConfirm } from "../../parts/confirm.tsx";
 import { Banner, failureNote, type Note } from "../../parts/note.tsx";
 import { useOverview, useSession } from "../../shell/contexts.ts";
-import { toNodeStatus } from "../../status/node-status.ts";
+import { toNodeStatus } from "../node-status.ts";
 import { type Action, changedSettings, questionBefore } from "./lab-questions.ts";
 import { LatencyCard } from "./latency-card.tsx";
 import { LEADER, toMs } from "./leader.ts";

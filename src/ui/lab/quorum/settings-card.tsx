@@ -5,7 +5,7 @@ import { votingFollowers } from "../../../api/quorum-risk.ts";
 import { Button, Denied } from "../../parts/button.tsx";
 import { Field, Form } from "../../parts/form.tsx";
 import { Answer, type Note } from "../../parts/note.tsx";
-import { type NodeStatus, riskOf } from "../../status/node-status.ts";
+import { type NodeStatus, riskOf } from "../node-status.ts";
 import { network } from "./leader.ts";
 import type { Change } from "./leader-settings.ts";
 import { experiment } from "./page-experiment.ts";
