@@ -476,6 +476,10 @@ export class Leader<Waiter> {
     const [entry] = this.#replica.above(committed, newest, 1);
     const first = entry?.sequence ?? Math.max(committed + 1, newest);
     const pending = new PendingWrites<Waiter>(first - 1, committed);
+    if (this.#quorum.membership?.outgoing !== undefined) {
+      // Nothing may commit until `setVoters` names both halves, even if the new one needs nobody.
+      pending.setVoters([], this.#quorum.writes, { followers: [], required: 1 });
+    }
     for (let sequence = first; sequence <= newest; sequence++) {
       const acceptedAtMs = Number.NEGATIVE_INFINITY;
       const required = this.#quorum.writes;

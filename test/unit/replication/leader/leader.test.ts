@@ -6,6 +6,7 @@ import { describe, expect, test } from "bun:test";
 import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
+import { founders } from "../../../../src/replication/membership/steps.ts";
 
 function createLeader(options: { followerCount: number; writeQuorum: number }): Leader<string> {
   const { followerCount, writeQuorum } = options;
@@ -242,6 +243,22 @@ describe("a leader", () => {
     expect(leader.availableCount).toBe(1);
     expect(leader.nextPage(0)).toMatchObject({ reset: false, last: true });
   });
+});
+
+test("an inherited joint configuration commits nothing without its outgoing half", () => {
+  const replica = new Replica();
+  replica.apply({ key: "a", value: "1", epoch: 2, sequence: 1 });
+  const outgoing = { slots: [0, 1], writeQuorum: 1 };
+  const membership = { ...founders(["http://a", "http://b"], true), outgoing };
+  const leader = new Leader<string>({
+    ...{ epoch: 2, replica, sequence: 1, inherited: 1, followerCount: 1, pageBudget: 1_000 },
+    quorum: { ...stableQuorum(0), membership },
+  });
+  leader.setVoters([], { followers: [0], required: 1 });
+  expect(leader.commitWatermark).toBe(0);
+  leader.joined(0, NOTHING);
+  acknowledge(leader, 0, 1);
+  expect(leader.commitWatermark).toBe(1);
 });
 
 describe("a leader that inherits sequence numbers without entries", () => {
