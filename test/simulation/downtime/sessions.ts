@@ -61,8 +61,8 @@ export class Sessions implements Disposable {
     const world = this.#world;
     const { replica } = node.group;
     const mayBeLate = world.events.has(WRONG_CLOCK) || world.events.has("clock.unconfirmed");
-    // A group that has shrunk to one node has no second opinion on the time.
-    this.#wasAlone ||= node.group.roster.members.length === 1;
+    // A group with one voter has no second opinion on the time.
+    this.#wasAlone ||= node.group.roster.voterAddresses.length === 1;
     if (this.#wasAlone && world.events.has(WRONG_CLOCK)) return;
     for (const { key, ttlMs, sentMs, skippedMs } of this.#sessions) {
       const held = replica.get(key);
