@@ -24,7 +24,9 @@ export function playOutages(world: World, parts: { recovery: Recovery; faults: F
   const { recovery, faults } = parts;
   using sessions = new Sessions(world);
   const write = () => sessions.write(Math.round(logUniform(random, 10_000, 2 * HOUR_MS)));
-  const hasWrongClock = chance(random, 0.6);
+  // A single voter has no second opinion on the time, and trusts its own clock.
+  const voters = world.leader?.node.group.roster.voterAddresses.length ?? 0;
+  const hasWrongClock = chance(random, 0.6) && voters !== 1;
   for (const member of world.members) member.wallErrorMs = 0;
   world.events.delete(WRONG_CLOCK);
   world.events.delete("clock.unconfirmed");

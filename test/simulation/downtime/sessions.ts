@@ -24,7 +24,6 @@ interface Session {
 /** Checks every node after each of its steps, until it is disposed of. */
 export class Sessions implements Disposable {
   readonly #world: World;
-  #wasAlone = false;
   /** Those that were acknowledged. */
   readonly #sessions: Session[] = [];
 
@@ -61,9 +60,6 @@ export class Sessions implements Disposable {
     const world = this.#world;
     const { replica } = node.group;
     const mayBeLate = world.events.has(WRONG_CLOCK) || world.events.has("clock.unconfirmed");
-    // A group with one voter has no second opinion on the time.
-    this.#wasAlone ||= node.group.roster.voterAddresses.length === 1;
-    if (this.#wasAlone && world.events.has(WRONG_CLOCK)) return;
     for (const { key, ttlMs, sentMs, skippedMs } of this.#sessions) {
       const held = replica.get(key);
       const shown = readShown(service, key);
