@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { SLOW_COMMIT_MS } from "../../src/api/disk.ts";
 import type { ControllerStatus, StatusAnswer } from "../../src/api/status.ts";
 import { call } from "../support/call.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
@@ -20,7 +21,8 @@ type Env = Readonly<Record<string, string>>;
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const COMMON = { HOST: "127.0.0.1", LOG_FORMAT: "json" };
 const CAN_SLOW_DISKS = FULL_SUITE && process.platform === "linux";
-const SLOW_MS = 200;
+/** Just slow enough. A write can wait for eight commits in a handover, and must not time out. */
+const SLOW_MS = 1.2 * SLOW_COMMIT_MS;
 /** More than the lag that an election tolerates. */
 const MISSED_WRITES = 40;
 
@@ -95,16 +97,17 @@ function untilOneLeads(nodes: readonly GroupNode[]): Promise<GroupNode> {
   return waitUntil(find, { what: "a new leader" });
 }
 
-/** Writes at this node until `done` resolves. Returns the status codes that it got. */
-async function writeUntil({ url }: GroupNode, done: Promise<unknown>): Promise<number[]> {
+/** Writes at this node until `done` resolves. Returns its status codes and error codes. */
+async function writeUntil({ url }: GroupNode, done: Promise<unknown>): Promise<unknown[]> {
   let isDone = false;
   const ended = done.finally(() => {
     isDone = true;
   });
-  const codes = new Set<number>();
+  const codes = new Set<unknown>();
   const write = async (client: number) => {
     for (let count = 0; !isDone; count++) {
-      codes.add((await call("PUT", `${url}/kv/${client}-${count % 16}`, { value: count })).status);
+      const answer = await call("PUT", `${url}/kv/${client}-${count % 16}`, { value: count });
+      codes.add(answer.body.error ?? answer.status);
     }
   };
   await Promise.all([ended, write(1), write(2)]);

@@ -90,8 +90,14 @@ test("SIGTERM ends the load, and loses nothing", async () => {
 
 test("a large damaged database ends the process with the usual advice", async () => {
   const DATA_DIR = copy();
+  // After a crash, the pages may still be in the WAL. A clean stop moves them into the file.
+  const node = await nodes.alone({ DATA_DIR });
+  node.kill("SIGTERM");
+  await node.finished;
   const file = openSync(join(DATA_DIR, "kvnode.db"), "r+");
-  writeSync(file, Buffer.alloc(64 * 4_096), 0, undefined, 64 * 4_096);
+  const zeros = Buffer.alloc(64 * 4_096);
+  // Without a length, Bun ignores the position, and would overwrite the header.
+  writeSync(file, zeros, 0, zeros.length, zeros.length);
   closeSync(file);
   const { code, stderr } = await nodes.start({ DATA_DIR, WRITE_QUORUM: "0" }).finished;
   expect(code).toBe(2);
