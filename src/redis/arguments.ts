@@ -2,15 +2,22 @@
 import { isUtf8 } from "node:buffer";
 import { checkKey } from "../api/keys.ts";
 import { TTL_MS_MAX } from "../api/transaction.ts";
+import { storedKey } from "../entries/databases.ts";
 import { fits } from "../entries/value.ts";
 import { ReplyError } from "./reply.ts";
+import type { Session } from "./session.ts";
 
 const NOT_ASCII = /[\x80-\xff]/;
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
 export const NO_INTEGER = "ERR value is not an integer or out of range";
 
-export function toKey(arg = ""): string {
+/** Returns the name under which the key is stored. */
+export function toKey(arg: string | undefined, { database }: Session): string {
+  return storedKey(database, toClientKey(arg));
+}
+
+export function toClientKey(arg = ""): string {
   if (!NOT_ASCII.test(arg)) return checkKey(arg);
   const bytes = Buffer.from(arg, "latin1");
   if (isUtf8(bytes)) return checkKey(bytes.toString());

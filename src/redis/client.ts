@@ -11,6 +11,7 @@ import type { Args } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
 import type { Rewind } from "./rewind.ts";
+import type { Session } from "./session.ts";
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
@@ -38,9 +39,9 @@ export class Counts {
 export interface Plan {
   readonly operations: readonly Operation[];
   /** Builds the reply from one result per operation. May throw. */
-  reply(results: readonly Found[], client: Client): Reply;
+  reply(results: readonly Found[], session: Session): Reply;
   /** Set if the reply is an array with an item for each result. It can then be built in slices. */
-  readonly item?: ((found: Found, client: Client) => Reply) | undefined;
+  readonly item?: ((found: Found, session: Session) => Reply) | undefined;
   /** Builds the reply if the transaction failed. By default that is one error. */
   replyToError?(error: unknown): Promise<Reply>;
 }
@@ -63,7 +64,7 @@ export interface Command {
   readonly slowOnPurpose?: true;
   /** MULTI does not queue it. */
   readonly immediate?: true;
-  readonly plan?: (args: Args, client: Client) => Plan;
+  readonly plan?: (args: Args, session: Session) => Plan;
   /** Returns the same reply as the plan, if there is a faster way to produce it. */
   readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
   readonly run?: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
@@ -86,7 +87,7 @@ export interface Queue {
   aborted: boolean;
 }
 
-export class Client {
+export class Client implements Session {
   readonly server: Server;
   readonly id: number;
   readonly ip: string;
@@ -99,6 +100,7 @@ export class Client {
   /** Its latest command, unless that was unknown or had the wrong number of arguments. */
   command: NamedCommand | undefined;
   protocol: Protocol = 2;
+  database = 0;
   /** Set by CLIENT SETNAME and CLIENT SETINFO. */
   readonly labels = { name: "", "lib-name": "", "lib-ver": "" };
   token: Token | undefined;

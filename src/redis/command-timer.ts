@@ -1,6 +1,6 @@
 /** Times one connection's commands, one at a time, and adds the slow ones to the slow log. */
 import { timedKeys } from "../api/slow-log.ts";
-import { toKey } from "./arguments.ts";
+import { toClientKey } from "./arguments.ts";
 import type { Client, NamedCommand, Plan } from "./client.ts";
 import { keysOf } from "./commands/table.ts";
 import type { Args } from "./parser.ts";
@@ -68,7 +68,7 @@ export class CommandTimer {
 
 function validKeys(args: Args): string[] {
   try {
-    return args.map((arg) => toKey(arg));
+    return args.map((arg) => toClientKey(arg));
   } catch {
     // The command has failed for the same reason.
     return [];

@@ -71,7 +71,8 @@ function admit(command: Command, args: Args, client: Client): Command {
   checkRole(token, command.needs);
   if (command.needs === "admin" && token.prefix !== "") throw beyondPrefix(token);
   // The store checks keys too. Checking here fails only this command, before any of it runs.
-  if (token.prefix !== "") for (const key of keysOf(command, args)) checkScope(token, toKey(key));
+  if (token.prefix !== "")
+    for (const key of keysOf(command, args)) checkScope(token, toKey(key, client));
   return command;
 }
 

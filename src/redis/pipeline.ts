@@ -46,8 +46,8 @@ export class Pipeline implements Plan {
     return true;
   }
 
-  reply(results: readonly Found[], client: Client): Reply {
-    return joined(repliesTo(this.#plans, results, client));
+  reply(results: readonly Found[]): Reply {
+    return joined(repliesTo(this.#plans, results, this.#client));
   }
 
   async replyToError(error: unknown): Promise<Reply> {

@@ -46,9 +46,9 @@ function addDecimal(key: string, by: string): Plan {
   if (!looksDecimal(by)) throw new ReplyError(/^[+-]?inf(inity)?$/i.test(by) ? INFINITE : NO_FLOAT);
   return {
     operations: [{ do: "addDecimal", key, by }],
-    reply([found = {}], client) {
+    reply([found = {}], session) {
       if (found.failed) throw new ReplyError(found.failed === "overflow" ? INFINITE : NO_FLOAT);
-      return valueOrNil(found, client);
+      return valueOrNil(found, session);
     },
   };
 }

@@ -61,7 +61,7 @@ async function watch(args: Args, client: Client): Promise<Reply> {
   if (queue !== undefined) throw new ReplyError("ERR WATCH inside MULTI is not allowed");
   const keys = args
     .slice(1)
-    .map((arg) => toKey(arg))
+    .map((arg) => toKey(arg, client))
     .filter((key) => !watched.has(key));
   hold(client, keys);
   // Unlike in Redis, WATCH can fail. An EXEC pipelined after it must then fail too.

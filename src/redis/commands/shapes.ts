@@ -3,25 +3,26 @@ import type { KeyTest } from "../../engine/types/keys.ts";
 import type { Operation } from "../../engine/types/operations.ts";
 import { bytesOf } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
-import type { Client, Command, Plan } from "../client.ts";
+import type { Command, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { echoed, integer, nil, type Reply } from "../reply.ts";
+import type { Session } from "../session.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
 
 /** Counts a read as a hit or a miss for INFO, and returns what it found. */
-export function counted(found: Found | undefined, { server: { counts } }: Client): Found {
+export function counted(found: Found | undefined, { server: { counts } }: Session): Found {
   if (found?.value === undefined) counts.misses += 1;
   else counts.hits += 1;
   return found ?? {};
 }
 
 /** A command that reads one key. */
-export function reading(replyTo: (found: Found, client: Client) => Reply): Command {
-  const reply: Plan["reply"] = (results, client) => replyTo(counted(results[0], client), client);
-  const plan = (args: Args): Plan => ({
-    operations: [{ do: "get", key: toKey(args[1]) }],
+export function reading(replyTo: (found: Found, session: Session) => Reply): Command {
+  const reply: Plan["reply"] = (results, session) => replyTo(counted(results[0], session), session);
+  const plan = (args: Args, session: Session): Plan => ({
+    operations: [{ do: "get", key: toKey(args[1], session) }],
     reply,
   });
   return { arity: 2, needs: "read", keys: ONE_KEY, local: true, plan };
@@ -30,13 +31,13 @@ export function reading(replyTo: (found: Found, client: Client) => Reply): Comma
 /** A command that changes one key. */
 export function writing(
   arity: number,
-  plan: (key: string, args: Args, client: Client) => Plan,
+  plan: (key: string, args: Args, session: Session) => Plan,
 ): Command {
   return {
     arity,
     needs: "write",
     keys: ONE_KEY,
-    plan: (args, client) => plan(toKey(args[1]), args, client),
+    plan: (args, session) => plan(toKey(args[1], session), args, session),
   };
 }
 
@@ -49,8 +50,8 @@ export function forEachKey(
   return {
     ...{ arity: -2, needs: does === "get" ? "read" : "write", keys: [1, -1, 1], divisible: true },
     local: does === "get",
-    plan: (args) => ({
-      operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg) })),
+    plan: (args, session) => ({
+      operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg, session) })),
       reply,
       item,
     }),
@@ -71,13 +72,13 @@ export function whetherDone(results: readonly Found[]): Reply {
   return integer(results.at(-1)?.failed === undefined);
 }
 
-export function valueOrNil(found: Found, { protocol }: Client): Reply {
+export function valueOrNil(found: Found, { protocol }: Session): Reply {
   return found.value === undefined ? nil(protocol) : echoed(bytesOf(found));
 }
 
 /** Replies with the value that the first operation read. */
-export function firstValue(results: readonly Found[], client: Client): Reply {
-  return valueOrNil(counted(results[0], client), client);
+export function firstValue(results: readonly Found[], session: Session): Reply {
+  return valueOrNil(counted(results[0], session), session);
 }
 
 /** Sets a new TTL. A TTL of 0 deletes the key. */

@@ -17,6 +17,7 @@ import { wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { array, integer, nil, OK, type Reply } from "../reply.ts";
+import type { Session } from "../session.ts";
 import { storedBulk } from "../stored-reply.ts";
 import { readOptions } from "./set-options.ts";
 import {
@@ -38,21 +39,21 @@ export const STRINGS: Commands = {
   get: { ...reading(valueOrNil), fastPath: getStored },
   mget: forEachKey(
     "get",
-    (all, client) => array(all.map((one) => readValue(one, client))),
+    (all, session) => array(all.map((one) => readValue(one, session))),
     readValue,
   ),
-  exists: forEachKey("get", (all, client) =>
-    integer(all.filter((one) => counted(one, client).value !== undefined).length),
+  exists: forEachKey("get", (all, session) =>
+    integer(all.filter((one) => counted(one, session).value !== undefined).length),
   ),
   type: reading(({ value }) => (value === undefined ? "+none\r\n" : "+string\r\n")),
   strlen: reading(lengthOf),
   set: writing(-3, set),
-  setnx: writing(3, (key, [, , value], client) => ifAbsent([put(key, value, client)])),
+  setnx: writing(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
   setex: setFor("setex", "EX"),
   psetex: setFor("psetex", "PX"),
   mset: setMany("mset", (operations) => ({ operations, reply: done })),
   msetnx: setMany("msetnx", ifAbsent),
-  getset: writing(3, (key, [, , value], client) => getAnd(key, [put(key, value, client)])),
+  getset: writing(3, (key, [, , value], session) => getAnd(key, [put(key, value, session)])),
   getdel: writing(2, (key) => getAnd(key, [{ do: "delete", key }])),
   getex: writing(-2, getAndRenew),
   append: writing(3, append),
@@ -60,50 +61,50 @@ export const STRINGS: Commands = {
   unlink: remove,
 };
 
-function readValue(found: Found, client: Client): Reply {
-  return valueOrNil(counted(found, client), client);
+function readValue(found: Found, session: Session): Reply {
+  return valueOrNil(counted(found, session), session);
 }
 
 function getStored(args: Args, client: Client): Reply | undefined {
-  const stored = client.keyspace.peek(toKey(args[1]));
+  const stored = client.keyspace.peek(toKey(args[1], client));
   const reply = stored && storedBulk(stored);
   if (reply !== undefined) client.server.counts.hits += 1;
   return reply;
 }
 
-function put(key: string, arg: string | undefined, client: Client, ttlMs?: number): Put {
-  const value = toValue(arg, client.server.maxValueBytes);
+function put(key: string, arg: string | undefined, session: Session, ttlMs?: number): Put {
+  const value = toValue(arg, session.server.maxValueBytes);
   return { do: "put", key, value, type: "string", ttlMs, keepsTtl: false };
 }
 
-function set(key: string, args: Args, client: Client): Plan {
-  if (args.length === 3) return { operations: [put(key, args[2], client)], reply: done };
+function set(key: string, args: Args, session: Session): Plan {
+  if (args.length === 3) return { operations: [put(key, args[2], session)], reply: done };
   const { only, gets, expiry, time } = readOptions(args, "set");
   const hasTime = expiry !== undefined && expiry !== "KEEPTTL" && expiry !== "PERSIST";
   const ttlMs = hasTime ? ttlMsOf(time, expiry, "set") : undefined;
-  let write: Operation = put(key, args[2], client, ttlMs);
+  let write: Operation = put(key, args[2], session, ttlMs);
   if (ttlMs === 0) write = { do: "delete", key };
   else if (expiry === "KEEPTTL") write = { ...write, keepsTtl: true };
   const operations = only === undefined ? [write] : guarded([{ key, is: only }], [write]);
   return gets ? getAnd(key, operations) : { operations, reply: okOrNil };
 }
 
-function okOrNil(results: readonly Found[], { protocol }: Client): Reply {
+function okOrNil(results: readonly Found[], { protocol }: Session): Reply {
   return results[0]?.failed ? nil(protocol) : OK;
 }
 
 function setFor(name: string, unit: TimeUnit): Command {
-  return writing(4, (key, [, , time, value], client) => {
+  return writing(4, (key, [, , time, value], session) => {
     const ttlMs = ttlMsOf(time, unit, name);
-    return { operations: [put(key, value, client, ttlMs)], reply: done };
+    return { operations: [put(key, value, session, ttlMs)], reply: done };
   });
 }
 
 function setMany(name: string, planOf: (puts: Operation[]) => Plan): Command {
-  function plan(args: Args, client: Client): Plan {
+  function plan(args: Args, session: Session): Plan {
     if (args.length % 2 === 0) throw wrongArity(name);
     const pair = (arg: string, at: number) =>
-      at % 2 === 1 ? put(toKey(arg), args[at + 1], client) : [];
+      at % 2 === 1 ? put(toKey(arg, session), args[at + 1], session) : [];
     return planOf(args.flatMap(pair));
   }
   return { arity: -3, needs: "write", keys: [1, -1, 2], plan };
@@ -129,16 +130,16 @@ function getAndRenew(key: string, args: Args): Plan {
     return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
   } catch (error) {
     // Redis validates the expiry only if the key exists.
-    const reply: Plan["reply"] = ([found], client) => {
-      if (counted(found, client).value === undefined) return nil(client.protocol);
+    const reply: Plan["reply"] = ([found], session) => {
+      if (counted(found, session).value === undefined) return nil(session.protocol);
       throw error;
     };
     return { ...getAnd(key, []), reply };
   }
 }
 
-function append(key: string, args: Args, client: Client): Plan {
-  const bytesMax = client.server.maxValueBytes;
+function append(key: string, args: Args, session: Session): Plan {
+  const bytesMax = session.server.maxValueBytes;
   const value = toValue(args[2], bytesMax);
   return {
     operations: [{ do: "append", key, value, type: "string", bytesMax }],

@@ -1,0 +1,29 @@
+/**
+ * Messages between any two nodes that store keys, for state that is not replicated: subscriptions
+ * and loaded scripts. Nothing is stored or resent. Payloads are byte strings.
+ */
+
+/** A name's position is its byte on the wire, so only append. */
+export const TOPICS = [
+  "publish",
+  "subscriptions",
+  "script.load",
+  "script.find",
+  "script.flush",
+] as const;
+
+export type Topic = (typeof TOPICS)[number];
+
+/** Handles a message from another node. Its result is the answer, if one was asked for. */
+export type TopicHandler = (payload: readonly string[]) => readonly string[] | undefined;
+
+export interface Peers {
+  /** Sends a message to every other node: at most once, and in the order of the calls. */
+  broadcast(topic: Topic, payload: readonly string[]): void;
+  /**
+   * Like `broadcast`, and resolves to the answers. It leaves out the nodes that are unreachable or
+   * do not answer within REPLICATION_TIMEOUT, and never rejects.
+   */
+  ask(topic: Topic, payload: readonly string[]): Promise<(readonly string[])[]>;
+  serve(topic: Topic, handler: TopicHandler): void;
+}

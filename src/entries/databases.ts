@@ -1,0 +1,29 @@
+/**
+ * Databases are ranges of one key space. A key of database 0 is stored under its own name, and any
+ * other behind a reserved prefix. So replication, catch-up and storage know nothing about them.
+ */
+
+export const DATABASES = 16;
+
+/** Followed by a hexadecimal digit. It lies within the prefix that clients can't use. */
+export const DATABASE_PREFIX = "\u0000kvnode\u0000db";
+
+const PREFIXES = Array.from({ length: DATABASES }, (_, database) =>
+  database === 0 ? "" : `${DATABASE_PREFIX}${database.toString(16)}`,
+);
+
+/** The name under which a client's key, or prefix, is stored. */
+export function storedKey(database: number, key: string): string {
+  return database === 0 ? key : PREFIXES[database] + key;
+}
+
+/** The database that a stored key belongs to. */
+export function databaseOf(stored: string): number {
+  if (stored.charCodeAt(0) !== 0 || !stored.startsWith(DATABASE_PREFIX)) return 0;
+  return Math.max(0, PREFIXES.indexOf(stored.slice(0, DATABASE_PREFIX.length + 1)));
+}
+
+/** The name that clients know a stored key by. */
+export function clientKey(stored: string): string {
+  return databaseOf(stored) === 0 ? stored : stored.slice(DATABASE_PREFIX.length + 1);
+}
