@@ -100,6 +100,8 @@ export interface HeartbeatAnswer {
    * partitions or hold the data that depends on its replicas. Older controllers omit this.
    */
   readonly successors?: boolean;
+  /** By ID, the addresses of the running workers that no assignment names, if there are any. */
+  readonly spares?: Readonly<Record<string, string>>;
   /** The upgrade marker: every worker and the controller are upgraded. */
   readonly upgraded?: true;
 }

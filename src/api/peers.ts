@@ -18,6 +18,8 @@ export type Topic = (typeof TOPICS)[number];
 export type TopicHandler = (payload: readonly string[]) => readonly string[] | undefined;
 
 export interface Peers {
+  /** The upgrade marker. Until it is set, nothing is sent. */
+  readonly upgraded: boolean;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
   broadcast(topic: Topic, payload: readonly string[]): void;
   /**
@@ -26,4 +28,9 @@ export interface Peers {
    */
   ask(topic: Topic, payload: readonly string[]): Promise<(readonly string[])[]>;
   serve(topic: Topic, handler: TopicHandler): void;
+  /**
+   * Undefined unless messages are piling up for a node that responds. A sender of many should then
+   * wait for the promise, because messages are dropped at some point.
+   */
+  room(): Promise<void> | undefined;
 }

@@ -25,7 +25,7 @@ import { firstEpoch } from "../entries/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
 import { createCluster } from "./create-cluster.ts";
 import { type ClusterEvent, EventLog } from "./events.ts";
-import { assignmentsSince, hasSuccessors } from "./heartbeat-answer.ts";
+import { assignmentsSince, hasSuccessors, sparesOf } from "./heartbeat-answer.ts";
 import {
   ClusterSettingError,
   type ClusterSettings,
@@ -200,7 +200,7 @@ export class Controller implements ControllerPort {
         assignments: assignmentsSince(state, heartbeat.mapVersion),
         wantsAll,
         ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
-        ...(state.upgraded && { upgraded: true }),
+        ...(state.upgraded && { upgraded: true, ...sparesOf(state) }),
       };
     } catch (error) {
       if (error instanceof KvError) {

@@ -1,5 +1,6 @@
 /** Builds the parts of the response to a heartbeat. */
 import type { AssignedReplica, Assignment } from "../api/assignment.ts";
+import type { HeartbeatAnswer } from "../api/heartbeat.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { isSynced, viewOf } from "./view.ts";
 
@@ -8,6 +9,15 @@ export function assignmentsSince(state: ClusterState, mapVersion: number): Assig
   return state.mapLog
     .since(mapVersion)
     .flatMap((number) => state.partitions[number]?.assignment ?? []);
+}
+
+/** The workers that the map does not name. They serve clients too, so they need every message. */
+export function sparesOf(state: ClusterState): Pick<HeartbeatAnswer, "spares"> {
+  const spares: [id: string, address: string][] = [];
+  for (const { record, partitions, liveness } of state.byId.values()) {
+    if (partitions.size === 0 && liveness !== "down") spares.push([record.id, record.address]);
+  }
+  return spares.length === 0 ? {} : { spares: Object.fromEntries(spares) };
 }
 
 /**

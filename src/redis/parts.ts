@@ -1,5 +1,6 @@
 /** The dependencies of a node's Redis port. */
 
+import type { Peers } from "../api/peers.ts";
 import type { KvService, WriteMeter } from "../api/service.ts";
 import type { SlowLog } from "../api/slow-log.ts";
 import type { ReadStalls } from "../api/stalls.ts";
@@ -9,6 +10,7 @@ import type { Access } from "../security/access.ts";
 export interface RedisParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
   readonly service: KvService;
+  readonly peers: Peers;
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;
   readonly stalls: ReadStalls;

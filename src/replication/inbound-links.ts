@@ -1,6 +1,6 @@
 /**
  * The links that other nodes open to this one. After the handshake, each message is routed to its
- * group, unless the link is a call link and is handed over. Outgoing links are in
+ * group, unless the link is a call or topic link and is handed over. Outgoing links are in
  * links/peer-connection.ts.
  */
 
@@ -10,7 +10,7 @@ import type { Logger } from "../base/log.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import type { Group } from "./group.ts";
-import { type Builds, isCallHello, protocolOf } from "./links/builds.ts";
+import { type Builds, isCallHello, isTopicHello, protocolOf } from "./links/builds.ts";
 import { answerToProbe, isProbe } from "./links/mtu-probe.ts";
 import type { Link, LinkEvents } from "./links/network.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "./messages.ts";
@@ -30,7 +30,7 @@ interface InboundLink {
   lastHeardMs: number;
   /** The peer's disk, from its last ping. */
   disk?: DiskStatus | undefined;
-  /** Set once the link has been handed over as a call link. */
+  /** Set once the link has been handed over as a call or topic link. */
   callee?: LinkEvents | undefined;
 }
 
@@ -47,8 +47,8 @@ export interface InboundLinksOptions {
   readonly logger: Logger;
   /** Called when the link to the leader of one of this node's groups closes. */
   leaderLost(leader: string, reason: string): void;
-  /** Takes over a call link, or returns undefined to turn it down. */
-  acceptCalls(link: Link, from: HelloMessage): LinkEvents | undefined;
+  /** Takes over a call or topic link, or returns undefined to turn it down. */
+  takeOver(link: Link, from: HelloMessage): LinkEvents | undefined;
 }
 
 export class InboundLinks {
@@ -125,7 +125,7 @@ export class InboundLinks {
       inbound.link.send({ type: "refuse", reason });
       return;
     }
-    if (isCallHello(hello)) {
+    if (isCallHello(hello) || isTopicHello(hello)) {
       this.#handOver(inbound, hello);
       return;
     }
@@ -146,12 +146,12 @@ export class InboundLinks {
     }
   }
 
-  /** Call links come and go with the load and may be idle, so they are not logged or timed here. */
+  /** These links come and go with the load and may be idle, so they are not logged or timed here. */
   #handOver(inbound: InboundLink, hello: HelloMessage): void {
     const { link } = inbound;
-    inbound.callee = this.#options.acceptCalls(link, hello);
+    inbound.callee = this.#options.takeOver(link, hello);
     if (inbound.callee === undefined) {
-      link.close("this node takes no more call links");
+      link.close("this node does not accept such a link now");
       return;
     }
     this.#inbound.delete(inbound);

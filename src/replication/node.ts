@@ -27,7 +27,7 @@ import type { GroupOptions } from "./group-state.ts";
 import { InboundLinks } from "./inbound-links.ts";
 import { Journal, type Participant } from "./journal.ts";
 import type { LabSettings } from "./leader/leadership.ts";
-import { Builds, instanceOf } from "./links/builds.ts";
+import { Builds, instanceOf, isCallHello } from "./links/builds.ts";
 import { LinkPool } from "./links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "./links/network.ts";
 import { SILENCE_MAX_MS } from "./links/peer-connection.ts";
@@ -122,6 +122,8 @@ export class Node {
   groupChanged: (group: number) => void = () => {};
   /** Takes over the call links that other nodes open; set by Callee. */
   acceptCalls: (link: Link, from: HelloMessage) => LinkEvents | undefined = () => undefined;
+  /** The same for topic links; set by Mesh. */
+  acceptTopics: Node["acceptCalls"] = () => undefined;
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
   notMember: string | undefined;
   readonly #leaderless = new Leaderless();
@@ -169,7 +171,8 @@ export class Node {
       groups: this.#groups,
       silenceMs,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
-      acceptCalls: (link, from) => this.acceptCalls(link, from),
+      takeOver: (link, from) =>
+        isCallHello(from) ? this.acceptCalls(link, from) : this.acceptTopics(link, from),
     });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);

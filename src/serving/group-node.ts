@@ -7,6 +7,7 @@ import { createEngine } from "../engine/engine.ts";
 import { MembershipCheck } from "../replication/follower/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { createForwardingService, createRedirectingService } from "../routing/group/service.ts";
+import { groupDirectory } from "../routing/peers/directory.ts";
 import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
 import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
@@ -47,6 +48,7 @@ export function serveGroupNode(
       });
       return {
         node,
+        directory: groupDirectory(node),
         here: anyKey.here,
         service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,

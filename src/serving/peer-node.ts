@@ -22,6 +22,8 @@ import { RedisListener } from "../redis/listener.ts";
 import type { Network } from "../replication/links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Callee } from "../routing/calls/callee.ts";
+import type { Directory } from "../routing/peers/directory.ts";
+import { Mesh } from "../routing/peers/mesh.ts";
 import { filesIn } from "../storage/draft-file.ts";
 import {
   createPeerSockets,
@@ -42,6 +44,7 @@ const LAST_REPLIES_MS = 500;
 /** The node that a process serves. */
 export interface Served {
   readonly node: Node;
+  readonly directory: Directory;
   /** The service for forwarded requests, which never forwards them again. */
   readonly here: KvService;
   readonly service: KvService;
@@ -104,9 +107,11 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const createFile = filesIn(configured.dataDirectory);
       served = startupStep(() => create({ settings, network, storage: measured, createFile }));
       const { node, here, anyKey, end } = served;
+      const peers = new Mesh({ ...served, network, clock: systemClock, logger });
+      closeLast(peers);
       const shared = { ...settings, logger, stalls, slowLog, version };
       const callee = new Callee({ ...shared, service: here, node, clock: systemClock });
-      connections.callLinks = () => callee.links;
+      connections.callLinks = () => callee.links + peers.links;
       const app = createApp({
         ...shared,
         service: served.service,
@@ -120,7 +125,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       });
       const openRedis = (port: number) =>
         new RedisListener({
-          ...{ ...shared, ...security, port },
+          ...{ ...shared, ...security, port, peers },
           ...{
             service: anyKey,
             meter: metrics,

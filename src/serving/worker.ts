@@ -54,6 +54,7 @@ export function serveWorker(
       });
       return {
         node: worker.node,
+        directory: worker.directory,
         here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,

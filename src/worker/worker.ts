@@ -22,6 +22,7 @@ import { type Random, randomId } from "../base/random.ts";
 import { createEngine } from "../engine/engine.ts";
 import type { AcceptLink, Network } from "../replication/links/network.ts";
 import { Node, type NodeSettings } from "../replication/node.ts";
+import { WorkerDirectory } from "./directory.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { checkCluster } from "./other-cluster.ts";
 import { createWorkerService, type WorkerService } from "./service.ts";
@@ -73,6 +74,7 @@ export interface WorkerParts {
 export class Worker {
   readonly node: Node;
   readonly map: WorkerMap;
+  readonly directory: WorkerDirectory;
   readonly service: WorkerService;
   readonly heartbeats: Heartbeats;
   readonly #parts: WorkerParts;
@@ -95,6 +97,7 @@ export class Worker {
     });
     this.#forward = parts.forward(this.node);
     this.map = new WorkerMap(this.node.takeStored(MAP_GROUP), this.node.journal);
+    this.directory = new WorkerDirectory(this.map, settings.nodeId);
     if (this.map.cluster !== undefined) {
       const { cluster, partitions, partitionsGiven } = settings;
       checkCluster(this.map.cluster, {
@@ -237,6 +240,7 @@ export class Worker {
     }
     this.#hasSuccessors = answer.successors ?? true;
     const updates = this.map.take(answer);
+    this.directory.update(answer.spares ?? {}, updates.length > 0);
     this.#compareSettings(answer.cluster);
     for (const assignment of updates) {
       const { partition } = assignment;

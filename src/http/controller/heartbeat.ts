@@ -105,6 +105,11 @@ const DOC = describeRoute({
         assignments: { items: ANY_OBJECT },
         wantsAll: { description: "Asks for all replica reports in the next heartbeat." },
         upgraded: { type: "boolean", description: "Present once every worker is upgraded." },
+        spares: {
+          type: "object",
+          additionalProperties: { type: "string" },
+          description: "By ID, the addresses of the running workers that no assignment names.",
+        },
         successors: {
           type: "boolean",
           description:

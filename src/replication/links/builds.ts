@@ -32,6 +32,19 @@ export function isCallHello(hello: HelloMessage): boolean {
   return hello.instance.startsWith(CALLS_MARK) && protocolOf(hello) === PROTOCOL;
 }
 
+/** Marks the `hello` of a topic link in the same way. */
+const TOPICS_MARK = "topics~";
+
+/** Returns the `hello` with which this node opens a topic link (see routing/peers). */
+export function topicHello(hello: HelloMessage): HelloMessage {
+  return { ...hello, instance: TOPICS_MARK + hello.instance };
+}
+
+/** Whether this `hello` opens a topic link. */
+export function isTopicHello(hello: HelloMessage): boolean {
+  return hello.instance.startsWith(TOPICS_MARK) && protocolOf(hello) === PROTOCOL;
+}
+
 /** The upgrade marker as a node has stored it. */
 export interface StoredMarker {
   readonly upgraded: boolean;

@@ -11,9 +11,9 @@ import type { Method, Target } from "./methods.ts";
 import type { CallingNode } from "./slow-calls.ts";
 
 /** Two links from every worker of the largest cluster, as one may be replacing the other. */
-const CALL_LINKS_MAX = 2_000;
+export const LINKS_MAX = 2_000;
 /** The limit on the incomplete batches of all links. It has room for several of the largest. */
-const HELD_BYTES_MAX = 512 * 1024 * 1024;
+export const HELD_BYTES_MAX = 512 * 1024 * 1024;
 
 export interface CalleeOptions extends Target {
   /** The node whose call links are served. */
@@ -61,7 +61,7 @@ export class Callee {
   }
 
   #accept(link: Link, from: CallingNode): LinkEvents | undefined {
-    if (this.#stopping || this.#links.size >= CALL_LINKS_MAX) return undefined;
+    if (this.#stopping || this.#links.size >= LINKS_MAX) return undefined;
     const options = this.#options;
     const incoming: IncomingCalls = new IncomingCalls({
       link,

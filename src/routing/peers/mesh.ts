@@ -1,0 +1,175 @@
+/** Implements Peers with a topic link to each other node, dialed when it is first needed. */
+import type { Peers, Topic, TopicHandler } from "../../api/peers.ts";
+import type { Clock } from "../../base/clock.ts";
+import { InvariantError } from "../../base/invariant.ts";
+import type { Logger } from "../../base/log.ts";
+import { topicHello } from "../../replication/links/builds.ts";
+import type { Link, LinkEvents, Network } from "../../replication/links/network.ts";
+import type { HelloMessage } from "../../replication/messages.ts";
+import type { Node } from "../../replication/node.ts";
+import { HELD_BYTES_MAX, LINKS_MAX } from "../calls/callee.ts";
+import { Destination, type DestinationParts } from "./destination.ts";
+import type { Directory } from "./directory.ts";
+import { IncomingLink } from "./incoming-link.ts";
+import type { Answer, Message } from "./records.ts";
+
+export interface MeshOptions {
+  readonly node: Pick<Node, "hello" | "upgraded" | "settings" | "acceptTopics">;
+  readonly directory: Directory;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class Mesh implements Peers {
+  readonly #options: MeshOptions;
+  readonly #parts: DestinationParts;
+  readonly #handlers = new Map<Topic, TopicHandler>();
+  readonly #destinations = new Map<string, Destination>();
+  readonly #incoming = new Set<IncomingLink>();
+  /** Whether `#destinations` has been compared with the directory in this turn. */
+  #isCurrent = false;
+  #lastQuestion = 0;
+  #room: PromiseWithResolvers<void> | undefined;
+  #closed = false;
+
+  constructor(options: MeshOptions) {
+    const { node } = options;
+    this.#options = options;
+    this.#parts = {
+      ...options,
+      hello: topicHello(node.hello),
+      timeoutMs: node.settings.replicationTimeoutMs,
+      isReached: (instance) =>
+        instance === node.hello.instance ||
+        this.#destinations.values().some((other) => other.instance === instance),
+      relieved: () => this.#relieved(),
+    };
+    node.acceptTopics = (link, from) => this.#accept(link, from);
+  }
+
+  get upgraded(): boolean {
+    return this.#options.node.upgraded;
+  }
+
+  /** How many links other nodes have open to this one. */
+  get links(): number {
+    return this.#incoming.size;
+  }
+
+  broadcast(topic: Topic, payload: readonly string[]): void {
+    const message = { topic, question: 0, payload };
+    for (const destination of this.#others()) destination.send(message);
+  }
+
+  async ask(topic: Topic, payload: readonly string[]): Promise<(readonly string[])[]> {
+    const message = { topic, question: ++this.#lastQuestion, payload };
+    const answers: (readonly string[])[] = [];
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let replied = 0;
+    const onAnswer = (answer: Answer["payload"]) => {
+      if (answer !== undefined) answers.push(answer);
+      if (++replied === asked.length) resolve();
+    };
+    const asked = [...this.#others()].filter((other) => other.send(message, onAnswer));
+    if (asked.length === 0) return answers;
+    const cancel = this.#options.clock.after(this.#parts.timeoutMs, resolve);
+    await promise;
+    cancel();
+    for (const destination of asked) destination.forget(message.question);
+    return answers;
+  }
+
+  serve(topic: Topic, handler: TopicHandler): void {
+    this.#handlers.set(topic, handler);
+  }
+
+  room(): Promise<void> | undefined {
+    if (!this.#isCongested()) return undefined;
+    this.#room ??= Promise.withResolvers();
+    return this.#room.promise;
+  }
+
+  /** Closes all links at once. */
+  close(): void {
+    this.#closed = true;
+    this.#keepOnly([]);
+    for (const link of this.#incoming) link.close("this node is stopping");
+  }
+
+  #others(): Iterable<Destination> {
+    if (!this.#isCurrent && !this.#closed) {
+      const { directory, clock } = this.#options;
+      this.#isCurrent = true;
+      clock.endOfTurn(() => {
+        this.#isCurrent = false;
+      });
+      // Before the upgrade is complete, an address may belong to a node of an earlier release.
+      const maySend = this.upgraded && directory.identity() !== undefined;
+      this.#keepOnly(maySend ? directory.addresses() : []);
+    }
+    return this.#destinations.values();
+  }
+
+  #keepOnly(addresses: readonly string[]): void {
+    const destinations = this.#destinations;
+    const wanted = new Set(addresses);
+    for (const [address, destination] of destinations) {
+      if (wanted.delete(address)) continue;
+      destinations.delete(address);
+      destination.stop("no longer needed");
+    }
+    for (const address of wanted) destinations.set(address, new Destination(address, this.#parts));
+  }
+
+  #isCongested(): boolean {
+    for (const { congested } of this.#destinations.values()) if (congested) return true;
+    return false;
+  }
+
+  #relieved(): void {
+    if (this.#room === undefined || this.#isCongested()) return;
+    this.#room.resolve();
+    this.#room = undefined;
+  }
+
+  #accept(link: Link, { instance }: HelloMessage): LinkEvents | undefined {
+    const { directory, clock } = this.#options;
+    const identity = directory.identity();
+    if (identity === undefined || this.#closed || this.links >= LINKS_MAX) return undefined;
+    const incoming: IncomingLink = new IncomingLink({
+      ...{ link, instance, identity, directory, clock },
+      admitted: () => this.#supersede(incoming),
+      handle: (message) => this.#handle(message),
+      held: () => this.#limitHeld(incoming),
+      closed: () => this.#incoming.delete(incoming),
+    });
+    this.#incoming.add(incoming);
+    return incoming;
+  }
+
+  /** Messages that are delayed on a sender's earlier link must not arrive after newer ones. */
+  #supersede(newest: IncomingLink): void {
+    for (const link of this.#incoming) {
+      if (link !== newest && link.instance === newest.instance) link.close("replaced");
+    }
+  }
+
+  #limitHeld(growing: IncomingLink): void {
+    let bytes = 0;
+    for (const { heldBytes } of this.#incoming) bytes += heldBytes;
+    if (bytes > HELD_BYTES_MAX) growing.close("too many large messages are arriving at once");
+  }
+
+  /** A bug in a handler fails only its message, unless it has violated an invariant. */
+  #handle({ topic, payload }: Message): Answer["payload"] {
+    try {
+      return this.#handlers.get(topic)?.(payload);
+    } catch (error) {
+      if (error instanceof InvariantError) throw error;
+      const stack = error instanceof Error ? error.stack : String(error);
+      this.#options.logger.error("call.failed", { method: topic, stack });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * The dialing end of one topic link. It checks who has answered, sends the messages of a backlog,
+ * and pings only while something that it sent is unconfirmed.
+ */
+import { PROTOCOL } from "../../api/protocol.ts";
+import type { Cancel, Clock } from "../../base/clock.ts";
+import type { ByteReader, ByteWriter } from "../../base/codec.ts";
+import { protocolOf } from "../../replication/links/builds.ts";
+import type { Link, Network } from "../../replication/links/network.ts";
+import type { HelloMessage, PeerMessage } from "../../replication/messages.ts";
+import { BatchStream } from "../calls/batch-stream.ts";
+import { IDLE_MS } from "../calls/outgoing-calls.ts";
+import { BACKLOG_BYTES_MAX } from "./backlog.ts";
+import { admits, type Directory } from "./directory.ts";
+import { ANSWER, type Answer, IDENTITY, MESSAGE, type Message } from "./records.ts";
+
+const CHECK_EVERY_MS = 250;
+/** A silent link stays open this much longer than the timeout, so that a pause loses nothing. */
+export const PATIENCE_MS = 10_000;
+
+export interface LinkParts {
+  readonly hello: HelloMessage;
+  readonly directory: Directory;
+  readonly network: Network;
+  readonly clock: Clock;
+  /** How long a node may take to respond. */
+  readonly timeoutMs: number;
+  /** Whether this process is the local one, or is already reached at another address. */
+  isReached(instance: string): boolean;
+}
+
+export interface OutgoingEvents {
+  /** Takes the next message to send. */
+  next(): Message | undefined;
+  answered(answer: Answer): void;
+  /** Called whenever the peer responds, and repeatedly while a response is overdue. */
+  responds(responds: boolean): void;
+  closed(reason: string): void;
+}
+
+export class OutgoingLink {
+  readonly #parts: LinkParts;
+  readonly #events: OutgoingEvents;
+  readonly #link: Link;
+  readonly #stream: BatchStream;
+  readonly #cancelCheck: Cancel;
+  #greeted: HelloMessage | undefined;
+  #instance: string | undefined;
+  #identified = false;
+  #closed = false;
+  /** When the peer was last heard, or when the wait for it began, whichever is later. */
+  #quietSinceMs: number;
+  /** Whether a message was sent after the last ping. */
+  #unconfirmed = false;
+  /** Whether the handshake or a ping is unanswered. */
+  #waits = true;
+
+  constructor(address: string, parts: LinkParts, events: OutgoingEvents) {
+    const { hello, network, clock } = parts;
+    this.#parts = parts;
+    this.#events = events;
+    this.#quietSinceMs = clock.nowMs();
+    this.#link = network.connect(address, {
+      opened: (link) => link.send(hello),
+      message: (message) => this.#message(message),
+      closed: (reason) => {
+        this.#closed = true;
+        this.#cancelCheck();
+        events.closed(reason);
+      },
+    });
+    this.#stream = new BatchStream(this.#link, clock, {
+      write: (to) => this.#write(to),
+      read: (from) => this.#read(from),
+    });
+    this.#cancelCheck = clock.every(CHECK_EVERY_MS, () => this.#check());
+  }
+
+  /** The peer's process; undefined until it has been accepted. */
+  get instance(): string | undefined {
+    return this.#instance;
+  }
+
+  /** Whether the peer has confirmed every message that was sent. */
+  get confirmed(): boolean {
+    return !this.#waits && !this.#unconfirmed;
+  }
+
+  /** Sends the available messages at the end of this turn. */
+  flushSoon(): void {
+    this.#stream.flushSoon();
+  }
+
+  close(reason: string): void {
+    this.#link.close(reason);
+  }
+
+  #message(message: PeerMessage): void {
+    this.#quietSinceMs = this.#parts.clock.nowMs();
+    const isGreeted = this.#greeted !== undefined;
+    if (message.type === "hello" && !isGreeted && protocolOf(message) === PROTOCOL) {
+      this.#greeted = message;
+      this.#link.protocol = PROTOCOL;
+    } else if (message.type === "calls" && isGreeted) {
+      this.#stream.receive(message);
+      if (this.#stream.heldBytes > BACKLOG_BYTES_MAX) this.close("an answer is too large");
+    } else if (message.type === "pong" && this.#identified) {
+      this.#waits = false;
+    } else {
+      this.close(message.type === "refuse" ? message.reason : `unexpected ${message.type}`);
+    }
+    if (this.#instance !== undefined && !this.#closed) this.#events.responds(true);
+  }
+
+  #read(from: ByteReader): void {
+    if (this.#instance !== undefined) {
+      this.#events.answered(ANSWER.read(from));
+      return;
+    }
+    const { directory, isReached } = this.#parts;
+    const { instance } = this.#greeted as HelloMessage;
+    if (!admits(directory, IDENTITY.read(from))) {
+      this.close("the node at this address is not a member");
+    } else if (isReached(instance)) {
+      this.close("another address points to the same node");
+    } else if (!this.#closed) {
+      this.#instance = instance;
+      this.#waits = false;
+      this.#stream.flushSoon();
+    }
+  }
+
+  #write(to: ByteWriter): boolean {
+    if (this.#instance === undefined || this.#closed) return false;
+    if (!this.#identified) {
+      const identity = this.#parts.directory.identity();
+      if (identity === undefined) return false;
+      this.#identified = true;
+      IDENTITY.write(to, identity);
+      return true;
+    }
+    const message = this.#events.next();
+    if (message === undefined) return false;
+    if (this.confirmed) this.#quietSinceMs = this.#parts.clock.nowMs();
+    this.#unconfirmed = true;
+    MESSAGE.write(to, message);
+    return true;
+  }
+
+  #check(): void {
+    const { clock, timeoutMs } = this.#parts;
+    const quietMs = clock.nowMs() - this.#quietSinceMs;
+    if (this.confirmed) {
+      if (quietMs >= IDLE_MS) this.close("no longer needed");
+    } else if (!this.#waits) {
+      this.#unconfirmed = false;
+      this.#waits = true;
+      this.#link.send({ type: "ping" });
+    } else if (quietMs > timeoutMs + PATIENCE_MS) {
+      this.close(`silent for more than ${timeoutMs + PATIENCE_MS} ms`);
+    } else if (quietMs > timeoutMs - CHECK_EVERY_MS) {
+      this.#events.responds(false);
+    }
+  }
+}
