@@ -280,6 +280,12 @@ module.exports = {
       toTypes: [inside("api", "base")],
     }),
     ...only({
+      name: "lua-knows-no-store",
+      comment: "src/lua reaches the store only through a ScriptHost, and may import only base",
+      from: { path: inside("lua") },
+      to: [inside("lua", "base"), ...OUTSIDE],
+    }),
+    ...only({
       name: "settings-stand-alone",
       comment: "src/config is loaded before anything starts and may import only base",
       from: { path: inside("config") },

@@ -1,0 +1,89 @@
+/** Lua errors as Redis 7.0 reports them: a table `{err, source, line}` that becomes a reply. */
+import { DEBUG, SCRATCH, TYPE } from "./abi.ts";
+import type { Machine } from "./machine.ts";
+import type { Tables } from "./tables.ts";
+import { errorReply, untilZero } from "./to-resp.ts";
+
+/**
+ * The message handler, in Lua because `tostring` and the assignments can run metamethods. It is
+ * given `locate`.
+ */
+export const HANDLER = `
+local locate = ...
+return function(failure)
+  local source, line = locate()
+  if type(failure) ~= "table" then failure = {err = "ERR " .. tostring(failure)} end
+  if source then failure.source, failure.line = source, line end
+  return failure
+end`;
+
+/** The stack level of the function that failed: 0 is `locate`, and 1 the handler. */
+const FAILED_LEVEL = 2;
+
+/** Pushes the source and line of the function that failed, or of its caller if it is in C. */
+export function locate(machine: Machine, thread: number): number {
+  const { api } = machine;
+  const [record, wanted] = [SCRATCH + 8, SCRATCH];
+  machine.write(wanted, "Sl\0");
+  for (let level = FAILED_LEVEL; api.lua_getstack(thread, level, record) !== 0; level++) {
+    api.lua_getinfo(thread, wanted, record);
+    if (level === FAILED_LEVEL && machine.cString(machine.int(record + DEBUG.what)) === "C")
+      continue;
+    const line = machine.int(record + DEBUG.line);
+    machine.pushString(thread, machine.cString(machine.int(record + DEBUG.source)));
+    api.lua_pushnumber(thread, line);
+    return 2;
+  }
+  return 0;
+}
+
+/** Redis's `pcall`, which gives the script the message of an error table, as before 7.0. */
+export function protectedCall(machine: Machine, tables: Tables, thread: number): number {
+  const { api } = machine;
+  api.luaL_checkany(thread, 1);
+  const failed = api.lua_pcall(thread, machine.count(thread) - 1, 0) !== 0;
+  if (failed && api.lua_type(thread, -1) === TYPE.table) {
+    const message = tables.field(machine.int(machine.slot(thread, -1)), "err", TYPE.string);
+    if (message !== 0) machine.copyValue(message, machine.slot(thread, -1));
+  }
+  api.lua_pushboolean(thread, failed ? 0 : 1);
+  api.lua_insert(thread, 1);
+  return machine.count(thread);
+}
+
+/** The `__index` of the globals. */
+export function missingGlobal(machine: Machine, thread: number): number {
+  const name = machine.api.lua_tolstring(thread, 2, 0);
+  if (name === 0) {
+    return machine.raise(
+      thread,
+      "Second argument to luaProtectedTableError must be a string or number",
+    );
+  }
+  const message = "Script attempted to access nonexistent global variable";
+  return machine.raise(thread, `${message} '${machine.cString(name)}'`);
+}
+
+/** Returns the reply for the error on top of the main thread's stack. */
+export function failureReply(machine: Machine, tables: Tables, sha: string): string {
+  const slot = machine.slot(machine.main, -1);
+  if (machine.typeAt(slot) !== TYPE.table) {
+    // The handler failed too.
+    const text =
+      machine.typeAt(slot) === TYPE.string ? machine.stringAt(slot) : "execution failure";
+    return errorReply(`ERR Error running script f_${sha}, ${text.slice(0, 100)}`);
+  }
+  const field = (name: "err" | "source" | "line"): string | undefined => {
+    const string = tables.field(machine.int(slot), name, TYPE.string);
+    if (string !== 0) return untilZero(machine.stringAt(string));
+    const number = tables.field(machine.int(slot), name, TYPE.number);
+    return number === 0 ? undefined : machine.formatNumber(machine.double(number));
+  };
+  const [message = "ERR unknown error", source, line] = [
+    field("err"),
+    field("source"),
+    field("line"),
+  ];
+  if (source === undefined || line === undefined) return errorReply(message);
+  return errorReply(`${message} script: ${sha}, on ${source}:${line}.`);
+}

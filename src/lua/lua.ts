@@ -1,0 +1,64 @@
+/** Runs Redis scripts within budgets for time and memory. See DESIGN.md. */
+import { BudgetExceeded } from "./budget.ts";
+import { Interpreter } from "./interpreter.ts";
+import type { Run, Script } from "./run.ts";
+import { errorReply } from "./to-resp.ts";
+
+export type { Run, Script, ScriptHost } from "./run.ts";
+export { BudgetExceeded };
+
+/** WebAssembly memory never shrinks, so an interpreter that has grown beyond this is dropped. */
+export const MAX_IDLE_BYTES = 32 * 1024 * 1024;
+
+/** The Lua runtime of a node. It loads nothing until the first script. */
+export class Lua {
+  readonly #memoryBytes: number;
+  #interpreter: Interpreter | undefined;
+
+  constructor(options: { readonly memoryBytes: number }) {
+    this.#memoryBytes = options.memoryBytes;
+  }
+
+  /** The memory that the runtime keeps between scripts. */
+  get sizeBytes(): number {
+    return this.#interpreter?.sizeBytes ?? 0;
+  }
+
+  /**
+   * Compiles and caches a script. Returns Redis's error reply if it does not compile. Throws
+   * BudgetExceeded.
+   */
+  compile(script: Script, deadlineMs: number): string | undefined {
+    return this.#use((interpreter) => interpreter.compile(script, deadlineMs));
+  }
+
+  /**
+   * Returns the script's RESP reply as Redis 7.0 sends it, also for compile and runtime errors.
+   * Throws BudgetExceeded, and whatever the host throws.
+   */
+  run(run: Run): string {
+    return this.#use((interpreter) => interpreter.run(run));
+  }
+
+  /** Drops all compiled scripts, and frees the memory. */
+  reset(): void {
+    this.#interpreter = undefined;
+  }
+
+  #use<T>(work: (interpreter: Interpreter) => T): T | string {
+    const interpreter = this.#interpreter ?? new Interpreter(this.#memoryBytes);
+    // An exception leaves the interpreter inconsistent, so it is kept only if there is none.
+    this.#interpreter = undefined;
+    try {
+      const result = work(interpreter);
+      if (interpreter.sizeBytes <= MAX_IDLE_BYTES) this.#interpreter = interpreter;
+      return result;
+    } catch (error) {
+      if (interpreter.failedInHost) throw error;
+      // C code that recurses without limit, such as a pattern match, overflows the native stack.
+      if (error instanceof RangeError) throw new BudgetExceeded("memory");
+      if (!(error instanceof WebAssembly.RuntimeError)) throw error;
+      return errorReply("ERR The script crashed the Lua interpreter, which has been restarted.");
+    }
+  }
+}

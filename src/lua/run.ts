@@ -1,0 +1,31 @@
+/** What a script is run with. All strings are byte strings: one Latin-1 character per byte. */
+
+/** A script and the SHA-1 of its source. */
+export interface Script {
+  readonly sha: string;
+  readonly source: string;
+}
+
+/** Everything that a script can reach. */
+export interface ScriptHost {
+  /**
+   * Runs one `redis.call` or `redis.pcall` and returns its RESP reply in `protocol`, which may be
+   * an error reply. If it throws, the script is aborted, even inside `pcall`, and the run throws
+   * the same error. It must not run or compile a script.
+   */
+  call(args: string[], protocol: 2 | 3): string;
+  /** `redis.log`. The levels are 0 (debug) to 3 (warning). */
+  log(level: number, message: string): void;
+}
+
+/** One run of a script. */
+export interface Run {
+  readonly script: Script;
+  readonly keys: readonly string[];
+  readonly args: readonly string[];
+  /** The client's protocol. */
+  readonly protocol: 2 | 3;
+  /** When the script is stopped, on the clock of `performance.now()`. */
+  readonly deadlineMs: number;
+  readonly host: ScriptHost;
+}

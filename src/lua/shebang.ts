@@ -1,0 +1,43 @@
+/** Parses the optional first line of a script, such as `#!lua flags=no-writes,allow-stale`. */
+import { errorReply } from "./to-resp.ts";
+
+const FLAGS = [
+  "no-writes",
+  "allow-oom",
+  "allow-stale",
+  "no-cluster",
+  "allow-cross-slot-keys",
+] as const;
+
+/** A flag that a script can declare. */
+export type ScriptFlag = (typeof FLAGS)[number];
+
+/** The flags of a script, or the error reply for an invalid shebang. */
+export type Shebang = { readonly flags: readonly ScriptFlag[] } | { readonly error: string };
+
+/** Returns undefined for a script without a shebang. */
+export function shebangOf(source: string): Shebang | undefined {
+  if (!source.startsWith("#!")) return undefined;
+  const end = source.indexOf("\n");
+  if (end < 0) return invalid("Invalid script shebang");
+  const [engine, ...options] = source
+    .slice(0, end)
+    .trimEnd()
+    .split(/[ \t\r]+/);
+  if (engine !== "#!lua") return invalid(`Unexpected engine in script shebang: ${engine}`);
+  const flags = new Set<ScriptFlag>();
+  for (const option of options) {
+    if (!option.startsWith("flags=")) return invalid(`Unknown lua shebang option: ${option}`);
+    const list = option.slice("flags=".length);
+    for (const name of list === "" ? [] : list.split(",")) {
+      const flag = FLAGS.find((known) => known === name);
+      if (flag === undefined) return invalid(`Unexpected flag in script shebang: ${name}`);
+      flags.add(flag);
+    }
+  }
+  return { flags: [...flags] };
+}
+
+function invalid(message: string): Shebang {
+  return { error: errorReply(`ERR ${message}`) };
+}

@@ -1,0 +1,169 @@
+/** Converts the result of a script to RESP, by Redis's rules. */
+import { TYPE } from "./abi.ts";
+import { BudgetExceeded } from "./budget.ts";
+import { trimLineBreaks } from "./from-resp.ts";
+import type { Machine } from "./machine.ts";
+import type { Tables } from "./tables.ts";
+
+/** The deepest nesting of a reply. A cyclic table reaches it. */
+const MAX_DEPTH = 1000;
+const TOO_DEEP = new Error("reached lua stack limit");
+
+/** The memory that one element takes while the reply is assembled, besides its text. */
+const ELEMENT_BYTES = 64;
+
+/** What the conversion depends on. */
+export interface ReplyOptions {
+  /** The client's protocol. */
+  readonly protocol: 2 | 3;
+  /** The protocol that the script chose with `redis.setresp`, which affects only booleans. */
+  readonly scriptProtocol: 2 | 3;
+  readonly memoryBytes: number;
+}
+
+/** Returns an error reply that cannot break the framing, whatever the message contains. */
+export function errorReply(message: string): string {
+  return `${oneLine(trimLineBreaks(`-${untilZero(message)}`))}\r\n`;
+}
+
+/** Redis handles status and error messages as C strings. */
+export function untilZero(text: string): string {
+  const zero = text.indexOf("\0");
+  return zero < 0 ? text : text.slice(0, zero);
+}
+
+function oneLine(text: string): string {
+  return text.replace(/[\r\n]/g, " ");
+}
+
+/** Encodes Lua values. */
+export class ReplyEncoder {
+  readonly #machine: Machine;
+  readonly #tables: Tables;
+  #resp3 = false;
+  #hasBooleans = false;
+  #bytesLeft = 0;
+  #elements = 0;
+
+  constructor(machine: Machine, tables: Tables) {
+    this.#machine = machine;
+    this.#tables = tables;
+  }
+
+  /** Encodes the value in a slot. Shared tables can make a reply huge, so it has a budget. */
+  encode(slot: number, { protocol, scriptProtocol, memoryBytes }: ReplyOptions): string {
+    this.#resp3 = protocol === 3;
+    this.#hasBooleans = scriptProtocol === 3;
+    this.#bytesLeft = memoryBytes;
+    this.#elements = 0;
+    try {
+      return this.#value(slot, 0);
+    } catch (error) {
+      if (error !== TOO_DEEP) throw error;
+      return errorReply(`ERR ${TOO_DEEP.message}`);
+    }
+  }
+
+  #value(slot: number, depth: number): string {
+    const machine = this.#machine;
+    this.#spend(ELEMENT_BYTES);
+    if (++this.#elements % 64 === 0) machine.checkDeadline();
+    switch (machine.typeAt(slot)) {
+      case TYPE.number:
+        return `:${integerOf(machine.double(slot))}\r\n`;
+      case TYPE.string:
+        return bulk(this.#string(slot));
+      case TYPE.table:
+        return this.#table(machine.int(slot), depth + 1);
+      case TYPE.boolean: {
+        const value = machine.int(slot) !== 0;
+        if (this.#hasBooleans && this.#resp3) return value ? "#t\r\n" : "#f\r\n";
+        if (value) return ":1\r\n";
+        if (this.#hasBooleans) return ":0\r\n";
+      }
+    }
+    return this.#resp3 ? "_\r\n" : "$-1\r\n";
+  }
+
+  #table(table: number, depth: number): string {
+    if (depth > MAX_DEPTH) throw TOO_DEEP;
+    const tables = this.#tables;
+    const typed = tables.hasFields(table) ? this.#typed(table, depth) : undefined;
+    if (typed !== undefined) return typed;
+    let elements = "";
+    for (let count = 0; ; count++) {
+      const slot = tables.element(table, count + 1);
+      if (this.#machine.typeAt(slot) === TYPE.nil) return `*${count}\r\n${elements}`;
+      elements += this.#value(slot, depth);
+    }
+  }
+
+  /** Encodes a table such as `{ok = "…"}`. The order of the checks is Redis's. */
+  #typed(table: number, depth: number): string | undefined {
+    const [machine, tables] = [this.#machine, this.#tables];
+    const error = tables.field(table, "err", TYPE.string);
+    if (error !== 0) return errorReply(this.#string(error));
+    const status = tables.field(table, "ok", TYPE.string);
+    if (status !== 0) return `+${oneLine(untilZero(this.#string(status)))}\r\n`;
+    const double = tables.field(table, "double", TYPE.number);
+    if (double !== 0) return this.#scalar(",", machine.formatNumber(machine.double(double)));
+    const big = tables.field(table, "big_number", TYPE.string);
+    if (big !== 0) return this.#scalar("(", oneLine(this.#string(big)));
+    const verbatim = tables.field(table, "verbatim_string", TYPE.table);
+    const text = verbatim === 0 ? undefined : this.#verbatim(machine.int(verbatim));
+    if (text !== undefined) return text;
+    const map = tables.field(table, "map", TYPE.table);
+    if (map !== 0) return this.#pairs(machine.int(map), "%", depth);
+    const set = tables.field(table, "set", TYPE.table);
+    return set === 0 ? undefined : this.#pairs(machine.int(set), "~", depth);
+  }
+
+  #scalar(kind: string, text: string): string {
+    return this.#resp3 ? `${kind}${text}\r\n` : bulk(text);
+  }
+
+  #verbatim(table: number): string | undefined {
+    const format = this.#tables.field(table, "format", TYPE.string);
+    const string = this.#tables.field(table, "string", TYPE.string);
+    if (format === 0 || string === 0) return undefined;
+    const text = this.#string(string);
+    if (!this.#resp3) return bulk(text);
+    const letters = untilZero(this.#string(format)).slice(0, 3).padEnd(3);
+    return `=${text.length + 4}\r\n${letters}:${text}\r\n`;
+  }
+
+  #pairs(table: number, kind: "%" | "~", depth: number): string {
+    let [count, elements] = [0, ""];
+    // A table whose entries were removed is slow to visit, although it has no elements.
+    this.#machine.checkDeadline();
+    this.#tables.forEach(table, (key, value) => {
+      count++;
+      elements += this.#value(key, depth);
+      if (kind === "%") elements += this.#value(value, depth);
+    });
+    if (this.#resp3) return `${kind}${count}\r\n${elements}`;
+    return `*${kind === "%" ? 2 * count : count}\r\n${elements}`;
+  }
+
+  #string(slot: number): string {
+    const text = this.#machine.stringAt(slot);
+    this.#spend(text.length);
+    return text;
+  }
+
+  #spend(bytes: number): void {
+    this.#bytesLeft -= bytes;
+    if (this.#bytesLeft < 0) throw new BudgetExceeded("memory");
+  }
+}
+
+function bulk(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
+}
+
+/** Truncates like C on x86-64, where whatever does not fit becomes the lowest integer. */
+function integerOf(value: number): number | bigint {
+  const whole = Math.trunc(value);
+  if (Number.isSafeInteger(whole)) return whole;
+  return Math.abs(whole) < 2 ** 63 ? BigInt(whole) : -(2n ** 63n);
+}
