@@ -2,7 +2,8 @@
 
 import { type KvError, refusal } from "../base/errors.ts";
 import { utf8Length } from "../base/utf8.ts";
-import { isInternal } from "../entries/internal-keys.ts";
+import { clientKey } from "../entries/databases.ts";
+import { isReserved } from "../entries/internal-keys.ts";
 
 /** The maximum key length, in bytes of UTF-8. */
 export const MAX_KEY_BYTES = 1024;
@@ -18,13 +19,19 @@ export function checkKey(key: string): string {
       `The key is longer than ${MAX_KEY_BYTES} bytes of UTF-8; choose a shorter one.`,
     );
   }
-  if (isInternal(key)) {
+  if (isReserved(key)) {
     throw invalidKey("The key starts with a prefix that kvnode reserves; choose another.");
   }
   if (!key.isWellFormed()) {
     throw invalidKey("The key is not well-formed Unicode; send UTF-8.");
   }
   return key;
+}
+
+/** Like `checkKey`, for a key of any database that another node sends under its stored name. */
+export function checkStoredKey(stored: string): string {
+  checkKey(clientKey(stored));
+  return stored;
 }
 
 function invalidKey(message: string): KvError {

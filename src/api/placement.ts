@@ -10,7 +10,9 @@
  * A full plan scores every pair (100 million for 1,000 workers and 100,000 partitions), so a score
  * is a cheap integer mix of seeds that are computed once per worker and partition.
  */
+
 import { sha256Prefix } from "../base/hash.ts";
+import { clientKey } from "../entries/databases.ts";
 import type { ClusterIdentity } from "./assignment.ts";
 
 /** Returns a number from 0 to partitions − 1. This mapping must never change. */
@@ -21,12 +23,13 @@ export function partitionOf(key: string, partitions: number): number {
 /**
  * Returns the key's partition in this cluster. With hash tags (as in Redis Cluster), only the text
  * between the first { and the next } is hashed, unless it is empty. `{user7}/cart` and
- * `{user7}/name` are therefore in the same partition.
+ * `{user7}/name` are therefore in the same partition. The database makes no difference.
  */
 export function partitionIn(
   { partitions, hashTags }: Pick<ClusterIdentity, "partitions" | "hashTags">,
-  key: string,
+  stored: string,
 ): number {
+  const key = clientKey(stored);
   const [, tag] = (hashTags && HASH_TAG.exec(key)) || [];
   return partitionOf(tag ?? key, partitions);
 }

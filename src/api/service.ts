@@ -1,13 +1,13 @@
 /**
  * The interface between a node and its HTTP and Redis listeners. Methods throw, or reject with, a
  * KvError for any failure that a client can cause. Those that take a `timing` record their waits
- * in it.
+ * in it. Keys and prefixes have their stored names (src/entries/databases.ts).
  */
 
 import type { ErrorCode } from "../base/errors.ts";
 import type { BodyBytes } from "../entries/body.ts";
-import type { ExpiryStats } from "../entries/expiry-totals.ts";
-import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
+import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import type { Usage } from "./answers.ts";
@@ -162,14 +162,15 @@ export interface KvService {
   /** Leader only (else `not_leader`). One step of `deletePrefix`, which may run on another node. */
   deleteBatch(step: DeleteStep): Promise<DeletedBatch>;
   /**
-   * Yields every live key in no particular order. Safe to consume slowly during writes. It yields
-   * undefined while it passes deleted and expired keys, so that the caller can pause there too.
+   * Yields every live key in no particular order, by default of database 0. Safe to consume slowly
+   * during writes. It yields undefined while it passes deleted and expired keys, so that the caller
+   * can pause there too.
    */
-  entries(purpose?: ReadPurpose): Iterable<ReadEntry | undefined>;
+  entries(scope?: ReadScope): Iterable<ReadEntry | undefined>;
   status(): NodeStatus;
   counters?(): NodeCounters;
-  /** TTL statistics for each replica on this node, covering the keys that `status` counts. */
-  expiryStats?(): readonly ExpiryStats[];
+  /** Counts one database's share of the keys in `status`, whatever their number. */
+  databaseStats(database: number): DatabaseStats;
   /**
    * Leader only (else `not_leader`). Returns the last write trace, if any, and enables tracing for
    * the next write. Workers of a partitioned cluster do not implement it.
@@ -247,7 +248,7 @@ export interface PartitionedService {
   /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */
   digest(partition: number): Generator<undefined, PartitionDigest>;
   /** Like KvService.entries, for one local replica. Throws `not_member` if there is none. */
-  entries(partition: number, purpose?: ReadPurpose): Iterable<ReadEntry | undefined>;
+  entries(partition: number, scope?: ReadScope): Iterable<ReadEntry | undefined>;
   /** Whether the local replica of the partition has data that may be read. */
   hasReadableCopy(partition: number): boolean;
   /** URLs of the workers that should have a replica of the partition. */

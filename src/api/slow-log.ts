@@ -2,6 +2,7 @@
 
 import type { Clock } from "../base/clock.ts";
 import { isoTime } from "../base/words.ts";
+import { clientKey } from "../entries/databases.ts";
 import type { SlowRequest } from "./activity.ts";
 import { Timing } from "./timing.ts";
 
@@ -56,7 +57,7 @@ export class SlowLog {
       atMs: this.#clock.timeOfDayMs(),
       protocol: request.protocol,
       operation: request.operation,
-      keys: keys.slice(0, SLOW_KEYS_KEPT).map(detached),
+      keys: keys.slice(0, SLOW_KEYS_KEPT).map(clientKey).map(detached),
       keyCount: keys.length,
       client: request.client,
       clientName: request.clientName,

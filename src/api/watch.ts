@@ -26,7 +26,7 @@ export const NOW = "now";
 export const ALL = "all";
 
 export interface WatchOptions {
-  /** Only keys with this prefix are watched. */
+  /** Only keys with this stored prefix are watched. EVERY_DATABASE watches all keys. */
   readonly prefix: string;
   /** Watch only the key that equals the prefix, starting with its committed value. */
   readonly exact?: boolean;

@@ -8,17 +8,22 @@ import { formatDuration } from "../base/duration.ts";
 import { refusal } from "../base/errors.ts";
 import { memberTexts } from "../base/json-text.ts";
 import type { Operation } from "../engine/types/operations.ts";
+import { databaseOf } from "../entries/databases.ts";
 import { isText, toJson } from "../entries/value.ts";
-import type { HttpSender } from "../transport/http-sender.ts";
+import { type HttpSender, tooOld } from "../transport/http-sender.ts";
 import { readEntry, readVersion } from "../transport/read-entry.ts";
 import { batchBody, readBatchAnswer } from "./batch-call.ts";
 import { fromOldAnswer, needsTransact, toOldTransaction } from "./transact.ts";
 
 export function createHttpCalls(http: HttpSender): KeyForward {
   return {
-    execute: (to, transaction) =>
-      sendPlain(http, to, transaction) ?? sendTransaction(http, to, transaction),
-    settle(to, { ageMs, alias, ...request }) {
+    async execute(to, transaction) {
+      const { conditions, operations } = transaction;
+      if ([...conditions, ...operations].some(({ key }) => databaseOf(key) > 0)) return tooOld(to);
+      return sendPlain(http, to, transaction) ?? sendTransaction(http, to, transaction);
+    },
+    async settle(to, { ageMs, alias, ...request }) {
+      if (databaseOf(request.key) > 0) return tooOld(to);
       const age = ageMs === undefined ? {} : { age: formatDuration(ageMs) };
       const body = JSON.stringify({ ...request, ...age });
       const headers = aliasHeader(alias);
@@ -29,6 +34,7 @@ export function createHttpCalls(http: HttpSender): KeyForward {
       );
     },
     async read(to, key, level) {
+      if (databaseOf(key) > 0) return tooOld(to);
       const request = { method: "GET", path: `${pathOf(key)}&level=${level}` };
       return withAbsent(key, await http.send(to, request, (body) => readEntry(memberTexts(body))));
     },

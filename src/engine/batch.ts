@@ -11,6 +11,7 @@ import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import type { Write } from "../entries/entry.ts";
 import type { ByKey } from "./by-key.ts";
+import { checkFirstDatabase } from "./first-database.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 import type { KeyTest, Outcome, Request } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
@@ -137,6 +138,7 @@ export class Batch implements Waiter, KeyTest {
       : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
+    if (!leader.upgraded) checkFirstDatabase(view.writes.items);
     if (!request.isPlain()) {
       leader.checkUpgraded(this.#clock.exists);
       this.#isPlain = false;

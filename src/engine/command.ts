@@ -1,5 +1,5 @@
 /** What a data type defines for each of its operations, and the codecs that they share. */
-import { checkKey } from "../api/keys.ts";
+import { checkStoredKey } from "../api/keys.ts";
 import { type Codec, FrameError, oneOf } from "../base/codec.ts";
 import { KvError } from "../base/errors.ts";
 import type { PresentValue } from "../entries/value.ts";
@@ -30,7 +30,7 @@ export const KEY: Codec<string> = {
   write: (to, key) => to.text(key),
   read(from) {
     try {
-      return checkKey(from.text());
+      return checkStoredKey(from.text());
     } catch (error) {
       throw error instanceof KvError ? new FrameError("a key is invalid") : error;
     }

@@ -5,12 +5,12 @@
  * | bytes | content |
  * |---|---|
  * | 1 | the type: 0 tombstone, 1 JSON, 2 string, 3 bytes; the rest is reserved for collections |
- * | 1 | flags: 1 has an expiry time, 2 has a client version; the top four bits are the database |
+ * | 1 | flags: 1 has an expiry time, 2 has a client version |
  * | 8 | the expiry time, if flagged |
  * | 16 | the client version's epoch and sequence, if flagged |
  * | rest | the value; JSON is UTF-8 |
  *
- * Numbers are little-endian doubles. The database is always 0 so far.
+ * Numbers are little-endian doubles.
  */
 import { isUtf8Between, type TextBytes, utf8Length } from "../base/utf8.ts";
 import type { Entry, Write } from "./entry.ts";

@@ -12,7 +12,13 @@ const PREFIXES = Array.from({ length: DATABASES }, (_, database) =>
   database === 0 ? "" : `${DATABASE_PREFIX}${database.toString(16)}`,
 );
 
-/** The name under which a client's key, or prefix, is stored. */
+/** How much longer a stored key may be than its client's, in bytes and in UTF-16 units. */
+export const DATABASE_PREFIX_LENGTH = DATABASE_PREFIX.length + 1;
+
+/** The numbers of all databases. */
+export const ALL_DATABASES: readonly number[] = [...PREFIXES.keys()];
+
+/** The name under which a valid key is stored. For a prefix, see `storedPrefix`. */
 export function storedKey(database: number, key: string): string {
   return database === 0 ? key : PREFIXES[database] + key;
 }
@@ -20,10 +26,15 @@ export function storedKey(database: number, key: string): string {
 /** The database that a stored key belongs to. */
 export function databaseOf(stored: string): number {
   if (stored.charCodeAt(0) !== 0 || !stored.startsWith(DATABASE_PREFIX)) return 0;
-  return Math.max(0, PREFIXES.indexOf(stored.slice(0, DATABASE_PREFIX.length + 1)));
+  return Math.max(0, PREFIXES.indexOf(stored.slice(0, DATABASE_PREFIX_LENGTH)));
 }
 
 /** The name that clients know a stored key by. */
 export function clientKey(stored: string): string {
-  return databaseOf(stored) === 0 ? stored : stored.slice(DATABASE_PREFIX.length + 1);
+  return databaseOf(stored) === 0 ? stored : stored.slice(DATABASE_PREFIX_LENGTH);
+}
+
+/** Reads a database's number. Returns undefined if the text is not one. */
+export function parseDatabase(text: string): number | undefined {
+  return /^\d{1,2}$/.test(text) && Number(text) < DATABASES ? Number(text) : undefined;
 }

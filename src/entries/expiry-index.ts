@@ -8,7 +8,6 @@
  */
 import { DeadlineHeap } from "../base/deadline-heap.ts";
 import { ChunkedArray } from "./chunked-array.ts";
-import { type ExpiryStats, ExpiryTotals } from "./expiry-totals.ts";
 
 export class ExpiryIndex {
   /** The heap: expiry times in ms by the group clock, and the record number at each position. */
@@ -17,21 +16,14 @@ export class ExpiryIndex {
   /** By record number, its position in the heap plus one; 0 if it is not in the index. */
   readonly #positions = new ChunkedArray(Int32Array);
   #size = 0;
-  readonly #totals = new ExpiryTotals();
 
   /** How many records have a TTL. */
   get size(): number {
     return this.#size;
   }
 
-  /** The number of records and their total TTL, in constant time. */
-  stats(nowMs: () => number): ExpiryStats {
-    return this.#totals.at(nowMs);
-  }
-
   /** Adds a record that is not in the index. */
   add(record: number, expiresAtMs: number): void {
-    this.#totals.add(expiresAtMs);
     this.#size += 1;
     this.#siftUp(this.#size - 1, record, expiresAtMs);
   }
@@ -42,7 +34,6 @@ export class ExpiryIndex {
     if (hole < 0) {
       return;
     }
-    this.#totals.remove(this.#timeAt(hole));
     this.#positions.set(record, 0);
     this.#size -= 1;
     if (hole < this.#size) {

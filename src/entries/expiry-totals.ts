@@ -4,7 +4,7 @@
 const SPLIT_MS = 2 ** 20;
 
 /** Statistics on the keys that have a TTL. */
-export interface ExpiryStats {
+interface ExpiryStats {
   readonly keys: number;
   /** The sum of their remaining TTLs. */
   readonly totalTtlMs: number;

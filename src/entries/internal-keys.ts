@@ -2,9 +2,13 @@
  * Keys that a group uses internally. They are replicated like any other, but clients can't address
  * them, and listings, counts and digests exclude them.
  */
+import { DATABASE_PREFIX, databaseOf, storedKey } from "./databases.ts";
 import { QUORUM_KEY } from "./quorum-entry.ts";
 
-/** The prefix of every internal key except the quorum's, which is empty. Clients can't use it. */
+/**
+ * The prefix of every internal key except the quorum's, which is empty. Clients can't use it. The
+ * keys of databases 1 and up are stored within it too, but are not internal.
+ */
 export const INTERNAL_PREFIX = "\u0000kvnode\u0000";
 
 /** Sorts after the internal keys that are in use, and before the client keys that follow them. */
@@ -12,5 +16,26 @@ export const LAST_INTERNAL_KEY = `${INTERNAL_PREFIX}\u{10ffff}`;
 
 export function isInternal(key: string): boolean {
   // An ordinary key costs one comparison. For the empty key, `charCodeAt` returns NaN.
-  return !(key.charCodeAt(0) > 0) && (key === QUORUM_KEY || key.startsWith(INTERNAL_PREFIX));
+  if (key.charCodeAt(0) > 0) return false;
+  return key === QUORUM_KEY || (key.startsWith(INTERNAL_PREFIX) && databaseOf(key) === 0);
+}
+
+/** Whether a client's key or prefix starts with the prefix that clients can't use. */
+export function isReserved(name: string): boolean {
+  return name.charCodeAt(0) === 0 && name.startsWith(INTERNAL_PREFIX);
+}
+
+/** The stored form of a client's prefix. A reserved one, which may name a database, has no keys. */
+export function storedPrefix(database: number, prefix: string): string {
+  return storedKey(database, isReserved(prefix) ? INTERNAL_PREFIX : prefix);
+}
+
+/** As the prefix of a watch, this stands for the keys of all databases. */
+export const EVERY_DATABASE = `${DATABASE_PREFIX}*`;
+
+/** Whether a stored prefix covers the key. It covers only client keys, of its own database. */
+export function covers(prefix: string, key: string): boolean {
+  if (isInternal(key)) return false;
+  if (prefix === EVERY_DATABASE) return true;
+  return key.startsWith(prefix) && databaseOf(key) === databaseOf(prefix);
 }

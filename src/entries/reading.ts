@@ -13,10 +13,11 @@ export interface ReadEntry extends Value, Version {
 }
 
 /**
- * After a restart, a listing omits the keys that only the node's own wall clock says have expired.
- * A backup includes them, because that clock may be wrong.
+ * The number of a database to list, or `backup` for all of them. After a restart, a listing omits
+ * the keys that only the node's own wall clock says have expired. A backup includes them, because
+ * that clock may be wrong.
  */
-export type ReadPurpose = "listing" | "backup";
+export type ReadScope = number | "backup";
 
 /** Reads an entry at the current group time. Returns undefined if it has expired. */
 export function readAt(entry: Entry | undefined, clockMs: () => number): ReadEntry | undefined {

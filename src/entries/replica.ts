@@ -10,11 +10,12 @@
  */
 
 import { type BodyBytes, readBody, valueStartAt } from "./body.ts";
+import { DatabaseCounts, type DatabaseStats } from "./database-counts.ts";
+import { databaseOf } from "./databases.ts";
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
-import type { ExpiryStats } from "./expiry-totals.ts";
 import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
@@ -27,6 +28,7 @@ import { VersionIndex } from "./version-index.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 export interface KeyRange {
+  /** A stored prefix, which selects one database; see `storedPrefix`. */
   readonly prefix: string;
   /** Lists only keys after this one. Null starts at the beginning. */
   readonly after: string | null;
@@ -55,6 +57,7 @@ export class Replica {
   readonly #internalExpiries = new ExpiryIndex();
   /** How many internal keys have a value. */
   #internal = 0;
+  readonly #databases = new DatabaseCounts();
   /** The digests in progress. */
   readonly #walks = new Set<DigestWalk>();
   #newest = 0;
@@ -66,7 +69,7 @@ export class Replica {
   /** Set while watchers need the recent history. */
   #recent: Recent | undefined;
 
-  /** How many keys have a value. */
+  /** How many client keys have a value, in all databases. */
   get keys(): number {
     this.flush();
     return this.#store.size - this.#tombstones.size - this.#internal;
@@ -163,10 +166,10 @@ export class Replica {
     return this.#expiries.size;
   }
 
-  /** TTL statistics for client keys. `nowMs` reads the group clock. */
-  expiryStats(nowMs: () => number): ExpiryStats {
+  /** Counts the keys of one database. `nowMs` reads the group clock. */
+  databaseStats(database: number, nowMs: () => number): DatabaseStats {
     this.flush();
-    return this.#expiries.stats(nowMs);
+    return this.#databases.stats(database, nowMs);
   }
 
   /** How many internal keys have a value. */
@@ -316,17 +319,18 @@ export class Replica {
   *walk({ prefix, after, values = true }: KeyRange): Generator<WalkedEntry> {
     this.flush();
     const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
+    const database = databaseOf(prefix);
     for (const entry of this.#store.from(from, values)) {
       const { key } = entry;
       if (!key.startsWith(prefix)) {
         return;
       }
-      if (!isInternal(key)) {
+      if (!isInternal(key) && databaseOf(key) === database) {
         if (key !== after) {
           yield entry;
         }
       } else if (key.startsWith(INTERNAL_PREFIX) && compareKeys(key, LAST_INTERNAL_KEY) < 0) {
-        // There may be half a million of these.
+        // There may be half a million internal keys, and any number in the other databases.
         yield* this.walk({ prefix, after: LAST_INTERNAL_KEY, values });
         return;
       }
@@ -468,7 +472,7 @@ export class Replica {
     }
   }
 
-  /** Indexes a record if it is a tombstone, has an internal key or expires. */
+  /** Counts a record, and indexes it if it is a tombstone or expires. */
   #addToIndexes(number: number, { sequence, expiresAtMs }: Entry): void {
     const store = this.#store;
     if (store.isTombstone(number)) {
@@ -476,12 +480,29 @@ export class Replica {
       this.#tombstoneBytes += TOMBSTONE_BYTES + store.keyBytes(number);
       return;
     }
-    const internal = store.isInternal(number);
-    if (internal) {
+    const database = store.databaseOf(number);
+    if (database === undefined) {
       this.#internal += 1;
+    } else {
+      this.#databases.add(database, expiresAtMs);
     }
     if (expiresAtMs !== undefined) {
-      (internal ? this.#internalExpiries : this.#expiries).add(number, expiresAtMs);
+      (database === undefined ? this.#internalExpiries : this.#expiries).add(number, expiresAtMs);
+    }
+  }
+
+  /** The opposite of `#addToIndexes`, for a record that has a value. */
+  #removeLive(number: number): void {
+    const database = this.#store.databaseOf(number);
+    if (database === undefined) {
+      this.#internal -= 1;
+      this.#internalExpiries.remove(number);
+      return;
+    }
+    const expiresAtMs = this.#store.expiresAtMs(number);
+    this.#databases.remove(database, expiresAtMs);
+    if (expiresAtMs !== undefined) {
+      this.#expiries.remove(number);
     }
   }
 
@@ -497,11 +518,8 @@ export class Replica {
     if (store.isTombstone(number)) {
       this.#tombstones.remove(store.sequence(number), number);
       this.#tombstoneBytes -= TOMBSTONE_BYTES + store.keyBytes(number);
-    } else if (store.isInternal(number)) {
-      this.#internal -= 1;
-      this.#internalExpiries.remove(number);
-    } else if (store.expiresAtMs(number) !== undefined) {
-      this.#expiries.remove(number);
+    } else {
+      this.#removeLive(number);
     }
     if (store.epoch(number) > 0) {
       this.#byVersion.remove(store.sequence(number), number);

@@ -2,6 +2,7 @@
 
 import type { Excerpt, RedisClient } from "../api/activity.ts";
 import type { ControllerService } from "../api/controller-service.ts";
+import { databaseService, databaseWrites } from "../api/database-service.ts";
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
 import type { KeyService, KvService, Writes } from "../api/service.ts";
 import type { ReadStalls } from "../api/stalls.ts";
@@ -17,6 +18,7 @@ import type { AtLeader } from "./controller/at-leader.ts";
 import type { ControllerMetrics } from "./controller/metrics.ts";
 import type { Metrics } from "./metrics/metrics.ts";
 import type { BodyLimits } from "./request/body.ts";
+import { databaseIn } from "./request/database.ts";
 import type { Connections } from "./server/connections.ts";
 
 export interface AppOptions<Service, Measures> {
@@ -82,23 +84,36 @@ export interface KeyParts extends Pick<HttpParts, "writes" | "connections" | "wa
   readonly service: KeyService;
 }
 
-const SCOPED = new WeakMap<Token, KeyParts>();
+/** What each token, and each caller without one, sees of each database. */
+const VIEWS = new WeakMap<Token | HttpParts, KeyParts[]>();
 
-/** Like `partsFor`, but restricted to the keys that the caller's token may access. */
-export function keysFor(request: Request, parts: HttpParts): KeyParts {
+/** Like `partsFor`, but restricted to one database and to the keys that the caller may access. */
+export function keysFor(request: Request, parts: HttpParts, database = 0): KeyParts {
   const token = parts.access && tokenOf(request);
-  if (token === undefined) return partsFor(request, parts);
-  let scoped = SCOPED.get(token);
-  if (scoped === undefined) {
-    const { service, writes } = parts;
-    scoped = {
-      ...parts,
-      service: scopeService(service, token),
-      writes: scopeWrites(writes, token),
-    };
-    SCOPED.set(token, scoped);
+  // The hot path. A valid key of database 0 is its own stored name.
+  if (token === undefined && database === 0) return partsFor(request, parts);
+  return viewOf(token, token ? parts : partsFor(request, parts), database);
+}
+
+/** Like `keysFor`, for the requests on a prefix, which may be anything. It reads `?db=`. */
+export function rangesFor(request: Request, parts: HttpParts): KeyParts {
+  const token = parts.access && tokenOf(request);
+  return viewOf(token, token ? parts : partsFor(request, parts), databaseIn(request.url));
+}
+
+function viewOf(token: Token | undefined, parts: HttpParts, database: number): KeyParts {
+  let views = VIEWS.get(token ?? parts);
+  if (views === undefined) {
+    views = [];
+    VIEWS.set(token ?? parts, views);
   }
-  return scoped;
+  const { service, writes } = parts;
+  views[database] ??= {
+    ...parts,
+    service: databaseService(token ? scopeService(service, token) : service, database),
+    writes: databaseWrites(token ? scopeWrites(writes, token) : writes, database),
+  };
+  return views[database];
 }
 
 /** Adds `forwarded` if the node forwards requests. Only the first node counts a forwarded write. */

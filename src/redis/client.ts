@@ -64,6 +64,10 @@ export interface Command {
   readonly slowOnPurpose?: true;
   /** MULTI does not queue it. */
   readonly immediate?: true;
+  /** MULTI refuses it. */
+  readonly notInMulti?: true;
+  /** It changes the database, so EXEC also runs it while it plans the commands that follow. */
+  readonly selects?: true;
   readonly plan?: (args: Args, session: Session) => Plan;
   /** Returns the same reply as the plan, if there is a faster way to produce it. */
   readonly fastPath?: (args: Args, client: Client) => Reply | undefined;

@@ -3,6 +3,7 @@
  * FreshReads, and tracks its writes for WAIT.
  */
 
+import { databaseService } from "../api/database-service.ts";
 import type { Result } from "../api/result.ts";
 import type { KeyService, ListPage } from "../api/service.ts";
 import { Timing } from "../api/timing.ts";
@@ -154,12 +155,14 @@ export class Keyspace {
     );
   }
 
-  async list(options: ListOptions): Promise<ListPage> {
+  /** Lists a database. Its options and its result have the names that clients know. */
+  async list(database: number, options: ListOptions): Promise<ListPage> {
+    const service = databaseService(this.service, database);
     const reads = this.#reads;
     await this.#passBarrier();
-    if (reads.isBehind) return this.service.list(options, true);
+    if (reads.isBehind) return service.list(options, true);
     await reads.caughtUp();
-    return this.service.list(options);
+    return service.list(options);
   }
 
   /**
@@ -173,6 +176,24 @@ export class Keyspace {
     await reads.caughtUp();
     // This fails if the node has no data yet.
     await this.service.list({ prefix: "", after: null, limit: 1 });
+  }
+
+  /** Deletes the keys of a database that the token may access. Resolves to their number. */
+  deleteAll(database: number): Promise<number> {
+    return databaseService(this.service, database).deletePrefix({ prefix: "" });
+  }
+
+  /** Makes later reads, and WAIT, cover the writes of `deleteAll`, which reports no version. */
+  async deletedAll(): Promise<void> {
+    this.#acks = 0;
+    const { service } = this.#parts;
+    // A worker reads at the primaries.
+    if (service.partitioned !== undefined) return;
+    const { key } = ANYWHERE;
+    this.#reads.expect("unknown");
+    const asking = transactionOf([{ do: "test", key, is: "present", guards: 0 }]);
+    const { span, node } = await this.#readAtLeader(asking, this.timing, service);
+    if (span) this.#wrote({ key, ...span.to }, 0, node);
   }
 
   async #passBarrier(): Promise<void> {

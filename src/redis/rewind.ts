@@ -6,6 +6,7 @@
 
 import type { Operation } from "../engine/types/operations.ts";
 import { mayWrite } from "../engine/types/operations.ts";
+import { clientKey, databaseOf } from "../entries/databases.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { Found } from "./keyspace.ts";
 
@@ -35,8 +36,8 @@ export function tested(own: readonly Operation[]) {
 /** The difference between the keys at one position in a transaction and those at its end. */
 export class Rewind {
   /** The keys that later commands create and delete. */
-  readonly made = new Set<string>();
-  readonly removed = new Set<string>();
+  readonly #made = new Set<string>();
+  readonly #removed = new Set<string>();
 
   /** Starts at the position before all of these changes. */
   constructor(changes: readonly Change[]) {
@@ -48,16 +49,25 @@ export class Rewind {
     for (const { key, made } of changes) this.#note(key, !made);
   }
 
+  /** How many keys the later commands add to a database. */
+  addedTo(database: number): number {
+    return keysIn(database, this.#made).size - keysIn(database, this.#removed).size;
+  }
+
   /**
    * Returns a function that turns each page of a listing into what it was at this position. It must
    * get the pages in order, each with the key at which it ends, or null for the last.
    */
-  pagesAfter(after: string | null): (keys: readonly string[], end: string | null) => string[] {
+  pagesAfter(
+    database: number,
+    after: string | null,
+  ): (keys: readonly string[], end: string | null) => string[] {
+    const [made, gone] = [keysIn(database, this.#made), keysIn(database, this.#removed)];
     const isAhead = (key: string) => after === null || compareKeys(key, after) > 0;
     // In descending order, so that the next one is last.
-    const removed = [...this.removed].filter(isAhead).sort((one, other) => compareKeys(other, one));
+    const removed = [...gone].filter(isAhead).sort((one, other) => compareKeys(other, one));
     return (keys, end) => {
-      const page = keys.filter((key) => !this.made.has(key) && !this.removed.has(key));
+      const page = keys.filter((key) => !made.has(key) && !gone.has(key));
       for (let key = removed.at(-1); key !== undefined; key = removed.at(-1)) {
         if (end !== null && compareKeys(key, end) > 0) break;
         page.push(key);
@@ -69,7 +79,17 @@ export class Rewind {
 
   /** Creations and deletions of a key alternate, so two changes cancel out. */
   #note(key: string, made: boolean): void {
-    const [same, opposite] = made ? [this.made, this.removed] : [this.removed, this.made];
+    const [same, opposite] = made ? [this.#made, this.#removed] : [this.#removed, this.#made];
     if (!opposite.delete(key)) same.add(key);
   }
+}
+
+/** Returns the client names of those stored keys that are in the database. */
+function keysIn(database: number, stored: ReadonlySet<string>): Set<string> {
+  return new Set(
+    stored
+      .values()
+      .filter((key) => databaseOf(key) === database)
+      .map(clientKey),
+  );
 }

@@ -13,17 +13,12 @@ import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
 import { SharedSlice } from "../base/time-slice.ts";
 import { type BodyBytes, expiryAt } from "../entries/body.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
+import { storedKey } from "../entries/databases.ts";
 import { generationOf } from "../entries/epoch.ts";
-import type { ExpiryStats } from "../entries/expiry-totals.ts";
 import { METADATA_KEY } from "../entries/group-metadata.ts";
 import { QUORUM_KEY, type QuorumState } from "../entries/quorum-entry.ts";
-import {
-  type ReadEntry,
-  type ReadPurpose,
-  readAll,
-  readAt,
-  readEntry,
-} from "../entries/reading.ts";
+import { type ReadEntry, type ReadScope, readAll, readAt, readEntry } from "../entries/reading.ts";
 import type { KeyRange, Replica } from "../entries/replica.ts";
 import type { KeyRun } from "../entries/store/key-run.ts";
 import type { Version } from "../entries/version.ts";
@@ -175,8 +170,8 @@ export class Group implements Participant {
     return read;
   }
 
-  get expiryStats(): ExpiryStats {
-    return this.replica.expiryStats(this.#clockMs);
+  databaseStats(database: number): DatabaseStats {
+    return this.replica.databaseStats(database, this.#clockMs);
   }
 
   /** Like `read`, without decoding the entry. If it returns undefined, call `read` instead. */
@@ -197,9 +192,13 @@ export class Group implements Participant {
   }
 
   /** Yields this replica's live entries; see KvService.entries. */
-  *entries(purpose: ReadPurpose = "listing"): Generator<ReadEntry | undefined> {
-    const clockMs = purpose === "backup" ? this.#clockMs : this.#hiddenUpToMs;
-    for (const entry of readAll(this.replica.all(), clockMs)) {
+  *entries(scope: ReadScope = 0): Generator<ReadEntry | undefined> {
+    const { replica } = this;
+    const entries =
+      scope === "backup"
+        ? readAll(replica.all(), this.#clockMs)
+        : readAll(replica.walk({ prefix: storedKey(scope, ""), after: null }), this.#hiddenUpToMs);
+    for (const entry of entries) {
       yield entry.value === undefined ? undefined : entry;
     }
   }

@@ -1,5 +1,7 @@
 /** The errors that group members and workers have in common. */
+
 import { KvError, refusal } from "../base/errors.ts";
+import { clientKey } from "../entries/databases.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 
 /** A read requires a newer version than this node has. */
@@ -27,12 +29,13 @@ export function invalid(field: string, message: string): KvError {
 
 /** The keys of a batch belong to more than one partition. */
 export function manyPartitions(one: string, other: string): KvError {
-  const [first, second] = [one, other].map((key) => JSON.stringify(key));
+  const keys = [one, other].map(clientKey);
+  const [first, second] = keys.map((key) => JSON.stringify(key));
   return refusal(
     "many_partitions",
     `${first} and ${second} are in different partitions, but a batch must stay within one; ` +
       "give both keys the same hash tag in braces, such as {user7}/a and {user7}/b.",
-    { keys: [one, other] },
+    { keys },
   );
 }
 

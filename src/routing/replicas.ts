@@ -1,7 +1,9 @@
 /** Totals and scans over all of a node's replicas. */
+
 import type { ListPage, NodeCounters } from "../api/service.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
 import { Digest } from "../entries/digest.ts";
-import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
+import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage } from "./list-page.ts";
@@ -22,6 +24,18 @@ export function countersOf(node: Node): NodeCounters {
   };
 }
 
+/** See KvService.databaseStats. */
+export function databaseStatsOf({ groups }: Node, database: number): DatabaseStats {
+  const total = { keys: 0, expiring: 0, totalTtlMs: 0 };
+  for (const group of groups.values()) {
+    const { keys, expiring, totalTtlMs } = group.databaseStats(database);
+    total.keys += keys;
+    total.expiring += expiring;
+    total.totalTtlMs += totalTtlMs;
+  }
+  return total;
+}
+
 /** See KvService.digest. */
 export function* digestOf(node: Node): Generator<undefined, { keys: number; digest: string }> {
   const digest = new Digest();
@@ -30,12 +44,9 @@ export function* digestOf(node: Node): Generator<undefined, { keys: number; dige
 }
 
 /** See KvService.entries. */
-export function* entriesOf(
-  { groups }: Node,
-  purpose?: ReadPurpose,
-): Generator<ReadEntry | undefined> {
+export function* entriesOf({ groups }: Node, scope?: ReadScope): Generator<ReadEntry | undefined> {
   for (const group of groups.values()) {
-    if (!group.rolledBack) yield* group.entries(purpose);
+    if (!group.rolledBack) yield* group.entries(scope);
   }
 }
 

@@ -12,14 +12,14 @@ import type {
   TransactionAnswer,
 } from "../api/transaction.ts";
 import type { BodyBytes } from "../entries/body.ts";
-import type { ExpiryStats } from "../entries/expiry-totals.ts";
-import type { ReadEntry, ReadPurpose } from "../entries/reading.ts";
+import type { DatabaseStats } from "../entries/database-counts.ts";
+import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions } from "./refusals.ts";
-import { entriesOf } from "./replicas.ts";
+import { databaseStatsOf, entriesOf } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
 import type { Topology } from "./topology.ts";
@@ -148,13 +148,13 @@ export class Service {
     }
   }
 
-  entries(purpose?: ReadPurpose): Iterable<ReadEntry | undefined> {
+  entries(scope?: ReadScope): Iterable<ReadEntry | undefined> {
     this.#topology.checkReadable();
-    return entriesOf(this.#node, purpose);
+    return entriesOf(this.#node, scope);
   }
 
-  expiryStats(): readonly ExpiryStats[] {
-    return [...this.#node.groups.values()].map((group) => group.expiryStats);
+  databaseStats(database: number): DatabaseStats {
+    return databaseStatsOf(this.#node, database);
   }
 
   #atLeader<R, A>(

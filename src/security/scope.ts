@@ -1,13 +1,17 @@
 /**
  * Restricts key operations to a token's prefix. Keys are checked below the HTTP and Redis layers,
- * after all decoding, so the key that is checked is always the key that is used.
+ * after all decoding, so the key that is checked is always the key that is used. The prefix
+ * applies in every database.
  */
+
 import { hash } from "node:crypto";
 import type { RequestId } from "../api/idempotency-key.ts";
 import { commonPrefixOf, type Grouping, prefixEntry } from "../api/prefixes.ts";
 import type { KeyService, Writes } from "../api/service.ts";
 import type { Watch } from "../api/watch.ts";
 import { type KvError, refusal } from "../base/errors.ts";
+import { clientKey, databaseOf } from "../entries/databases.ts";
+import { storedPrefix } from "../entries/internal-keys.ts";
 import type { Token } from "./tokens.ts";
 import { includesRole, type TokenRole } from "./tokens-file.ts";
 
@@ -25,7 +29,7 @@ export function checkScope(token: Token, key: string): string {
   if (token.revoked.aborted) {
     throw refusal("unauthenticated", `The token ${token.name} was revoked; use another one.`);
   }
-  if (key.startsWith(token.prefix)) return key;
+  if (clientKey(key).startsWith(token.prefix)) return key;
   throw beyondPrefix(token);
 }
 
@@ -52,11 +56,17 @@ export function scopeWrites(writes: Writes, token: Token): Writes {
 
 /** Like `scopeWrites`, but also covers reads, watches and the calls on a prefix. */
 export function scopeService(service: KeyService, token: Token): KeyService {
-  const narrowed = (prefix: string) =>
-    checkScope(token, token.prefix.startsWith(prefix) ? token.prefix : prefix);
+  /** The token's prefix in the database of this one, if it is narrower. */
+  const within = (prefix: string) => {
+    const own = storedPrefix(databaseOf(prefix), token.prefix);
+    return own.startsWith(prefix) ? own : undefined;
+  };
+  const narrowed = (prefix: string) => checkScope(token, within(prefix) ?? prefix);
   // If the token's prefix itself lies below a common prefix, that one stands for all of its keys.
-  const commonToAll = (options: Grouping) =>
-    token.prefix.startsWith(options.prefix) ? commonPrefixOf(token.prefix, options) : undefined;
+  const commonToAll = (options: Grouping) => {
+    const own = within(options.prefix);
+    return own === undefined ? undefined : commonPrefixOf(own, options);
+  };
   return {
     ...scopeWrites(service, token),
     peekLocal: (key) => service.peekLocal?.(checkScope(token, key)),

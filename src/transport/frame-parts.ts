@@ -9,6 +9,7 @@ import type {
   MemberPosition,
   RolledBackState,
 } from "../api/group-record.ts";
+import { MAX_KEY_BYTES } from "../api/keys.ts";
 import {
   COUNT,
   type Codec,
@@ -25,6 +26,7 @@ import {
 } from "../base/codec.ts";
 import { SEALED_ENTRY } from "../compat/protocol-3.ts";
 import { isValidBody } from "../entries/body.ts";
+import { DATABASE_PREFIX_LENGTH } from "../entries/databases.ts";
 import type { Entry } from "../entries/entry.ts";
 import { isMembership, type Membership } from "../entries/membership.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
@@ -33,7 +35,7 @@ import type { Provenance, VoteState } from "../replication/election/vote-count.t
 import type { Building } from "../replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
 
-const LONGEST_KEY_UNITS = 1_024;
+const LONGEST_KEY_UNITS = MAX_KEY_BYTES + DATABASE_PREFIX_LENGTH;
 const KEY_TOO_LONG = "a key is too long";
 
 /** The minimum encoded size of each type. */

@@ -1,11 +1,13 @@
 /** Forwards the requests that are not on single keys over the regular HTTP API. */
 
+import { renamedPage } from "../api/database-service.ts";
 import type { KeyForward, LeaderForward, Sent } from "../api/forward-port.ts";
 import { prefixEntry } from "../api/prefixes.ts";
 import type { CurrentConfig, ListPage } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
+import { clientKey, databaseOf, storedKey } from "../entries/databases.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { dumpOverHttp } from "./http-dump.ts";
@@ -52,16 +54,21 @@ function readMs(text: string): number {
 
 /** Older nodes reject the parameters that they do not know. */
 async function list(http: HttpSender, to: string, options: ListOptions): Promise<Sent<ListPage>> {
-  const sent = await http.send(to, { method: "GET", path: listPath(options) }, readListPage);
+  const database = databaseOf(options.prefix);
+  const request = { method: "GET", path: listPath(options, database) };
+  const sent = await http.send(to, request, (body) => readListPage(body, database));
   if (sent.kind !== "error" || sent.error.code !== "invalid_request") return sent;
-  const isNew = options.values === false || options.delimiters !== undefined;
+  const isNew = options.values === false || options.delimiters !== undefined || database > 0;
   return isNew ? tooOld(to) : sent;
 }
 
-function listPath({ prefix, after, limit, delimiters = [], values }: ListOptions): string {
+function listPath(options: ListOptions, database: number): string {
+  const { prefix, after, limit, delimiters = [], values } = options;
+  const encoded = (stored: string) => encodeURIComponent(database > 0 ? clientKey(stored) : stored);
   const parameters = [
-    `prefix=${encodeURIComponent(prefix)}`,
-    ...(after === null ? [] : [`after=${encodeURIComponent(after)}`]),
+    `prefix=${encoded(prefix)}`,
+    ...(after === null ? [] : [`after=${encoded(after)}`]),
+    ...(database > 0 ? [`db=${database}`] : []),
     `limit=${limit}`,
     ...delimiters.map((delimiter) => `delimiter=${encodeURIComponent(delimiter)}`),
     ...(values === false ? ["values=false"] : []),
@@ -69,7 +76,7 @@ function listPath({ prefix, after, limit, delimiters = [], values }: ListOptions
   return `/kv?${parameters.join("&")}`;
 }
 
-function readListPage(body: string): ListPage {
+function readListPage(body: string, database: number): ListPage {
   const members = memberTexts(body);
   const items = elementTexts(members.get("items") ?? "[]").map((item) => {
     const fields = memberTexts(item);
@@ -78,9 +85,10 @@ function readListPage(body: string): ListPage {
     return bytes === undefined ? entry : { ...entry, value: "", valueBytes: Number(bytes) };
   });
   const prefixes: string[] = JSON.parse(members.get("prefixes") ?? "[]");
-  return {
+  const page = {
     items: [...items, ...prefixes.map(prefixEntry)].sort((a, b) => compareKeys(a.key, b.key)),
     next: JSON.parse(members.get("next") ?? "null"),
     partitions: JSON.parse(members.get("partitions") ?? "[]"),
   };
+  return database === 0 ? page : renamedPage(page, (key) => storedKey(database, key));
 }

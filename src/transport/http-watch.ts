@@ -1,7 +1,9 @@
 /** Watches another worker's replicas over a single line-delimited stream (`POST /watch`). */
+
 import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "../api/watch.ts";
 import { streamFrom } from "../base/http-stream.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
+import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import { readEntry } from "./read-entry.ts";
 
 /** The other worker sends a keep-alive every 2 s. */
@@ -41,9 +43,12 @@ async function* readEvents(
   { after, requireLeader, ...asked }: ReplicasWatchOptions,
   { mark, timeoutMs, connection }: HttpWatchOptions & { readonly connection: AbortController },
 ): AsyncGenerator<readonly ReplicaEvent[], void> {
-  const body = JSON.stringify({ ...asked, after: Object.fromEntries(after) });
-  // The flag goes in the query string, because older workers reject unknown fields in the body.
-  const path = requireLeader ? "/watch" : "/watch?stale=true";
+  const isOfAll = asked.prefix === EVERY_DATABASE;
+  const prefix = isOfAll ? "" : asked.prefix;
+  const body = JSON.stringify({ ...asked, prefix, after: Object.fromEntries(after) });
+  // The flags go in the query string, because older workers reject unknown fields in the body.
+  const flags = [...(requireLeader ? [] : ["stale=true"]), ...(isOfAll ? ["all=true"] : [])];
+  const path = flags.length === 0 ? "/watch" : `/watch?${flags.join("&")}`;
   const request = { method: "POST", path, headers: [mark], body };
   const stream = streamFrom(to, request, connection.signal);
   const decoder = new TextDecoder();

@@ -3,8 +3,9 @@
  * every partition is covered. If one briefly has no primary, the workers are queried again.
  */
 
+import type { ClusterIdentity } from "../api/assignment.ts";
 import type { ForwardPort } from "../api/forward-port.ts";
-import { partitionOf } from "../api/placement.ts";
+import { partitionIn } from "../api/placement.ts";
 import type { ListedEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import type { PartitionGeneration } from "../api/status.ts";
@@ -21,13 +22,12 @@ import { mergeOrdered } from "../routing/ordered-merge.ts";
 /** The pause before the workers are queried again. */
 export const PAUSE_MS = 50;
 
-export interface ListingOptions {
+export interface ListingOptions extends Pick<ClusterIdentity, "partitions" | "hashTags"> {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly forward: ForwardPort;
   /** This worker's URL. */
   readonly address: string;
-  readonly partitions: number;
   /** The URL of the partition's primary, if known. */
   readonly primaryOf: (partition: number) => string | undefined;
   /** Returns a page from the partitions that this worker leads. */
@@ -63,7 +63,7 @@ export async function listEverywhere(
     const pages = await fetchPages(options, page);
     const missing = partitionsWithout(pages, options.partitions);
     if (missing.length === 0) {
-      return merge(pages, page.limit, options.partitions);
+      return merge(pages, page.limit, options);
     }
     if (clock.nowMs() + PAUSE_MS > deadlineMs) {
       throw noPrimariesError(missing);
@@ -107,9 +107,9 @@ function generationsOf(pages: readonly ListPage[]): Map<number, number> {
 }
 
 /** Merges pages into one, which can't extend past the earliest end of a truncated page. */
-function merge(pages: readonly ListPage[], limit: number, partitions: number): ListPage {
+function merge(pages: readonly ListPage[], limit: number, cluster: ListingOptions): ListPage {
   const newest = generationsOf(pages);
-  const known = pages.map((page) => currentItems(page, newest, partitions));
+  const known = pages.map((page) => currentItems(page, newest, cluster));
   const ends = pages.flatMap(({ next }) => (next === null ? [] : [next]));
   const end = ends.reduce<string | null>(
     (least, one) => (least === null || compareKeys(one, least) < 0 ? one : least),
@@ -137,7 +137,7 @@ function merge(pages: readonly ListPage[], limit: number, partitions: number): L
 function currentItems(
   page: ListPage,
   newest: ReadonlyMap<number, number>,
-  partitions: number,
+  cluster: ListingOptions,
 ): readonly ListedEntry[] {
   const old = new Set<number>();
   for (const { partition, generation } of page.partitions ?? []) {
@@ -147,7 +147,7 @@ function currentItems(
   }
   return old.size === 0
     ? page.items
-    : page.items.filter(({ key, isPrefix }) => isPrefix || !old.has(partitionOf(key, partitions)));
+    : page.items.filter(({ key, isPrefix }) => isPrefix || !old.has(partitionIn(cluster, key)));
 }
 
 export function noPrimariesError(missing: readonly number[]): KvError {

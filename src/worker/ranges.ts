@@ -1,9 +1,11 @@
 /** A worker's listings, usage, watches and backups, which span partitions. */
+
 import type { ForwardPort } from "../api/forward-port.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { UsageOptions, UsageStep } from "../api/prefixes.ts";
 import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "../api/watch.ts";
 import { refusal } from "../base/errors.ts";
+import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Node } from "../replication/node.ts";
 import { cutOffError } from "../replication/watching/contact.ts";
@@ -61,8 +63,7 @@ function clusterScans({ node, map, clock, forward, topology, router, own }: Rang
   async function list(page: ListOptions) {
     const here = () => own.list(page);
     if (map.cluster === undefined) return here();
-    const { partitions } = map.cluster;
-    const options = { clock, timeoutMs, forward, address, partitions, primaryOf, here };
+    const options = { ...map.cluster, clock, timeoutMs, forward, address, primaryOf, here };
     return listEverywhere(options, page);
   }
 
@@ -105,7 +106,7 @@ export function clusterRanges(parts: RangeParts) {
     const id = `${nodeId} ${moments} ${clock.nowMs()}`;
     const others = [...primaries()].filter((each) => each !== address).sort();
     await refuseOldPrimaries(others, forward, id);
-    const watch = watchAt({ prefix: "", after: undefined }, partitions, (partition) => {
+    const watch = watchAt({ prefix: EVERY_DATABASE, after: undefined }, partitions, (partition) => {
       const primary = primaryOf(partition);
       return primary === undefined ? [] : [primary];
     });

@@ -36,9 +36,9 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     status: () => workerStatusOf(parts),
     keys: () => keysOf(node),
     pull: (asked) => pull({ ...parts, timeoutMs: node.settings.replicationTimeoutMs }, asked),
-    entries(partition, purpose) {
+    entries(partition, scope) {
       topology.checkReadable();
-      return topology.copyOf(partition).entries(purpose);
+      return topology.copyOf(partition).entries(scope);
     },
     *digest(partition) {
       const group = topology.copyOf(partition);

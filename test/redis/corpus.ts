@@ -27,8 +27,15 @@ SCAN 0 MATCH @a COUNT 999|SCAN 0 TYPE list COUNT 999|SCAN x|SCAN 0 COUNT 0|SCAN 
 EXEC|DISCARD|MULTI|EXEC|MULTI|MULTI|WATCH @a|SET @a x|INCR @a|SET @a 1 EX 0|PING|GET @a|EXEC
 MULTI|SET @a y|NOSUCH|GET @a|EXEC|MULTI|SET @a y|DISCARD|MULTI|EXEC x|EXEC|GET @a
 WATCH @a @e|MULTI|GET @e|EXEC|WATCH @a|SET @a x|MULTI|DEL @a|EXEC|WATCH @e|SET @e 1|MULTI|EXEC
+SELECT -1|SELECT 16|CONFIG GET databases|SELECT 1|GET @a|SET @a one|MSET @b 1 @f 2|KEYS *|DBSIZE
+SELECT 15|DBSIZE|INCR @a|SCAN 0 COUNT 999|SELECT 0|GET @a|KEYS @f|SCAN 0 MATCH @f COUNT 999|DBSIZE
+MULTI|GET @a|SELECT 1|GET @a|DBSIZE|KEYS @g|SET @g 1|SELECT 99|DEL @f @b|SELECT 15|DBSIZE|EXEC
+GET @a|WATCH @a|SELECT 1|SET @a two|MULTI|GET @a|EXEC|WATCH @a|SET @a 3|MULTI|SELECT 15|EXEC|GET @a
+MULTI|SELECT 15|DISCARD|GET @a|FLUSHDB x|FLUSHDB SYNC ASYNC|FLUSHALL x|FLUSHDB async|DBSIZE|GET @a
+SELECT 15|GET @a|FLUSHDB|KEYS *|SELECT 0|GET @a
 MULTI|DBSIZE|KEYS @c|SET @c 1|KEYS @c|DBSIZE|SCAN 0 MATCH @e COUNT 999|DEL @c @e|DBSIZE|INCR @c|EXEC
-WATCH @a|DEL @a|UNWATCH|MULTI|EXEC|MULTI|RESET|EXEC|CLIENT GETNAME`;
+WATCH @a|DEL @a|UNWATCH|MULTI|EXEC|MULTI|RESET|EXEC|CLIENT GETNAME
+SELECT 2|SET @a 2|RESET|GET @a|SET @a 0|FLUSHALL|DBSIZE|SELECT 2|GET @a|SELECT 0`;
 
 const CLEAN = "DEL @a @b @c @d @e @\xc3\xa9";
 
@@ -57,6 +64,7 @@ export function randomLines(seed: number, count: number): string[] {
     line(of("SET|SETNX|GETSET|APPEND|INCRBY|DECRBY|INCRBYFLOAT"), key, value),
     line(fc.oneof(line(of("SET"), key, value), line(of("GETEX"), key)), some(option)),
     of("DBSIZE|KEYS @a|SCAN 0 MATCH @b COUNT 999"),
+    of("SELECT 0|SELECT 1|SELECT 12"),
     line(of("MGET|DEL|EXISTS"), some(key)),
     line(of("MSET|MSETNX"), some(line(key, value))),
     line(of("EXPIRE"), key, of("6000|0|x"), some(of("NX|XX|LT"))),
@@ -73,7 +81,7 @@ export function randomLines(seed: number, count: number): string[] {
   const lines = fc.sample(block, { seed, numRuns: count }).flat();
   // Redis counts an expired key until a command accesses it.
   const touching = lines.flatMap((one) => (one === "DBSIZE" ? ["EXISTS @a @b @c", one] : one));
-  return withKeys([...touching, CLEAN]);
+  return withKeys([...touching, "FLUSHALL"]);
 }
 
 /**

@@ -8,8 +8,9 @@
 
 import { invariant } from "../../base/invariant.ts";
 import type { BodyBytes } from "../body.ts";
+import { databaseOf } from "../databases.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
-import { isInternal } from "../internal-keys.ts";
+import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
 import { KeyIndex } from "./key-index.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
@@ -120,8 +121,11 @@ export class EntryStore {
     return this.#records.expiresAtMs(number);
   }
 
-  isInternal(number: number): boolean {
-    return this.#records.mayBeInternal(number) && isInternal(this.#records.key(number));
+  /** The database of the record's key, or undefined if the key is internal. */
+  databaseOf(number: number): number | undefined {
+    if (!this.#records.mayBeInternal(number)) return 0;
+    const key = this.#records.key(number);
+    return isInternal(key) ? undefined : databaseOf(key);
   }
 
   keyBytes(number: number): number {
@@ -258,8 +262,21 @@ export class EntryStore {
   /** The first `count` records with the prefix. `after` must be null or one of its keys. */
   run({ prefix, after }: RunStart, count: number, nowMs: number): KeyRun {
     probe.set(after ?? prefix);
-    const numbers = this.#index.numbersFrom(probe, after !== null, count);
+    const next = this.#index.numbersFrom(probe, after !== null, count);
+    const numbers = INTERNAL_PREFIX.startsWith(prefix) ? this.#skipReserved(next, count) : next;
     return new KeyRun(this.#records, { numbers, prefix, nowMs });
+  }
+
+  /** Makes a run of database 0 jump over the internal keys and the other databases. */
+  #skipReserved(numbers: Int32Array, count: number): Int32Array {
+    const records = this.#records;
+    // They sort near the start of all keys, so a run that starts later has none.
+    if (numbers.length === 0 || !records.mayBeInternal(numbers[0] as number)) return numbers;
+    const first = numbers.findIndex((n) => records.mayBeInternal(n) && isReserved(records.key(n)));
+    if (first === -1) return numbers;
+    probe.set(LAST_INTERNAL_KEY);
+    const before = numbers.slice(0, first);
+    return Int32Array.of(...before, ...this.#index.numbersFrom(probe, true, count - first));
   }
 
   /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */

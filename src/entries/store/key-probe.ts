@@ -7,7 +7,7 @@ import { createTextBytes, utf8Length } from "../../base/utf8.ts";
 import type { Entry } from "../entry.ts";
 import { PackedEntry } from "../packed-entry.ts";
 
-/** The longest key in bytes. A frame allows 1,024 UTF-16 units, which take at most 3,072. */
+/** The longest key in bytes. A frame allows 1,035 UTF-16 units, which take at most 3,105. */
 export const LONGEST_KEY_BYTES = 4_095;
 
 /** The length of a key that does not fit in the probe. */

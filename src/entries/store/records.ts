@@ -62,7 +62,7 @@ export class Records {
     return expiryAt(this.#locate(number).bytes, this.#bodyStart);
   }
 
-  /** Whether the key is empty or starts with a zero byte, as all internal keys do. */
+  /** Whether the key is empty or starts with a zero byte, as all reserved keys do. */
   mayBeInternal(number: number): boolean {
     return this.#locate(number).bytes[this.#offset + HEADER] === 0 || this.#keyLength === 0;
   }

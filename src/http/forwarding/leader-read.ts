@@ -1,4 +1,5 @@
 /** Forwards a linearizable read from a follower to its leader. */
+
 import { FORWARDED_HEADER, forwardedBy } from "../../api/forward-port.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
@@ -8,6 +9,7 @@ import { valueIn } from "../../entries/value.ts";
 import { pathOfKey } from "../kv/keys.ts";
 import { isRaw, rawAnswer } from "../kv/raw.ts";
 import type { HttpParts } from "../parts.ts";
+import { databaseIn } from "../request/database.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 /** Wait longer than the leader's own timeout, because its error is more informative than ours. */
@@ -37,10 +39,12 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
       );
     }
     const path = pathOfKey("/kv/", key);
+    const database = databaseIn(request.url);
+    const query = database === 0 ? "level=linearizable" : `level=linearizable&db=${database}`;
     const conditions = CONDITIONS.filter((name) => request.headers.has(name));
     const asked = requestTo(leader, {
       method: "GET",
-      path: `${path}${path.includes("?") ? "&" : "?"}level=linearizable`,
+      path: `${path}${path.includes("?") ? "&" : "?"}${query}`,
       headers: [mark, ...conditions.map((name) => `${name}: ${request.headers.get(name)}`)],
     });
     const exchange = await pool.exchange(leader, asked, forwardTimeoutMs + MARGIN_MS);

@@ -3,7 +3,7 @@ import { Elysia } from "elysia";
 import type { KvError } from "../../base/errors.ts";
 import { noteAudited, noteOutcome } from "../access/audit.ts";
 import { DELETE_PREFIX_DOC } from "../openapi/prefix-docs.ts";
-import { type HttpParts, keysFor } from "../parts.ts";
+import { type HttpParts, rangesFor } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { clientGone } from "../request/client-gone.ts";
 import { flagOf, queryOf, strictQuery } from "../request/query.ts";
@@ -20,7 +20,7 @@ export function deletePrefix(parts: HttpParts) {
     const { prefix, progress } = readOptions(request);
     noteAudited(request, { prefix });
     parts.connections?.disableTimeout(request);
-    const { service } = keysFor(request, parts);
+    const { service } = rangesFor(request, parts);
     const options = { prefix, signal: clientGone(request) };
     if (!progress) return jsonOf({ deleted: await service.deletePrefix(options) });
     const lines = new ProgressLines(options.signal);
@@ -47,7 +47,7 @@ export function deletePrefix(parts: HttpParts) {
 
 function readOptions({ url, headers }: Request) {
   if (queryOf(url, ["prefix", "all"]).size === 0) failWithoutKey();
-  const query = strictQuery(url, ["prefix", "all", "progress"]);
+  const query = strictQuery(url, ["prefix", "all", "progress", "db"]);
   const prefix = query.get("prefix") ?? "";
   if (flagOf(query, "all") !== true && prefix === "") {
     throw invalidRequest("An empty prefix matches every key; add all=true to delete them all.", {

@@ -4,6 +4,7 @@ import type { TransactionAnswer } from "../../api/transaction.ts";
 import type { Operation } from "../../engine/types/operations.ts";
 import type { HttpParts } from "../parts.ts";
 import { readBody, valueOfBody } from "../request/body.ts";
+import { databaseIn } from "../request/database.ts";
 import { hasPreconditions } from "../request/preconditions.ts";
 import { strictQuery } from "../request/query.ts";
 import { ttlOfJson } from "../request/ttl.ts";
@@ -14,7 +15,7 @@ import { isRaw, rawPutOf } from "./raw.ts";
 import { executeOne } from "./transactions.ts";
 
 const PREFIX = "/kv/";
-const PARAMETERS = ["key"];
+const PARAMETERS = ["key", "db"];
 
 /** Creates the handlers for `PUT` and `DELETE`. */
 export function createKeyWrites(parts: HttpParts) {
@@ -29,7 +30,7 @@ export function createKeyWrites(parts: HttpParts) {
       url.includes("?") && isRaw(url)
         ? await rawPutOf(request, parts)
         : putOf(keyOf(url), await readBody(request, parts));
-    const answer = await executeOne(request, parts, operation);
+    const answer = await executeOne(request, parts, operation, databaseIn(url));
     const version = versionText(answer.version);
     return writtenText(`{"key":${quote(operation.key)},"version":${version},${confirmed(answer)}}`);
   }
@@ -45,7 +46,7 @@ export function createKeyWrites(parts: HttpParts) {
 
   async function remove(request: Request): Promise<Response> {
     const key = keyOf(request.url);
-    const answer = await executeOne(request, parts, { do: "delete", key });
+    const answer = await executeOne(request, parts, { do: "delete", key }, databaseIn(request.url));
     const { existed, tombstone } = answer.results[0] ?? {};
     // With a precondition or an idempotency key, a null version means that nothing was written.
     const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;

@@ -1,4 +1,5 @@
 /** `PUT`, `GET` and `DELETE /kv/{key}`: the native single-key API, and the hot path. */
+
 import { Elysia } from "elysia";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
 import { KvError, refusal } from "../../base/errors.ts";
@@ -9,6 +10,7 @@ import type { Fetch } from "../metrics/requests.ts";
 import { DELETE_DOC, GET_DOC, PUT_DOC } from "../openapi/kv-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
+import { databaseIn } from "../request/database.ts";
 import { acceptsVersion, namesTag } from "../request/entity-tags.ts";
 import { strictQuery } from "../request/query.ts";
 import {
@@ -26,7 +28,7 @@ import { failWithoutKey, keyOfPath } from "./keys.ts";
 import { isRaw, rawAnswer } from "./raw.ts";
 
 const PREFIX = "/kv/";
-const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait"];
+const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait", "db"];
 
 /** The search for a URL's path starts here, after the slashes of the scheme. */
 const ORIGIN_MIN = "https://".length;
@@ -42,6 +44,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
   const readAtLeader = createLeaderRead(parts);
   const { partitioned, readLevel } = service;
   const levelByDefault = readLevel ?? (partitioned === undefined ? "local" : "linearizable");
+  const keysOf = (request: Request) => keysFor(request, parts, databaseIn(request.url));
 
   function get(request: Request): Response | Promise<Response> {
     const { url } = request;
@@ -52,7 +55,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     if (level === "linearizable") return getLinearizable(request, key);
     // Only a worker may have to forward a local read.
     const timing = partitioned && parts.slow.timingOf(request);
-    const found = keysFor(request, parts).service.readLocal(key, timing);
+    const found = keysOf(request).service.readLocal(key, timing);
     if (found instanceof Promise) {
       return found.then((entry) => answerRead(request, key, entry, nameOf(entry?.node)));
     }
@@ -63,7 +66,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     const timing = parts.slow.timingOf(request);
     let entry: FoundEntry | undefined;
     try {
-      entry = await keysFor(request, parts).service.readLinearizable(key, timing);
+      entry = await keysOf(request).service.readLinearizable(key, timing);
     } catch (error) {
       if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
       timing.start("leader", performance.now());
@@ -78,7 +81,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     key: string,
     query: ReadonlyMap<string, string>,
   ): Promise<Response> {
-    const entry = await blockingRead(request, keysFor(request, parts), { key, query });
+    const entry = await blockingRead(request, keysOf(request), { key, query });
     return answerRead(
       request,
       key,

@@ -7,7 +7,7 @@ import type { ReadEntry } from "../../entries/reading.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { LIST_DOC } from "../openapi/prefix-docs.ts";
-import { type HttpParts, keysFor } from "../parts.ts";
+import { type HttpParts, rangesFor } from "../parts.ts";
 import { flagOf, strictQuery } from "../request/query.ts";
 import { jsonText, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
@@ -16,11 +16,13 @@ import { readDelimiters, readLimit } from "./range-query.ts";
 /** A page ends early after this much text. A thousand values can take a gigabyte. */
 const PAGE_TEXT_BUDGET = 8 * 1024 * 1024;
 
+const PARAMETERS = ["prefix", "after", "limit", "delimiter", "values", "db"];
+
 export function list(parts: HttpParts) {
   return new Elysia({ name: "list" }).get(
     "/kv",
     async ({ request }) => {
-      const { service } = keysFor(request, parts);
+      const { service } = rangesFor(request, parts);
       const options = readOptions(request.url);
       return answerPage(await listPastEmptyPages(service, options), options);
     },
@@ -44,7 +46,7 @@ export async function listPastEmptyPages(
 }
 
 function readOptions(url: string): ListOptions {
-  const query = strictQuery(url, ["prefix", "after", "limit", "delimiter", "values"], "delimiter");
+  const query = strictQuery(url, PARAMETERS, "delimiter");
   return {
     prefix: query.get("prefix") ?? "",
     after: query.get("after") ?? null,

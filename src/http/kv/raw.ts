@@ -23,7 +23,7 @@ export function isRaw(url: string): boolean {
 
 /** Returns the operation that stores the body as the value, byte for byte. */
 export async function rawPutOf(request: Request, parts: HttpParts): Promise<Operation> {
-  const query = strictQuery(request.url, ["key", "raw", "ttl"]);
+  const query = strictQuery(request.url, ["key", "raw", "ttl", "db"]);
   const key = keyOfPath(request.url, "/kv/");
   const ttl = query.get("ttl");
   const value = (await readRawBody(request, parts)).toString("latin1");

@@ -11,6 +11,7 @@ import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "../openapi/transaction-docs.ts
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
+import { databaseIn } from "../request/database.ts";
 import { conditionsOf, onceOf, requestIdOf } from "../request/preconditions.ts";
 import { strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
@@ -33,10 +34,12 @@ export function executeOne(
   request: Request,
   parts: HttpParts,
   operation: Operation,
+  database = 0,
 ): Promise<TransactionAnswer> {
   const conditions = conditionsOf(request, operation.key);
   const transaction = onceOf(request, { conditions, operations: [operation] });
-  return keysFor(request, parts).writes.execute(transaction, parts.slow.timingOf(request));
+  const { writes } = keysFor(request, parts, database);
+  return writes.execute(transaction, parts.slow.timingOf(request));
 }
 
 /** Writes one value, honoring any preconditions and idempotency key in the request's headers. */
@@ -57,10 +60,10 @@ export function transactions(parts: HttpParts) {
 
   async function patch(request: Request): Promise<Response> {
     const { url } = request;
-    if (url.includes("?")) strictQuery(url, ["key"]);
+    if (url.includes("?")) strictQuery(url, ["key", "db"]);
     const key = keyOfPath(url, "/kv/");
     const fields = parseFields(await readBody(request, parts));
-    const answer = await executeOne(request, parts, patchOf(key, fields));
+    const answer = await executeOne(request, parts, patchOf(key, fields), databaseIn(url));
     const [result] = answer.results;
     if (result === undefined) throw new Error("one operation has one result");
     return writtenText(
@@ -70,10 +73,10 @@ export function transactions(parts: HttpParts) {
   }
 
   async function batch(request: Request): Promise<Response> {
-    strictQuery(request.url, []);
+    strictQuery(request.url, ["db"]);
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
-    const { writes } = keysFor(request, parts);
+    const { writes } = keysFor(request, parts, databaseIn(request.url));
     const answer = await writes.execute(onceOf(request, asked), parts.slow.timingOf(request));
     const { version, results } = answer;
     const head = `{"version":${versionText(version)},"results":[`;
@@ -84,7 +87,7 @@ export function transactions(parts: HttpParts) {
   }
 
   async function settle(request: Request): Promise<Response> {
-    strictQuery(request.url, []);
+    strictQuery(request.url, ["db"]);
     const fields = parseFields(await readBody(request, parts));
     onlyFields(fields, ["idempotencyKey", "key", "age"]);
     const age = fields.get("age");
@@ -93,7 +96,7 @@ export function transactions(parts: HttpParts) {
       key: checkKey(textOf(fields, "key")),
       ...(age === undefined ? {} : { ageMs: ttlOf(textOf(fields, "age"), "age") }),
     };
-    const { service } = keysFor(request, parts);
+    const { service } = keysFor(request, parts, databaseIn(request.url));
     const settled = await service.settle(inDoubt, parts.slow.timingOf(request));
     const version =
       settled.outcome === "applied" ? `,"version":${versionText(settled.version)}` : "";

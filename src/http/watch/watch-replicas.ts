@@ -2,9 +2,11 @@
  * `POST /watch`: streams the committed changes in this worker's replicas to another worker that is
  * serving a watch. One stream carries all requested partitions, with one event per line.
  */
+
 import { Elysia } from "elysia";
 import type { PartitionedService } from "../../api/service.ts";
 import { ALL, NOW, type ReplicaEvent, type ReplicasWatchOptions } from "../../api/watch.ts";
+import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { ANY_OBJECT, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
@@ -29,8 +31,12 @@ export function watchReplicas(
     "/watch",
     async ({ request }) => {
       const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
-      const requireLeader = new URL(request.url).searchParams.get("stale") !== "true";
-      const watching = watch({ ...readOptions(body), requireLeader });
+      const flags = new URL(request.url).searchParams;
+      const watching = watch({
+        ...readOptions(body),
+        ...(flags.get("all") === "true" && { prefix: EVERY_DATABASE }),
+        requireLeader: flags.get("stale") !== "true",
+      });
       connections?.disableTimeout(request);
       const { signal } = request;
       const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
@@ -88,6 +94,12 @@ const DOC = describeRoute({
       name: "stale",
       in: "query",
       description: "If `true`, also serve replicas that are cut off from their partition.",
+      example: "true",
+    },
+    {
+      name: "all",
+      in: "query",
+      description: "If `true`, watch the keys of all databases, whatever the prefix.",
       example: "true",
     },
   ],

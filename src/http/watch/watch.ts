@@ -4,7 +4,7 @@ import type { WatchEvent } from "../../api/watch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { describeRoute } from "../openapi/openapi.ts";
-import { type HttpParts, keysFor } from "../parts.ts";
+import { type HttpParts, rangesFor } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { NO_STORE, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
@@ -27,10 +27,10 @@ export function watch(parts: HttpParts) {
   return new Elysia({ name: "watch" }).get(
     "/watch",
     ({ request }) => {
-      const query = strictQuery(request.url, ["prefix", "after"]);
+      const query = strictQuery(request.url, ["prefix", "after", "db"]);
       // An EventSource reconnects with its original URL, and sends its position in this header.
       const after = request.headers.get("last-event-id") ?? query.get("after");
-      const { service, connections } = keysFor(request, parts);
+      const { service, connections } = rangesFor(request, parts);
       const prefix = query.get("prefix") ?? "";
       const watching = service.watch({ prefix, after, requireLeader: true });
       if (request.method === "HEAD") {

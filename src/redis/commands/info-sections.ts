@@ -2,9 +2,11 @@
  * The sections of INFO. Each field has the meaning that it has in Redis; one that kvnode does not
  * measure is left out. Nothing here depends on the number of keys.
  */
+
 import type { MemoryStatus } from "../../api/memory.ts";
 import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
 import { hostnameOf } from "../../base/loopback.ts";
+import { ALL_DATABASES } from "../../entries/databases.ts";
 import type { Client, Server } from "../client.ts";
 
 /** The Redis version whose replies kvnode reproduces. */
@@ -72,7 +74,7 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
     CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
     Errorstats: refusedWrites === 0 ? {} : { errorstat_OOM: `count=${refusedWrites}` },
     Cluster: ofHandshakes.Cluster,
-    Keyspace: keyspace(status, server),
+    Keyspace: keyspace(server),
   };
 }
 
@@ -123,11 +125,12 @@ function describe({ address, synced, watermark, lagMs }: FollowerStatus): string
   return `${place},state=${state},offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
 }
 
-function keyspace({ keys }: NodeStatus, { service }: Server): Fields {
-  if (keys === 0) return {};
-  const replicas = service.expiryStats?.() ?? [];
-  const expires = replicas.reduce((sum, replica) => sum + replica.keys, 0);
-  const totalTtlMs = replicas.reduce((sum, replica) => sum + replica.totalTtlMs, 0);
-  const meanTtlMs = expires === 0 ? 0 : Math.round(totalTtlMs / expires);
-  return { db0: `keys=${keys},expires=${expires},avg_ttl=${meanTtlMs}` };
+function keyspace({ service }: Server): Fields {
+  const fields: Record<string, string> = {};
+  for (const database of ALL_DATABASES) {
+    const { keys, expiring, totalTtlMs } = service.databaseStats(database);
+    const meanTtlMs = expiring === 0 ? 0 : Math.round(totalTtlMs / expiring);
+    if (keys > 0) fields[`db${database}`] = `keys=${keys},expires=${expiring},avg_ttl=${meanTtlMs}`;
+  }
+  return fields;
 }

@@ -1,7 +1,9 @@
 /**
  * Commands that describe the node. Every node reports itself as master, since all accept writes.
  */
+
 import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
+import { DATABASES } from "../../entries/databases.ts";
 import type { Client, Commands } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
@@ -33,7 +35,8 @@ function config(args: Args, { server, protocol }: Client): Reply {
   const policy = policyOf(memory);
   const settings = {
     ...{ save: "", appendonly: server.durable ? "yes" : "no", appendfsync: "always" },
-    ...{ databases: 1, timeout: 0, maxmemory: memory?.limitBytes ?? 0, "maxmemory-policy": policy },
+    ...{ databases: DATABASES, timeout: 0 },
+    ...{ maxmemory: memory?.limitBytes ?? 0, "maxmemory-policy": policy },
     ...{ maxclients: server.maxConnections, "proto-max-bulk-len": server.maxValueBytes },
     ...{ port: server.port, "cluster-enabled": "no", "notify-keyspace-events": "" },
     "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),

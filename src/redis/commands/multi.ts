@@ -24,6 +24,7 @@ export const TRANSACTIONS: Commands = {
 
 /** Queues a command for EXEC. Throws if the queue grows too large. */
 export function enqueue(client: Client, command: Command, args: Args): Reply {
+  if (command.notInMulti) throw new ReplyError("ERR Command not allowed inside a transaction");
   if (client.queue?.aborted === false) {
     hold(client, args);
     client.queue.commands.push({ command, args });
@@ -82,10 +83,13 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   }
   const firstList = queue.commands.findIndex(({ command }) => command.lists);
   const changes = queue.commands.map((): Change[] => []);
+  const { database } = client;
   const plans = queue.commands.map((queued, index) => {
     const plan = planOf(queued, client);
     return firstList >= 0 && index > firstList ? noting(plan, changes[index] as Change[]) : plan;
   });
+  // A SELECT takes effect when it runs below, and so only if the transaction is applied.
+  client.database = database;
   const results = await transact(plans, conditions, client);
   if (results === undefined) return nil(client.protocol, "*");
   const replies = repliesTo(plans, results, client);
@@ -121,6 +125,7 @@ function afterwards(error: unknown): Reply {
 /** A command with invalid arguments gets an error reply, and the other commands still run. */
 function planOf({ command, args }: Queue["commands"][number], client: Client): Plan {
   try {
+    if (command.selects) command.run?.(args, client);
     return command.plan?.(args, client) ?? { operations: [], reply: () => "" };
   } catch (error) {
     return { operations: [], reply: () => errorReply(error) };

@@ -69,9 +69,9 @@ async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
     return integer(total);
   }
   await client.keyspace.untilCountable();
-  const added = rewind ? rewind.made.size - rewind.removed.size : 0;
+  const added = rewind?.addedTo(client.database) ?? 0;
   // Other clients may have deleted the added keys since.
-  return integer(Math.max(0, service.status().keys - added));
+  return integer(Math.max(0, service.databaseStats(client.database).keys - added));
 }
 
 /** An array reply that is encoded as it grows, because encoding a million keys takes too long. */
@@ -102,10 +102,11 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   const prefix = prefixOfGlob(pattern);
   const glob = compileGlob(pattern);
   const matches = (key: string) => pattern === "*" || glob(Buffer.from(key).toString("latin1"));
-  const undo = rewind?.pagesAfter(range.after);
+  const undo = rewind?.pagesAfter(client.database, range.after);
   let { after } = range;
   for (let left = range.limit; ; ) {
-    const page = await client.keyspace.list({ prefix, after, limit: Math.min(left, PAGE_MAX) });
+    const limit = Math.min(left, PAGE_MAX);
+    const page = await client.keyspace.list(client.database, { prefix, after, limit });
     const listed = page.items.map(({ key }) => key);
     after = page.next;
     left -= listed.length;

@@ -1,5 +1,6 @@
 /** Connection commands, including those that client libraries send when they connect. */
 
+import { DATABASES } from "../../entries/databases.ts";
 import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
@@ -33,7 +34,7 @@ export const SESSION: Commands = {
   reset: { arity: 1, needs: "nothing", immediate: true, run: reset },
   ping: { arity: -1, needs, run: ping },
   echo: { arity: 2, needs, run: ([, arg = ""]) => echoed(arg) },
-  select: { arity: 2, needs, run: select },
+  select: { arity: 2, needs, selects: true, run: select },
   readonly: { arity: 1, needs, run: (_, client) => allowStaleReads(client, true) },
   readwrite: { arity: 1, needs, run: (_, client) => allowStaleReads(client, false) },
   "client|id": { arity: 2, needs, run: (_, { id }) => integer(id) },
@@ -108,6 +109,7 @@ function reset(_: Args, client: Client): Reply {
   client.discard();
   client.useToken(undefined);
   client.protocol = 2;
+  client.database = 0;
   client.reads.mayBeStale = false;
   client.labels.name = "";
   return "+RESET\r\n";
@@ -123,9 +125,11 @@ function ping(args: Args): Reply {
   return args[1] === undefined ? "+PONG\r\n" : echoed(args[1]);
 }
 
-function select([, index]: Args): Reply {
-  if (toInteger(index) === 0) return OK;
-  throw new ReplyError("ERR DB index is out of range");
+function select([, index]: Args, client: Client): Reply {
+  const database = toInteger(index);
+  if (database < 0 || database >= DATABASES) throw new ReplyError("ERR DB index is out of range");
+  client.database = database;
+  return OK;
 }
 
 function setInfo([, , attribute = "", text]: Args, client: Client): Reply {
@@ -157,7 +161,7 @@ function lineOf(client: Client): string {
   const fields = {
     ...{ id, addr: address },
     ...{ age: secondsSince(client.connectedAtMs), idle: secondsSince(client.activeAtMs) },
-    ...{ flags: flags || "N", db: 0, multi: queue?.commands.length ?? -1 },
+    ...{ flags: flags || "N", db: client.database, multi: queue?.commands.length ?? -1 },
     ...UNCOUNTED,
     cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
     ...{ user: token?.name ?? "default", resp: protocol, ...labels },

@@ -6,6 +6,7 @@ import type { Args } from "../parser.ts";
 import { array, bulk, integer, nil, type Reply, ReplyError, set } from "../reply.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
+import { FLUSHES } from "./flush.ts";
 import { INFO } from "./info.ts";
 import { TRANSACTIONS } from "./multi.ts";
 import { SCANS } from "./scan.ts";
@@ -21,7 +22,7 @@ const HELP: Command = { arity: 2, needs: "read", run: help };
 
 export const COMMANDS: Commands = {
   ...{ ...STRINGS, ...COUNTERS, ...EXPIRY, ...SCANS, ...TRANSACTIONS, ...WAITS },
-  ...{ ...SESSION, ...INFO, ...SLOWLOG },
+  ...{ ...SESSION, ...INFO, ...SLOWLOG, ...FLUSHES },
   command: { arity: -1, needs: "read", run: describe },
   "command|info": { arity: -2, needs: "read", run: describe },
   "command|count": { arity: 2, needs: "read", run: () => integer(NAMES.length) },

@@ -129,6 +129,10 @@ export class Clients implements Proposer {
     }
   }
 
+  get upgraded(): boolean {
+    return this.#parts.links.builds.upgraded;
+  }
+
   get nextCommit(): CommitTimes {
     return this.#parts.disk.nextCommit;
   }

@@ -18,7 +18,7 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { NOW, type WatchOptions } from "../../api/watch.ts";
 import type { SharedSlice } from "../../base/time-slice.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { isInternal } from "../../entries/internal-keys.ts";
+import { covers } from "../../entries/internal-keys.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { Recent } from "../../entries/recent.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -180,7 +180,7 @@ export class Feed implements WatchedFeed {
     const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
     const removed = position === 0 ? [] : replica.removed(position, end);
     const entries = [...page, ...replaced, ...removed]
-      .filter((entry) => isWanted(entry, prefix))
+      .filter(({ key }) => covers(prefix, key))
       .sort((one, other) => one.sequence - other.sequence);
     return { entries, position: end, live };
   }
@@ -260,8 +260,4 @@ export class Feed implements WatchedFeed {
 function newestIn(replica: Replica, committed: number): number {
   const above = replica.above(committed, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
   return above.at(-1)?.sequence ?? committed;
-}
-
-function isWanted({ key }: Entry, prefix: string): boolean {
-  return key.startsWith(prefix) && !isInternal(key);
 }

@@ -4,8 +4,11 @@
  */
 import type { WatchEvent } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { isInternal } from "../../entries/internal-keys.ts";
+import { covers, EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";
+
+/** Stands for the length of EVERY_DATABASE, which no key starts with. */
+const ANY_LENGTH = -1;
 
 export class Watches {
   readonly #byPrefix = new Map<string, Set<GroupWatch>>();
@@ -42,17 +45,15 @@ export class Watches {
     let wanted: Map<string, Entry[]> | undefined;
     for (const entry of write) {
       const { key } = entry;
-      if (!isInternal(key)) {
-        for (const length of this.#lengths.keys()) {
-          const prefix = key.slice(0, length);
-          if (prefix.length === length && this.#byPrefix.has(prefix)) {
-            wanted ??= new Map();
-            const entries = wanted.get(prefix);
-            if (entries === undefined) {
-              wanted.set(prefix, [entry]);
-            } else {
-              entries.push(entry);
-            }
+      for (const length of this.#lengths.keys()) {
+        const prefix = length === ANY_LENGTH ? EVERY_DATABASE : key.slice(0, length);
+        if (length <= key.length && this.#byPrefix.has(prefix) && covers(prefix, key)) {
+          wanted ??= new Map();
+          const entries = wanted.get(prefix);
+          if (entries === undefined) {
+            wanted.set(prefix, [entry]);
+          } else {
+            entries.push(entry);
           }
         }
       }
@@ -88,7 +89,8 @@ export class Watches {
     }
   }
 
-  #count({ length }: string, change: 1 | -1): void {
+  #count(prefix: string, change: 1 | -1): void {
+    const length = prefix === EVERY_DATABASE ? ANY_LENGTH : prefix.length;
     const prefixes = (this.#lengths.get(length) ?? 0) + change;
     if (prefixes === 0) {
       this.#lengths.delete(length);

@@ -1,9 +1,11 @@
 /** Assembles the service of a group member. */
+
 import type { LeaderForward } from "../../api/forward-port.ts";
 import type { UsageStep } from "../../api/prefixes.ts";
 import type { KvService, ListPage } from "../../api/service.ts";
 import type { WatchOptions } from "../../api/watch.ts";
 import type { Clock } from "../../base/clock.ts";
+import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { isLeaving } from "../../entries/membership.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import type { Node } from "../../replication/node.ts";
@@ -110,7 +112,7 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.
       await topology.leader().engine.read("");
-      return watch({ prefix: "", after: undefined });
+      return watch({ prefix: EVERY_DATABASE, after: undefined });
     },
   };
 }

@@ -111,6 +111,8 @@ export class ManualLeader implements Proposer {
 
   checkUpgraded(): void {}
 
+  upgraded = true;
+
   readonly nextCommit = { startedMs: Number.NaN, endedMs: Number.NaN };
 
   monotonicMs(): number {

@@ -22,7 +22,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   horizon: (it) => it.horizon,
   raiseHorizon: (it) => it.raiseHorizon(3),
   manualEntries: (it) => it.manualEntries(),
-  expiryStats: (it) => it.expiryStats(() => 0),
+  databaseStats: (it) => it.databaseStats(0, () => 0),
   hasExpiringKeys: (it) => it.hasExpiringKeys,
   internalKeys: (it) => it.internalKeys,
   mayLack: (it) => it.mayLack(3),

@@ -1,7 +1,7 @@
 /** What fresh reads, watches, backups and statistics see when the group clock jumps ahead. */
 import { expect, test } from "bun:test";
 import type { Freshness } from "../../../../src/api/freshness.ts";
-import type { ReadPurpose } from "../../../../src/entries/reading.ts";
+import type { ReadScope } from "../../../../src/entries/reading.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
 import { MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
 
@@ -58,9 +58,9 @@ test("a backup without a leader keeps the keys that a listing omits", async () =
   await group.switchOff(DOWN_MS);
   follower.wallAheadMs = YEAR_MS;
   follower.start();
-  const keysFor = (purpose: ReadPurpose) =>
-    [...follower.service.entries(purpose)].flatMap((entry) => entry?.key ?? []).sort();
-  expect(keysFor("listing")).toEqual([]);
+  const keysFor = (scope: ReadScope) =>
+    [...follower.service.entries(scope)].flatMap((entry) => entry?.key ?? []).sort();
+  expect(keysFor(0)).toEqual([]);
   expect(keysFor("backup")).toEqual(["long", "short"]);
 });
 
@@ -70,7 +70,7 @@ test("the statistics on TTLs follow the jump at every node", async () => {
   await group.switchOn();
   await group.clock.advance(1_000);
   for (const { node } of group.members) {
-    const { keys, totalTtlMs } = node.group.expiryStats;
+    const { expiring: keys, totalTtlMs } = node.group.databaseStats(0);
     expect([keys, Math.round(totalTtlMs / MINUTE_MS)]).toEqual([1, 90]);
   }
 });
