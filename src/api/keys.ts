@@ -8,6 +8,9 @@ import { isReserved } from "../entries/internal-keys.ts";
 /** The maximum key length, in bytes of UTF-8. */
 export const MAX_KEY_BYTES = 1024;
 
+/** Appended to a prefix, this sorts after every key that starts with it. */
+export const PAST_ALL_KEYS = "\u{10ffff}".repeat(MAX_KEY_BYTES / 4);
+
 /** Returns the key if it is 1–1,024 bytes of valid UTF-8. Otherwise throws `invalid_request`. */
 export function checkKey(key: string): string {
   if (key === "") {

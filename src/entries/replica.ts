@@ -529,7 +529,8 @@ export class Replica {
 
 /** What the indexes take for each entry on average, and in addition for one with a TTL. */
 const INDEX_BYTES = 36;
-const EXPIRY_INDEX_BYTES = 20;
+/** What the index of expiry times needs for a key with a TTL. */
+export const EXPIRY_INDEX_BYTES = 20;
 /** What an entry adds to `bytes` besides its key and body: header, padding and indexes. */
 export const ENTRY_BYTES = 28 + INDEX_BYTES;
 /** The size counted for an entry on top of its strings, which limits pages of tiny entries. */

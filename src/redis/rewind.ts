@@ -49,9 +49,15 @@ export class Rewind {
     for (const { key, made } of changes) this.#note(key, !made);
   }
 
+  /** The keys of a database that the later commands create and delete, by their client names. */
+  changesIn(database: number): { made: Set<string>; gone: Set<string> } {
+    return { made: keysIn(database, this.#made), gone: keysIn(database, this.#removed) };
+  }
+
   /** How many keys the later commands add to a database. */
   addedTo(database: number): number {
-    return keysIn(database, this.#made).size - keysIn(database, this.#removed).size;
+    const { made, gone } = this.changesIn(database);
+    return made.size - gone.size;
   }
 
   /**
@@ -62,7 +68,7 @@ export class Rewind {
     database: number,
     after: string | null,
   ): (keys: readonly string[], end: string | null) => string[] {
-    const [made, gone] = [keysIn(database, this.#made), keysIn(database, this.#removed)];
+    const { made, gone } = this.changesIn(database);
     const isAhead = (key: string) => after === null || compareKeys(key, after) > 0;
     // In descending order, so that the next one is last.
     const removed = [...gone].filter(isAhead).sort((one, other) => compareKeys(other, one));

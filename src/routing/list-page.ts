@@ -1,5 +1,5 @@
 /** Builds one page of a listing in limited time, whatever lies between its keys. */
-import { MAX_KEY_BYTES } from "../api/keys.ts";
+import { PAST_ALL_KEYS } from "../api/keys.ts";
 import { commonPrefixOf, type ListedEntry, prefixEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import { type SliceClock, TimeSlice } from "../base/time-slice.ts";
@@ -14,9 +14,6 @@ const PAGE_UNITS_MAX = 8 * 1024 * 1024;
  * this long. The count keeps ordinary pages full on a busy machine.
  */
 const PASSED = { keys: 256, ms: 20 };
-
-/** Appended to a prefix, this sorts after every key that starts with it. */
-const PAST_ALL_KEYS = "\u{10ffff}".repeat(MAX_KEY_BYTES / 4);
 
 /** Yields a replica's keys in order. Entries without a value are deleted or expired. */
 export type Walk = (range: KeyRange) => Iterable<ReadEntry>;

@@ -42,6 +42,7 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
   const forbidden = LINES.filter((line) => {
     if (/^slowlog (get|len|reset)/.test(line)) return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
+    if (/^(getrange|substr|touch|memory usage) /.test(line)) return true;
     return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
   });
   expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
@@ -57,6 +58,8 @@ test("a token with a prefix sees and changes only its own keys", async () => {
   const own = `*1\r\n${bulk("app/a")}`;
   expect(await wire.oneByOne(["KEYS *", "DBSIZE"])).toEqual([own, ":1\r\n"]);
   expect(await wire.ask("SCAN 0")).toEndWith(own);
+  const picks = await wire.pipelined(times(20, () => "RANDOMKEY"));
+  expect(new Set(picks)).toEqual(new Set([bulk("app/a")]));
   expect(await wire.ask("INFO")).not.toContain("keys=");
 });
 

@@ -3,6 +3,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
 import { dial, lacks, portOf, redisNodes, runAt } from "./nodes.ts";
 import { bulk, encode, times } from "./wire.ts";
 
@@ -56,6 +57,40 @@ test.skipIf(lacks("redis-cli"))("redis-cli works, including --pipe, --scan and h
   expect(await cli("--pipe", sets)).toContain("errors: 0, replies: 2000");
   expect(await cli("--scan --pattern cli*")).toBe(`${keys.join("\n")}\n`);
   expect(await cli("-3", "INCR cli0\nhelp getdel\n")).toMatch(/^2\n.*GETDEL.*summary/s);
+});
+
+test.skipIf(lacks("redis-cli"))("redis-cli shows hints and completes at a terminal", async () => {
+  let screen = "";
+  const cli = Bun.spawn(["redis-cli", "-h", host, "-p", String(portOf(follower))], {
+    env: { PATH: process.env.PATH ?? "", TERM: "xterm", REDISCLI_HISTFILE: "/dev/null" },
+    terminal: {
+      cols: 200,
+      data(_, bytes) {
+        screen += Buffer.from(bytes).toString();
+      },
+    },
+  });
+  try {
+    for (const [typed, shown] of [
+      ["", "> "],
+      ["set ", "key value [NX|XX] [GET] [EX seconds|PX milliseconds|"],
+      ["\x15randomk\t", "RANDOMKEY"],
+      ["\x15help memory usage\r", "the bytes that kvnode counts"],
+    ] as const) {
+      cli.terminal?.write(typed);
+      await waitUntil(() => screen.includes(shown), { what: `"${shown}" on the screen` });
+    }
+  } finally {
+    cli.kill("SIGKILL");
+    cli.terminal?.close();
+  }
+});
+
+test("MEMORY USAGE follows the formula in docs/memory.md", async () => {
+  using wire = dial(follower);
+  const usage = "MEMORY USAGE \xc3\xa9";
+  const replies = await wire.oneByOne(["SET \xc3\xa9 abc", usage, "EXPIRE \xc3\xa9 5000", usage]);
+  expect([replies[1], replies[3]]).toEqual([`:${2 + 3 + 66}\r\n`, `:${2 + 3 + 66 + 28}\r\n`]);
 });
 
 test.skipIf(lacks("redis-benchmark"))("redis-benchmark works", async () => {

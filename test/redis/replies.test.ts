@@ -107,6 +107,17 @@ describe("across several partitions", () => {
     expect(await wire.ask(["EXISTS", ...keys])).toBe(":0\r\n");
   });
 
+  test("RANDOMKEY picks among the keys of all partitions", async () => {
+    using wire = dial(places.worker);
+    await wire.ask("SELECT 3");
+    const many = times(80, (index) => `any${index}`);
+    await wire.pipelined(many.map((key) => `SET ${key} 1`));
+    const picks = new Set(await wire.pipelined(times(20, () => "RANDOMKEY")));
+    await wire.ask(["DEL", ...many]);
+    expect(many.map(bulk)).toEqual(expect.arrayContaining([...picks]));
+    expect(picks.size).toBeGreaterThan(5);
+  });
+
   test("pipelines, MGET, EXISTS, DEL and WAIT work key by key", async () => {
     using wire = dial(places.worker);
     expect(await wire.pipelined(sets)).toEqual(keys.map(() => OK));

@@ -16,7 +16,7 @@ import type { Client, Command, Commands, Plan } from "../client.ts";
 import { wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
-import { array, integer, nil, OK, type Reply } from "../reply.ts";
+import { array, echoed, integer, nil, OK, type Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { storedBulk } from "../stored-reply.ts";
 import { readOptions } from "./set-options.ts";
@@ -34,6 +34,10 @@ import {
 
 const done = () => OK;
 const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) => existed).length));
+const exists = forEachKey("get", (all, session) =>
+  integer(all.filter((one) => counted(one, session).value !== undefined).length),
+);
+const getRange: Command = { arity: 4, needs: "read", keys: [1, 1, 1], local: true, plan: range };
 
 export const STRINGS: Commands = {
   get: { ...reading(valueOrNil), fastPath: getStored },
@@ -42,11 +46,12 @@ export const STRINGS: Commands = {
     (all, session) => array(all.map((one) => readValue(one, session))),
     readValue,
   ),
-  exists: forEachKey("get", (all, session) =>
-    integer(all.filter((one) => counted(one, session).value !== undefined).length),
-  ),
+  exists,
+  touch: exists,
   type: reading(({ value }) => (value === undefined ? "+none\r\n" : "+string\r\n")),
   strlen: reading(lengthOf),
+  getrange: getRange,
+  substr: getRange,
   set: writing(-3, set),
   setnx: writing(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
   setex: setFor("setex", "EX"),
@@ -70,6 +75,21 @@ function getStored(args: Args, client: Client): Reply | undefined {
   const reply = stored && storedBulk(stored);
   if (reply !== undefined) client.server.counts.hits += 1;
   return reply;
+}
+
+/** Offsets are inclusive, and negative ones count from the end. */
+function range(args: Args, session: Session): Plan {
+  const [start, end] = [toInteger(args[2]), toInteger(args[3])];
+  return {
+    operations: [{ do: "get", key: toKey(args[1], session) }],
+    reply([found]) {
+      const bytes = bytesOf(counted(found, session));
+      // Otherwise two offsets before the start would both select the first byte.
+      if (start < 0 && end < 0 && start > end) return echoed("");
+      const from = (offset: number) => (offset < 0 ? Math.max(0, bytes.length + offset) : offset);
+      return echoed(bytes.slice(from(start), from(end) + 1));
+    },
+  };
 }
 
 function put(key: string, arg: string | undefined, session: Session, ttlMs?: number): Put {

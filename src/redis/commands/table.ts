@@ -1,14 +1,17 @@
 /** The table of all commands, used by the dispatcher, COMMAND and docs/redis.md. */
 
-import type { Client, Command, Commands, NamedCommand } from "../client.ts";
+import type { Command, Commands, NamedCommand } from "../client.ts";
 import { wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
-import { array, bulk, integer, nil, type Reply, ReplyError, set } from "../reply.ts";
+import { array, type Reply, ReplyError } from "../reply.ts";
+import { commandsAbout } from "./command.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
 import { FLUSHES } from "./flush.ts";
 import { INFO } from "./info.ts";
+import { MEMORY } from "./memory.ts";
 import { TRANSACTIONS } from "./multi.ts";
+import { RANDOM_KEY } from "./random-key.ts";
 import { SCANS } from "./scan.ts";
 import { SESSION } from "./session.ts";
 import { SLOWLOG } from "./slowlog.ts";
@@ -22,12 +25,9 @@ const HELP: Command = { arity: 2, needs: "read", run: help };
 
 export const COMMANDS: Commands = {
   ...{ ...STRINGS, ...COUNTERS, ...EXPIRY, ...SCANS, ...TRANSACTIONS, ...WAITS },
+  ...{ ...RANDOM_KEY, ...MEMORY, "memory|help": HELP },
   ...{ ...SESSION, ...INFO, ...SLOWLOG, ...FLUSHES },
-  command: { arity: -1, needs: "read", run: describe },
-  "command|info": { arity: -2, needs: "read", run: describe },
-  "command|count": { arity: 2, needs: "read", run: () => integer(NAMES.length) },
-  "command|list": { arity: 2, needs: "read", run: () => array(NAMES.map(bulk)) },
-  // DOCS is omitted: redis-cli uses its built-in help after an error, but not after an empty reply.
+  ...commandsAbout(() => COMMANDS),
   ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP, "slowlog|help": HELP },
 };
 
@@ -102,23 +102,4 @@ function help([name = ""]: Args): Reply {
 
 function asTyped(name: string): string {
   return name.toUpperCase().replace("|", " ");
-}
-
-function describe(args: Args, { protocol }: Client): Reply {
-  const names = args.length > 2 ? args.slice(2).map((arg) => arg.toLowerCase()) : NAMES;
-  const described = names.map((name) => {
-    if (!NAMES.includes(name)) return nil(protocol);
-    const { arity = -2, needs, plan, keys = [0, 0, 0] } = BY_NAME.get(name) ?? {};
-    const flags = plan === undefined ? [] : [needs === "write" ? "+write\r\n" : "+readonly\r\n"];
-    // ACL categories, tips, key specifications and subcommands.
-    const unreported = Array<Reply>(4).fill(set(protocol, []));
-    return array([
-      bulk(name),
-      integer(arity),
-      set(protocol, flags),
-      ...keys.map(integer),
-      ...unreported,
-    ]);
-  });
-  return array(described);
 }

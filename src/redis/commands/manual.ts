@@ -1,0 +1,128 @@
+/**
+ * What COMMAND DOCS says about each command, by group. A line has the Redis version that introduced
+ * the command, its syntax (see syntax.ts) and a summary. An indented line continues the one before.
+ */
+export const MANUAL: Readonly<Record<string, string>> = {
+  string: `
+1.0.0 GET key: Returns a key's value.
+1.0.0 MGET key [key ...]: Returns the value of each key, or nil for one that is absent.
+2.2.0 STRLEN key: Returns how many bytes a value has.
+2.4.0 GETRANGE key start end: Returns the bytes between two offsets, inclusive.
+1.0.0 SUBSTR key start end: An older name for GETRANGE.
+1.0.0 SET key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT
+  unix-time-milliseconds | KEEPTTL]: Stores a value, optionally with a condition or a TTL.
+1.0.0 SETNX key value: Stores a value unless the key exists.
+2.0.0 SETEX key seconds value: Stores a value with a TTL in seconds.
+2.6.0 PSETEX key milliseconds value: Stores a value with a TTL in milliseconds.
+2.2.0 SETRANGE key offset value: Replaces bytes of a value, from an offset on.
+1.0.1 MSET key value [key value ...]: Stores several values atomically.
+1.0.1 MSETNX key value [key value ...]: Stores several values unless any of the keys exists.
+1.0.0 GETSET key value: Stores a value and returns the one it replaces.
+6.2.0 GETDEL key: Removes a key and returns the value it had.
+6.2.0 GETEX key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT
+  unix-time-milliseconds | PERSIST]: Returns a value and changes its TTL.
+2.0.0 APPEND key value: Adds bytes to the end of a value.
+1.0.0 INCR key: Adds 1 to a counter.
+1.0.0 DECR key: Subtracts 1 from a counter.
+1.0.0 INCRBY key increment: Adds an integer to a counter.
+1.0.0 DECRBY key decrement: Subtracts an integer from a counter.
+2.6.0 INCRBYFLOAT key amount: Adds a decimal number to a value.`,
+
+  generic: `
+1.0.0 EXISTS key [key ...]: Counts how many of the keys are present.
+3.2.1 TOUCH key [key ...]: Counts keys like EXISTS; kvnode keeps no access times.
+1.0.0 TYPE key: Names the kind of value that a key holds.
+1.0.0 DEL key [key ...]: Removes keys and counts those that existed.
+4.0.0 UNLINK key [key ...]: The same as DEL.
+1.0.0 RENAME key newkey: Gives a key another name, replacing any key of that name.
+1.0.0 RENAMENX key newkey: Gives a key another name unless that name is taken.
+6.2.0 COPY source destination [DB destination-db] [REPLACE]: Duplicates a value and its TTL.
+1.0.0 MOVE key db: Transfers a key to a different database.
+1.0.0 TTL key: Returns the seconds until a key expires.
+2.6.0 PTTL key: Returns the milliseconds until a key expires.
+7.0.0 EXPIRETIME key: Returns when a key expires, in Unix seconds.
+7.0.0 PEXPIRETIME key: Returns when a key expires, in Unix milliseconds.
+1.0.0 EXPIRE key seconds [NX | XX | GT | LT]: Gives a key a TTL in seconds.
+2.6.0 PEXPIRE key milliseconds [NX | XX | GT | LT]: Gives a key a TTL in milliseconds.
+1.2.0 EXPIREAT key unix-time-seconds [NX | XX | GT | LT]: Makes a key expire at a given time.
+2.6.0 PEXPIREAT key unix-time-milliseconds [NX | XX | GT | LT]: A more precise EXPIREAT.
+2.2.0 PERSIST key: Clears a key's TTL.
+2.8.0 SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]: Lists keys in order, page by page.
+1.0.0 KEYS pattern: Lists the keys that match a glob, in one reply.
+1.0.0 RANDOMKEY: Picks one of the database's keys.
+3.0.0 WAIT numreplicas timeout: Blocks until enough followers have this connection's writes.`,
+
+  transactions: `
+1.2.0 MULTI: Starts queuing commands for EXEC.
+1.2.0 EXEC: Applies the queued commands atomically.
+2.0.0 DISCARD: Drops the queued commands.
+2.2.0 WATCH key [key ...]: Makes the next EXEC fail if one of the keys changes.
+2.2.0 UNWATCH: Cancels every WATCH of this connection.`,
+
+  scripting: `
+2.6.0 EVAL script numkeys [key [key ...]] [arg [arg ...]]: Runs Lua code atomically at the leader.
+2.6.0 EVALSHA sha1 numkeys [key [key ...]] [arg [arg ...]]: Runs a loaded script.
+7.0.0 EVAL_RO script numkeys [key [key ...]] [arg [arg ...]]: Like EVAL, but refuses writes.
+7.0.0 EVALSHA_RO sha1 numkeys [key [key ...]] [arg [arg ...]]: Like EVALSHA, but refuses writes.
+2.6.0 SCRIPT: Manages loaded scripts.
+2.6.0 SCRIPT LOAD script: Stores a script for EVALSHA and returns its digest.
+2.6.0 SCRIPT EXISTS sha1 [sha1 ...]: Reports which of the scripts are loaded.
+2.6.0 SCRIPT FLUSH [ASYNC | SYNC]: Forgets all loaded scripts.
+2.6.0 SCRIPT KILL: Has nothing to stop, because a script ends when its budget is spent.
+5.0.0 SCRIPT HELP: Lists the subcommands of SCRIPT.`,
+
+  pubsub: `
+2.0.0 PUBLISH channel message: Sends a message to a channel's subscribers at all nodes.
+2.0.0 SUBSCRIBE channel [channel ...]: Starts receiving the messages of channels.
+2.0.0 PSUBSCRIBE pattern [pattern ...]: Starts receiving from channels that match a glob.
+2.0.0 UNSUBSCRIBE [channel [channel ...]]: Ends these channel subscriptions, or all.
+2.0.0 PUNSUBSCRIBE [pattern [pattern ...]]: Ends these pattern subscriptions, or all.
+2.8.0 PUBSUB: Reports on subscriptions.
+2.8.0 PUBSUB CHANNELS [pattern]: Names the channels that have subscribers.
+2.8.0 PUBSUB NUMSUB [channel [channel ...]]: Counts each channel's subscribers.
+2.8.0 PUBSUB NUMPAT: Counts the distinct patterns that have subscribers.
+6.2.0 PUBSUB HELP: Lists the subcommands of PUBSUB.`,
+
+  connection: `
+6.0.0 HELLO [protover [AUTH username password] [SETNAME clientname]]: Selects RESP2 or RESP3.
+1.0.0 AUTH [username] password: Logs in with a token as the password.
+1.0.0 QUIT: Ends the connection after the pending replies.
+6.2.0 RESET: Returns the connection to its initial state.
+1.0.0 PING [message]: Replies with PONG, or with the message.
+1.0.0 ECHO message: Replies with the message.
+1.0.0 SELECT index: Switches this connection to a database.
+3.0.0 READONLY: Lets this connection read from the local replica, which may be stale.
+3.0.0 READWRITE: Returns this connection to fresh reads.
+2.4.0 CLIENT: Inspects and labels connections.
+5.0.0 CLIENT ID: Returns this connection's number.
+2.6.9 CLIENT SETNAME connection-name: Labels this connection.
+2.6.9 CLIENT GETNAME: Returns the label from CLIENT SETNAME.
+7.2.0 CLIENT SETINFO <LIB-NAME libname | LIB-VER libver>: Records which library is connected.
+6.2.0 CLIENT INFO: Describes this connection in one line.
+2.4.0 CLIENT LIST: Describes each connection that the token may see.
+5.0.0 CLIENT HELP: Lists the subcommands of CLIENT.`,
+
+  server: `
+1.0.0 DBSIZE: Counts the database's keys.
+1.0.0 FLUSHDB [ASYNC | SYNC]: Empties this database, within the token's prefix.
+1.0.0 FLUSHALL [ASYNC | SYNC]: Empties every database, within the token's prefix.
+1.0.0 INFO [section [section ...]]: Reports this node's state and counters.
+2.6.0 TIME: Reads this node's wall clock.
+2.0.0 CONFIG: Reads settings.
+2.0.0 CONFIG GET parameter [parameter ...]: Returns the settings that match a glob.
+5.0.0 CONFIG HELP: Lists the subcommands of CONFIG.
+4.0.0 MEMORY: Reports on memory.
+4.0.0 MEMORY USAGE key [SAMPLES count]: Returns the bytes that kvnode counts for a key.
+4.0.0 MEMORY HELP: Lists the subcommands of MEMORY.
+2.2.12 SLOWLOG: Inspects this node's slow requests.
+2.2.12 SLOWLOG GET [count]: Returns the latest slow requests.
+2.2.12 SLOWLOG LEN: Counts the recorded slow requests.
+2.2.12 SLOWLOG RESET: Forgets the recorded slow requests.
+6.2.0 SLOWLOG HELP: Lists the subcommands of SLOWLOG.
+2.8.13 COMMAND: Returns the arity, flags and key positions of every command.
+2.8.13 COMMAND INFO [command-name [command-name ...]]: Like COMMAND, for the named commands.
+7.0.0 COMMAND DOCS [command-name [command-name ...]]: Returns summaries and syntax.
+2.8.13 COMMAND COUNT: Counts the supported commands.
+7.0.0 COMMAND LIST: Names the supported commands.
+5.0.0 COMMAND HELP: Lists the subcommands of COMMAND.`,
+};
