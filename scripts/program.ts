@@ -1,7 +1,7 @@
 /** Bundler options shared by the executable and the npm package. */
 import type { BunPlugin } from "bun";
 import { bundlePageScripts } from "../src/http/pages/page-script.ts";
-import { wasmFile } from "../src/lua/wasm-file.ts";
+import { luaModule } from "../src/lua/wasm-file.ts";
 
 /** The import of the switch that the simulator uses to enable an injected bug. */
 const SWITCH_IMPORT = /^import \{ INJECTED_BUG \} from "[^"]+\/injected-bug\.ts";$/m;
@@ -32,7 +32,7 @@ export const PROGRAM = {
   define: {
     INJECTED_BUG: "undefined",
     KVNODE_PAGE_SCRIPTS: JSON.stringify(await bundlePageScripts()),
-    KVNODE_LUA_WASM: JSON.stringify(wasmFile().toString("base64")),
+    KVNODE_LUA_WASM: JSON.stringify(Buffer.from(luaModule()).toString("base64")),
   },
   minify: { whitespace: true, syntax: true, identifiers: false },
   plugins: [withoutInjectedBugs],

@@ -39,7 +39,9 @@ export const FUNCTIONS = {
   luaL_checklstring: 246,
   luaL_checknumber: 251,
   luaL_checkany: 250,
+  luaL_optinteger: 253,
   luaL_loadbuffer: 264,
+  luaB_tonumber: 293,
   sprintf: 471,
 } as const;
 
@@ -67,6 +69,21 @@ export const IMPORTS = 21;
 
 /** The import that metered code calls. Only the package's `redis.setresp` used it. */
 export const INTERRUPT = { name: "host_redis_setresp", index: 3 } as const;
+
+/**
+ * Replacements in the code of `string.format`, in hexadecimal. C's `long` has 32 bits here, so `%d`
+ * would cut off a time in milliseconds.
+ */
+export const FORMAT_PATCH = {
+  function: 323,
+  replacements: [
+    // The length modifier `l` becomes `j`, which stands for 64 bits.
+    ["41ec003b", "41ea003b"],
+    // The argument of `%d` and `%i`, and then of `%o`, `%u` and `%x`, is stored as an i64.
+    ["fc02360220", "fc06370320"],
+    ["fc03360230", "fc06370330"],
+  ],
+} as const;
 
 /** The number of entries in the table of function pointers. */
 export const TABLE_SIZE = 157;

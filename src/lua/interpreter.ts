@@ -3,9 +3,11 @@ import { CLOSURE, GLOBALS, JSON_SETTINGS, USERDATA } from "./abi.ts";
 import { failureReply, HANDLER, locate, missingGlobal, protectedCall } from "./errors.ts";
 import { type HostFunction, Machine } from "./machine.ts";
 import { Random } from "./random.ts";
-import { RedisLibrary } from "./redis-library.ts";
+import { type HostFailure, RedisLibrary } from "./redis-library.ts";
 import type { Run, Script } from "./run.ts";
 import { shebangOf } from "./shebang.ts";
+import { repeat, toNumber } from "./standard-library.ts";
+import { structLibrary } from "./struct-library.ts";
 import { Tables } from "./tables.ts";
 import { errorReply, ReplyEncoder } from "./to-resp.ts";
 
@@ -23,7 +25,7 @@ export class Interpreter {
   readonly #tables = new Tables(this.#machine);
   readonly #encoder = new ReplyEncoder(this.#machine, this.#tables);
   readonly #random = new Random(this.#machine);
-  readonly #redis: RedisLibrary;
+  readonly #redis = new RedisLibrary(this.#machine);
   readonly #memoryBytes: number;
   /** By SHA: the script's key in the Lua table of compiled functions, and its source's size. */
   readonly #compiled = new Map<string, { readonly key: number; readonly bytes: number }>();
@@ -42,8 +44,7 @@ export class Interpreter {
     const machine = this.#machine;
     const { api, main } = machine;
     this.#memoryBytes = memoryBytes;
-    this.#redis = new RedisLibrary(machine, memoryBytes);
-    this.#load(HANDLER);
+    this.#load(HANDLER, machine.allocate("@err_handler_def"));
     machine.pushFunction(main, (thread) => locate(machine, thread));
     api.lua_pcall(main, 1, 0);
     api.lua_createtable(main, 0, 0);
@@ -67,11 +68,6 @@ export class Interpreter {
     return this.#machine.sizeBytes;
   }
 
-  /** After a method has thrown: whether the error came from the script's host. */
-  get failedInHost(): boolean {
-    return this.#redis.inHost;
-  }
-
   /** Returns the error reply if the script does not compile. */
   compile(script: Script, deadlineMs: number): string | undefined {
     this.#machine.begin(deadlineMs, this.#memoryBytes);
@@ -79,11 +75,12 @@ export class Interpreter {
     return typeof key === "string" ? key : undefined;
   }
 
-  /** Returns the script's reply. */
-  run({ script, keys, args, protocol, deadlineMs, host }: Run): string {
-    const [machine, redis, memoryBytes] = [this.#machine, this.#redis, this.#memoryBytes];
+  /** Returns the script's reply, or the failure of its host if the interpreter is still usable. */
+  run({ script, keys, args, protocol, host }: Run, deadlineMs: number): string | HostFailure {
+    const machine = this.#machine;
+    const redis = this.#redis;
     const { api, main } = machine;
-    machine.begin(deadlineMs, memoryBytes);
+    machine.begin(deadlineMs, this.#memoryBytes);
     const key = this.#keyOf(script);
     if (typeof key === "string") return key;
 
@@ -93,20 +90,20 @@ export class Interpreter {
     api.lua_enablereadonlytable(main, GLOBALS, 1);
     redis.host = host;
     redis.protocol = 2;
+    redis.failure = undefined;
     this.#random.reset();
 
     api.lua_rawgeti(main, COMPILED_INDEX, key);
     const failed = api.lua_pcall(main, 0, HANDLER_INDEX) !== 0;
     // Keeps the first result, or adds nil.
     api.lua_settop(main, COMPILED_INDEX + 1);
-    const options = { protocol, scriptProtocol: redis.protocol, memoryBytes };
     const reply = failed
       ? failureReply(machine, this.#tables, script.sha)
-      : this.#encoder.encode(machine.slot(main, -1), options);
+      : this.#encoder.encode(machine.slot(main, -1), protocol, redis.protocol);
     api.lua_settop(main, COMPILED_INDEX);
     redis.host = undefined;
     this.#restoreJsonSettings();
-    return reply;
+    return redis.failure ?? reply;
   }
 
   /** Returns the key of the compiled script, or an error reply. */
@@ -145,10 +142,10 @@ export class Interpreter {
   }
 
   /** Pushes the compiled source and returns true, or pushes the error message. */
-  #load(source: string): boolean {
+  #load(source: string, name = this.#names.chunk): boolean {
     const { api, main } = this.#machine;
     const address = this.#machine.allocate(source);
-    const status = api.luaL_loadbuffer(main, address, source.length, this.#names.chunk);
+    const status = api.luaL_loadbuffer(main, address, source.length, name);
     api.free_mem(address);
     return status === 0;
   }
@@ -179,7 +176,12 @@ export class Interpreter {
       api.lua_enablereadonlytable(main, -1, 1);
       api.lua_settop(main, COMPILED_INDEX);
     };
-    replace("_G", { pcall: (thread) => protectedCall(machine, this.#tables, thread) });
+    replace("_G", {
+      pcall: (thread) => protectedCall(machine, this.#tables, thread),
+      tonumber: (thread) => toNumber(machine, thread),
+    });
+    replace("string", { rep: (thread) => repeat(machine, thread) });
+    replace("struct", structLibrary(machine));
     replace("getmetatable(_G)", { __index: (thread) => missingGlobal(machine, thread) });
     replace("math", {
       random: (thread) => this.#random.next(thread),

@@ -1,6 +1,7 @@
 /** Runs Redis scripts within budgets for time and memory. See DESIGN.md. */
 import { BudgetExceeded } from "./budget.ts";
 import { Interpreter } from "./interpreter.ts";
+import { HostFailure } from "./redis-library.ts";
 import type { Run, Script } from "./run.ts";
 import { errorReply } from "./to-resp.ts";
 
@@ -29,7 +30,7 @@ export class Lua {
    * BudgetExceeded.
    */
   compile(script: Script, deadlineMs: number): string | undefined {
-    return this.#use((interpreter) => interpreter.compile(script, deadlineMs));
+    return this.#use(deadlineMs, (interpreter, untilMs) => interpreter.compile(script, untilMs));
   }
 
   /**
@@ -37,7 +38,11 @@ export class Lua {
    * Throws BudgetExceeded, and whatever the host throws.
    */
   run(run: Run): string {
-    return this.#use((interpreter) => interpreter.run(run));
+    const reply = this.#use(run.deadlineMs, (interpreter, untilMs) =>
+      interpreter.run(run, untilMs),
+    );
+    if (typeof reply !== "string") throw reply.cause;
+    return reply;
   }
 
   /** Drops all compiled scripts, and frees the memory. */
@@ -45,17 +50,24 @@ export class Lua {
     this.#interpreter = undefined;
   }
 
-  #use<T>(work: (interpreter: Interpreter) => T): T | string {
-    const interpreter = this.#interpreter ?? new Interpreter(this.#memoryBytes);
+  #use<T>(deadlineMs: number, work: (interpreter: Interpreter, untilMs: number) => T): T | string {
+    let interpreter = this.#interpreter;
+    let untilMs = deadlineMs;
     // An exception leaves the interpreter inconsistent, so it is kept only if there is none.
     this.#interpreter = undefined;
     try {
-      const result = work(interpreter);
+      if (interpreter === undefined) {
+        // The time to start an interpreter is not the script's.
+        untilMs -= performance.now();
+        interpreter = new Interpreter(this.#memoryBytes);
+        untilMs += performance.now();
+      }
+      const result = work(interpreter, untilMs);
       if (interpreter.sizeBytes <= MAX_IDLE_BYTES) this.#interpreter = interpreter;
       return result;
     } catch (error) {
-      if (interpreter.failedInHost) throw error;
-      // C code that recurses without limit, such as a pattern match, overflows the native stack.
+      if (error instanceof HostFailure) throw error.cause;
+      // The system has no memory left, or a pattern match has overflowed the native stack.
       if (error instanceof RangeError) throw new BudgetExceeded("memory");
       if (!(error instanceof WebAssembly.RuntimeError)) throw error;
       return errorReply("ERR The script crashed the Lua interpreter, which has been restarted.");

@@ -18,8 +18,8 @@ import {
 } from "./abi.ts";
 import { BudgetExceeded } from "./budget.ts";
 import { OUT_OF_STACK } from "./metering.ts";
-import { adapter, rewrite } from "./rewrite.ts";
-import { wasmFile } from "./wasm-file.ts";
+import { adapter } from "./rewrite.ts";
+import { luaModule } from "./wasm-file.ts";
 
 /** A function that Lua can call. It takes the calling thread and returns the number of results. */
 export type HostFunction = (thread: number) => number;
@@ -43,11 +43,14 @@ const GC_PAUSE_NEAR_LIMIT = 115;
 /** Up to this length, a loop copies a string faster than a native call. */
 const SHORT_STRING = 24;
 
+/** Beyond this length, copying a string takes much longer than reading the clock. */
+const LONG_STRING = 1024;
+
 let modules: { readonly lua: WebAssembly.Module; readonly adapter: WebAssembly.Module } | undefined;
 
 function compiledModules() {
   modules ??= {
-    lua: new WebAssembly.Module(rewrite(wasmFile())),
+    lua: new WebAssembly.Module(luaModule()),
     adapter: new WebAssembly.Module(adapter()),
   };
   return modules;
@@ -64,7 +67,9 @@ export class Machine {
   #doubles!: Float64Array;
   readonly #global: number;
   #deadlineMs = Number.POSITIVE_INFINITY;
+  #memoryBytes = ADDRESS_SPACE;
   #heapLimit = ADDRESS_SPACE;
+  #protectedCalls = 0;
 
   constructor() {
     const { lua } = compiledModules();
@@ -88,11 +93,17 @@ export class Machine {
     return this.#bytes.length;
   }
 
+  /** Whether the running script is inside a `pcall`, a coroutine or the like. */
+  get scriptCanCatch(): boolean {
+    return this.#protectedCalls > 1;
+  }
+
   /** Starts the budgets of one script, and undoes what an earlier one did to the collector. */
   begin(deadlineMs: number, memoryBytes: number): void {
     const global = this.#global;
     const usedBytes = this.int(global + GC.totalBytes);
     this.#deadlineMs = deadlineMs;
+    this.#memoryBytes = memoryBytes;
     // What earlier scripts left delays the next collection by up to its size, so it counts twice.
     this.#heapLimit = Math.min(this.int(HEAP_END) + usedBytes + memoryBytes, ADDRESS_SPACE);
     this.setInt(global + GC.pause, GC_PAUSE);
@@ -104,6 +115,11 @@ export class Machine {
   /** Throws if the script's time is up. */
   checkDeadline(): void {
     if (performance.now() >= this.#deadlineMs) throw new BudgetExceeded("time");
+  }
+
+  /** Throws if something that is built outside the module's memory would exceed the budget. */
+  checkSize(bytes: number): void {
+    if (bytes > this.#memoryBytes) throw new BudgetExceeded("memory");
   }
 
   int(address: number): number {
@@ -148,13 +164,21 @@ export class Machine {
     return this.text(string + STRING.bytes, this.int(string + STRING.length));
   }
 
+  /** Copies an argument that must be a string or a number. */
+  stringArgument(thread: number, index: number): string {
+    this.api.luaL_checklstring(thread, index, 0);
+    return this.stringAt(this.slot(thread, index));
+  }
+
   text(address: number, length: number): string {
+    // Work on the copy uses no fuel.
+    if (length > LONG_STRING) this.checkDeadline();
     return this.#bytes.latin1Slice(address, address + length);
   }
 
   /** Copies a string that ends with a zero byte. */
   cString(address: number): string {
-    return this.#bytes.latin1Slice(address, this.#bytes.indexOf(0, address));
+    return this.text(address, this.#bytes.indexOf(0, address) - address);
   }
 
   write(address: number, text: string): void {
@@ -222,7 +246,7 @@ export class Machine {
     if (Number.isSafeInteger(value) && !Object.is(value, -0)) return String(value);
     const [format, output] = [SCRATCH + 8, SCRATCH + 16];
     this.setDouble(SCRATCH, value);
-    this.#bytes.latin1Write("%.17g\0", format);
+    this.write(format, "%.17g\0");
     this.api.sprintf(output, format, SCRATCH);
     return this.cString(output);
   }
@@ -251,6 +275,7 @@ export class Machine {
       invoke_vii: (pointer: number, first: number, second: number) => {
         const { api } = this;
         const stack = api.emscripten_stack_get_current();
+        this.#protectedCalls++;
         try {
           pointed[pointer] ??= api.__indirect_function_table.get(pointer);
           pointed[pointer]?.(first, second);
@@ -259,6 +284,7 @@ export class Machine {
           api._emscripten_stack_restore(stack);
           api.setThrew(1, 0);
         }
+        this.#protectedCalls--;
       },
     });
     return { env: functions, wasi_snapshot_preview1: functions };

@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { invariant } from "../base/invariant.ts";
 import { STRING, TYPE, VALUE } from "./abi.ts";
-import { BudgetExceeded } from "./budget.ts";
 import { pushError, pushReply, withErrorCode } from "./from-resp.ts";
 import type { HostFunction, Machine } from "./machine.ts";
 import type { ScriptHost } from "./run.ts";
@@ -26,20 +25,21 @@ const CONSTANTS = {
   REDIS_VERSION_NUM: 0x07_00_0f,
 };
 
+/** Carries what a host threw, so that it is not mistaken for an error of the interpreter. */
+export class HostFailure extends Error {}
+
 /** The functions of the `redis` table, and their state during one run. */
 export class RedisLibrary {
   /** The host of the running script. */
   host: ScriptHost | undefined;
   /** The protocol that the running script chose. */
   protocol: 2 | 3 = 2;
-  /** Whether the host is being called. It stays true if the host throws. */
-  inHost = false;
+  /** Set if the host threw, and the script is being ended with a Lua error. */
+  failure: HostFailure | undefined;
   readonly #machine: Machine;
-  readonly #memoryBytes: number;
 
-  constructor(machine: Machine, memoryBytes: number) {
+  constructor(machine: Machine) {
     this.#machine = machine;
-    this.#memoryBytes = memoryBytes;
   }
 
   /** Pushes the table. */
@@ -88,8 +88,7 @@ export class RedisLibrary {
       pushError(machine, thread, message);
       return false;
     }
-    const reply = this.#enterHost().call(args, this.protocol);
-    this.#leaveHost();
+    const reply = this.#withHost(thread, (host) => host.call(args, this.protocol));
     pushReply(machine, thread, reply);
     return reply[0] !== "-";
   }
@@ -104,7 +103,7 @@ export class RedisLibrary {
       const type = machine.typeAt(slot);
       if (type === TYPE.string) {
         bytes += machine.int(machine.int(slot) + STRING.length);
-        if (bytes > this.#memoryBytes) throw new BudgetExceeded("memory");
+        machine.checkSize(bytes);
         args.push(machine.stringAt(slot));
       } else if (type === TYPE.number) args.push(machine.formatNumber(machine.double(slot)));
       else return undefined;
@@ -124,7 +123,6 @@ export class RedisLibrary {
       machine.api.lua_pushvalue(thread, 1);
       machine.setField(thread, "ok");
     }
-    machine.checkDeadline();
     return 1;
   }
 
@@ -132,7 +130,6 @@ export class RedisLibrary {
     const machine = this.#machine;
     if (machine.count(thread) !== 1) return this.#raise(thread, "wrong number of arguments");
     const hash = createHash("sha1").update(this.#text(thread, 1) ?? "", "latin1");
-    machine.checkDeadline();
     machine.pushString(thread, hash.digest("hex"));
     return 1;
   }
@@ -151,8 +148,7 @@ export class RedisLibrary {
       const text = this.#text(thread, index);
       if (text !== undefined) message += index === 2 ? text : ` ${text}`;
     }
-    this.#enterHost().log(level, message.slice(0, MAX_LOG_BYTES));
-    this.#leaveHost();
+    this.#withHost(thread, (host) => host.log(level, message.slice(0, MAX_LOG_BYTES)));
     return 0;
   }
 
@@ -169,7 +165,7 @@ export class RedisLibrary {
   /** Only checks its argument: a write that is not replicated would make the replicas differ. */
   #setRepl(thread: number): number {
     if (this.#machine.count(thread) !== 1) {
-      return this.#raise(thread, "redis.set_repl() requires one argument.");
+      return this.#raise(thread, "redis.set_repl() requires two arguments.");
     }
     if ((this.#machine.api.lua_tonumber(thread, 1) & ~CONSTANTS.REPL_ALL) === 0) return 0;
     return this.#raise(
@@ -195,15 +191,19 @@ export class RedisLibrary {
     return this.#machine.api.lua_error(thread);
   }
 
-  #enterHost(): ScriptHost {
+  #withHost<T>(thread: number, work: (host: ScriptHost) => T): T {
     invariant(this.host !== undefined, "Lua calls its host only during a run");
-    this.inHost = true;
-    return this.host;
-  }
-
-  /** The host's work is not metered. */
-  #leaveHost(): void {
-    this.inHost = false;
+    let result: T;
+    try {
+      result = work(this.host);
+    } catch (cause) {
+      this.failure = new HostFailure("aborted", { cause });
+      // A Lua error keeps the interpreter usable, but is only safe if the script cannot catch it.
+      if (!this.#machine.scriptCanCatch) this.#raise(thread, "aborted");
+      throw this.failure;
+    }
+    // The host's work is not metered.
     this.#machine.checkDeadline();
+    return result;
   }
 }

@@ -2,7 +2,9 @@
 import { createHash } from "node:crypto";
 import { invariant } from "../base/invariant.ts";
 import {
+  FORMAT_PATCH,
   FUNCTIONS,
+  IMPORTS,
   INITIAL_PAGES,
   INTERRUPT,
   STACK_LIMIT,
@@ -58,10 +60,22 @@ export function rewrite(original: Uint8Array): Uint8Array<ArrayBuffer> {
     stackLimit: STACK_LIMIT,
   });
   replace(SECTION.code, (reader) => {
-    const bodies = Array.from({ length: reader.number() }, () => reader.sized());
-    return [leb(bodies.length), ...bodies.map((body) => sized(metered(body)))];
+    const bodies = Array.from({ length: reader.number() }, (_, i) =>
+      metered(IMPORTS + i === FORMAT_PATCH.function ? patched(reader.sized()) : reader.sized()),
+    );
+    return [leb(bodies.length), ...bodies.flatMap((body) => [leb(body.length), body])];
   });
   return moduleOf(sections);
+}
+
+function patched(body: Uint8Array): Uint8Array {
+  const copy = Buffer.from(body);
+  for (const [from, to] of FORMAT_PATCH.replacements) {
+    for (let at = copy.indexOf(from, "hex"); at >= 0; at = copy.indexOf(from, at, "hex")) {
+      copy.write(to, at, "hex");
+    }
+  }
+  return copy;
 }
 
 /**

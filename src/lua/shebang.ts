@@ -9,6 +9,9 @@ const FLAGS = [
   "allow-cross-slot-keys",
 ] as const;
 
+/** Parsing is not metered, so the line must be short. */
+const MAX_SHEBANG_BYTES = 1024;
+
 /** A flag that a script can declare. */
 export type ScriptFlag = (typeof FLAGS)[number];
 
@@ -19,7 +22,7 @@ export type Shebang = { readonly flags: readonly ScriptFlag[] } | { readonly err
 export function shebangOf(source: string): Shebang | undefined {
   if (!source.startsWith("#!")) return undefined;
   const end = source.indexOf("\n");
-  if (end < 0) return invalid("Invalid script shebang");
+  if (end < 0 || end > MAX_SHEBANG_BYTES) return invalid("Invalid script shebang");
   const [engine, ...options] = source
     .slice(0, end)
     .trimEnd()

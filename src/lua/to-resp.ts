@@ -1,6 +1,5 @@
 /** Converts the result of a script to RESP, by Redis's rules. */
 import { TYPE } from "./abi.ts";
-import { BudgetExceeded } from "./budget.ts";
 import { trimLineBreaks } from "./from-resp.ts";
 import type { Machine } from "./machine.ts";
 import type { Tables } from "./tables.ts";
@@ -9,17 +8,8 @@ import type { Tables } from "./tables.ts";
 const MAX_DEPTH = 1000;
 const TOO_DEEP = new Error("reached lua stack limit");
 
-/** The memory that one element takes while the reply is assembled, besides its text. */
-const ELEMENT_BYTES = 64;
-
-/** What the conversion depends on. */
-export interface ReplyOptions {
-  /** The client's protocol. */
-  readonly protocol: 2 | 3;
-  /** The protocol that the script chose with `redis.setresp`, which affects only booleans. */
-  readonly scriptProtocol: 2 | 3;
-  readonly memoryBytes: number;
-}
+/** The memory that one piece of a concatenated string takes, besides its text. */
+export const PIECE_BYTES = 64;
 
 /** Returns an error reply that cannot break the framing, whatever the message contains. */
 export function errorReply(message: string): string {
@@ -33,7 +23,11 @@ export function untilZero(text: string): string {
 }
 
 function oneLine(text: string): string {
-  return text.replace(/[\r\n]/g, " ");
+  if (!text.includes("\r") && !text.includes("\n")) return text;
+  // `replace` would take seconds for millions of line breaks.
+  const bytes = Buffer.from(text, "latin1");
+  for (let i = 0; i < bytes.length; i++) if (bytes[i] === 10 || bytes[i] === 13) bytes[i] = 32;
+  return bytes.toString("latin1");
 }
 
 /** Encodes Lua values. */
@@ -42,7 +36,7 @@ export class ReplyEncoder {
   readonly #tables: Tables;
   #resp3 = false;
   #hasBooleans = false;
-  #bytesLeft = 0;
+  #bytes = 0;
   #elements = 0;
 
   constructor(machine: Machine, tables: Tables) {
@@ -50,11 +44,14 @@ export class ReplyEncoder {
     this.#tables = tables;
   }
 
-  /** Encodes the value in a slot. Shared tables can make a reply huge, so it has a budget. */
-  encode(slot: number, { protocol, scriptProtocol, memoryBytes }: ReplyOptions): string {
+  /**
+   * Encodes the value in a slot for a client of this protocol. The protocol that the script chose
+   * affects only booleans. Shared tables can make a reply huge, so it has a budget.
+   */
+  encode(slot: number, protocol: 2 | 3, scriptProtocol: 2 | 3): string {
     this.#resp3 = protocol === 3;
     this.#hasBooleans = scriptProtocol === 3;
-    this.#bytesLeft = memoryBytes;
+    this.#bytes = 0;
     this.#elements = 0;
     try {
       return this.#value(slot, 0);
@@ -66,7 +63,7 @@ export class ReplyEncoder {
 
   #value(slot: number, depth: number): string {
     const machine = this.#machine;
-    this.#spend(ELEMENT_BYTES);
+    this.#spend(PIECE_BYTES);
     if (++this.#elements % 64 === 0) machine.checkDeadline();
     switch (machine.typeAt(slot)) {
       case TYPE.number:
@@ -152,8 +149,8 @@ export class ReplyEncoder {
   }
 
   #spend(bytes: number): void {
-    this.#bytesLeft -= bytes;
-    if (this.#bytesLeft < 0) throw new BudgetExceeded("memory");
+    this.#bytes += bytes;
+    this.#machine.checkSize(this.#bytes);
   }
 }
 

@@ -1,13 +1,14 @@
-/** Finds the WebAssembly build of Lua that the package lua-redis-wasm ships. */
+/** Provides the WebAssembly build of Lua from the package lua-redis-wasm. */
 import { readFileSync } from "node:fs";
+import { rewrite } from "./rewrite.ts";
 
-/** The file in base64. Defined in release builds (scripts/program.ts), but not in the sources. */
+/** The rewritten module in base64. Defined in release builds (scripts/program.ts) only. */
 declare const KVNODE_LUA_WASM: string | undefined;
 
-/** Returns the unmodified module. */
-export function wasmFile(): Buffer {
+/** Returns the embedded module, or rewrites the package's when running from source. */
+export function luaModule(): Uint8Array<ArrayBuffer> {
   if (typeof KVNODE_LUA_WASM !== "undefined") return Buffer.from(KVNODE_LUA_WASM, "base64");
-  return readFileSync(wasmUrl());
+  return rewrite(readFileSync(wasmUrl()));
 }
 
 /** The package's `exports` hide the file, which is next to its entry point. */

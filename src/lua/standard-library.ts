@@ -1,0 +1,70 @@
+/** Replacements for functions of Lua's standard library. */
+import { STRING, TYPE } from "./abi.ts";
+import type { Machine } from "./machine.ts";
+
+const MAX_UNSIGNED = 2n ** 64n - 1n;
+
+/** Integers of up to this many decimal digits are exact. */
+const EXACT_DIGITS = 15;
+
+/**
+ * `tonumber`. The module's own keeps only 32 bits if a base is given, and emulates 128-bit floats
+ * even for a small integer.
+ */
+export function toNumber(machine: Machine, thread: number): number {
+  const { api } = machine;
+  const count = machine.count(thread);
+  const base = count < 2 ? 10 : api.luaL_optinteger(thread, 2, 10);
+  if (base === 10) {
+    const value = count === 0 ? undefined : smallInteger(machine, machine.slot(thread, 1));
+    if (value === undefined) return api.luaB_tonumber(thread);
+    api.lua_pushnumber(thread, value);
+    return 1;
+  }
+  const text = machine.stringArgument(thread, 1);
+  if (base < 2 || base > 36) return machine.raiseArgument(thread, 2, "base out of range");
+  const value = unsignedInteger(text, base);
+  if (value === undefined) api.lua_pushnil(thread);
+  else api.lua_pushnumber(thread, Number(value));
+  return 1;
+}
+
+/** `string.rep`. Lua's copies byte by byte, so a huge string would exhaust the time first. */
+export function repeat(machine: Machine, thread: number): number {
+  const text = machine.stringArgument(thread, 1);
+  const times = Math.trunc(machine.api.luaL_checknumber(thread, 2));
+  const isEmpty = text === "" || !(times > 0);
+  if (!isEmpty) machine.checkSize(text.length * times);
+  machine.pushString(thread, isEmpty ? "" : text.repeat(times));
+  return 1;
+}
+
+/** Returns the value of a string that has only a few digits. */
+function smallInteger(machine: Machine, slot: number): number | undefined {
+  if (machine.typeAt(slot) !== TYPE.string) return undefined;
+  const string = machine.int(slot);
+  const length = machine.int(string + STRING.length);
+  if (length === 0 || length > EXACT_DIGITS) return undefined;
+  let value = 0;
+  for (let i = 0; i < length; i++) {
+    const digit = machine.byte(string + STRING.bytes + i) - 48;
+    if (digit < 0 || digit > 9) return undefined;
+    value = value * 10 + digit;
+  }
+  return value;
+}
+
+/** C's `strtoul` with 64 bits, for a string that contains nothing else. */
+function unsignedInteger(text: string, base: number): bigint | undefined {
+  const [, sign, all] = /^[ \t-\r]*([+-]?)([0-9a-z]+)[ \t-\r]*(?:$|\0)/i.exec(text) ?? [];
+  if (all === undefined) return undefined;
+  const digits = base === 16 ? all.replace(/^0x(?=.)/i, "") : all;
+  const letters = base > 10 ? `a-${(base - 1).toString(base)}` : "";
+  if (new RegExp(`[^0-${Math.min(base - 1, 9)}${letters}]`, "i").test(digits)) return undefined;
+  let value = 0n;
+  for (const digit of digits.replace(/^0+/, "")) {
+    value = value * BigInt(base) + BigInt(Number.parseInt(digit, base));
+    if (value > MAX_UNSIGNED) return MAX_UNSIGNED;
+  }
+  return sign === "-" ? BigInt.asUintN(64, -value) : value;
+}
