@@ -17,6 +17,8 @@ export const SLOW_FILES = [
   // Real processes that fill their memory, stay away for long, or run under load.
   "test/process/{downtime,gray-failures,loading,long-absence,max-memory,prove}.test.ts",
   "test/process/members/under-load.test.ts",
+  // A group, a cluster, and several commands between them.
+  "test/redis/databases.test.ts",
   // Searches over many states of a group.
   "test/unit/cli/status-recovery.test.ts",
   "test/unit/replication/stale-members.test.ts",

@@ -27,6 +27,8 @@ export interface SlowRequest extends TimeSplit {
   /** The first few of its `keyCount` keys. */
   readonly keys: readonly string[];
   readonly keyCount: number;
+  /** The database of its first key. Absent for database 0. */
+  readonly db?: number;
   /** The client's address and port. */
   readonly client: string;
   /** The name of the Redis connection, or else of the token. Empty if there is neither. */

@@ -90,3 +90,9 @@ export interface Usage extends Omit<PrefixUsage, "prefix"> {
   /** Whether smaller prefixes were left out. */
   readonly truncated: boolean;
 }
+
+/** The response of `GET /databases`. */
+export interface DatabaseList {
+  /** Those that have keys. `keys` is absent if counting them would need a scan. */
+  readonly databases: readonly { readonly db: number; readonly keys?: number }[];
+}

@@ -5,14 +5,27 @@
  *   {"key":"a","value":1}             an entry; raw bytes use "base64" instead of "value"
  *   {"key":"b","value":2,"ends":9000} expires 9,000 ms after the backup started
  *   {"key":"a"}                       deleted during the backup
+ *   {"db":3,"key":"a","value":1}      an entry of a database other than 0
  *   {"reset":true}                    discard all entries above
  *   {"moment":4000,"entries":3,"resets":1,"sha256":"…"}
  *
  * Entries appear in write order, and the last entry for a key wins. The file therefore represents
  * the state at one moment (here 4,000 ms after the start), even though writes continued. The
  * checksum in the last line covers all bytes before that line.
+ *
+ * Format 2 adds the lines with "db". A node that has keys only in database 0 when the backup starts
+ * declares format 1, which earlier releases read. If such a line follows after all, they still
+ * refuse the backup before they write anything, because `entries` does not count it.
  */
-export const BACKUP_FORMAT = 1;
+export const BACKUP_FORMAT = 2;
+
+/** The format of a backup that has only database 0. */
+export const FIRST_BACKUP_FORMAT = 1;
+
+/** Whether a line of a backup is an entry. */
+export function isEntryLine(line: string): boolean {
+  return line.startsWith('{"key":') || line.startsWith('{"db":');
+}
 
 export interface BackupHead {
   readonly kvnode: "backup";
@@ -26,8 +39,10 @@ export interface BackupHead {
 export interface BackupEnd {
   /** The moment that the backup represents, in ms after its start. */
   readonly moment: number;
-  /** The number of lines between the first and the last. */
+  /** The number of lines between the first and the last, without those that have "db". */
   readonly entries: number;
+  /** The number of lines that have "db". Absent if there are none. */
+  readonly others?: number;
   /** How many of those lines are resets. */
   readonly resets: number;
   /** The hex checksum of all bytes before this line. */

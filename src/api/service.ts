@@ -195,7 +195,7 @@ export interface KvService {
   /**
    * Computes the digest in steps, so that other work can run between them. See Replica.digesting.
    */
-  digest(): Generator<undefined, { readonly keys: number; readonly digest: string }>;
+  digest(): Generator<undefined, KeysDigest>;
   readiness(): Readiness;
   /**
    * Stores a manual entry with version 0.n, for `POST /replicate`. A leader rejects it with
@@ -267,10 +267,16 @@ export interface PartitionedService {
   pull(options: { source: string; keys: readonly string[] | undefined }): Promise<number>;
 }
 
-export interface PartitionDigest extends PartitionGeneration {
-  readonly watermark: number;
+/** It covers all databases. */
+export interface KeysDigest {
   readonly keys: number;
   readonly digest: string;
+  /** The databases besides 0 that have keys. Absent if there are none. */
+  readonly otherDatabases?: readonly number[];
+}
+
+export interface PartitionDigest extends PartitionGeneration, KeysDigest {
+  readonly watermark: number;
 }
 
 /** The counters of a node's Redis port. */

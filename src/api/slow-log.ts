@@ -2,7 +2,7 @@
 
 import type { Clock } from "../base/clock.ts";
 import { isoTime } from "../base/words.ts";
-import { clientKey } from "../entries/databases.ts";
+import { clientKey, databaseOf } from "../entries/databases.ts";
 import type { SlowRequest } from "./activity.ts";
 import { Timing } from "./timing.ts";
 
@@ -16,7 +16,7 @@ const SPARE_MAX = 1_024;
 /** What a listener knows about a slow request. */
 export interface Described
   extends Pick<SlowRequest, "protocol" | "operation" | "client" | "clientName" | "outcome"> {
-  /** They may repeat. */
+  /** Their stored names, which may repeat. */
   readonly keys: readonly string[];
 }
 
@@ -51,6 +51,7 @@ export class SlowLog {
   add(request: Described, totalMs: number, timing = UNTIMED): void {
     const { queueMs, diskMs, followersMs, leaderMs } = timing;
     const keys = request.keys.length > 1 ? [...new Set(request.keys)] : request.keys;
+    const db = databaseOf(keys[0] ?? "");
     const id = this.#nextId++;
     this.#ring[id % SLOW_REQUESTS_KEPT] = {
       id,
@@ -59,6 +60,7 @@ export class SlowLog {
       operation: request.operation,
       keys: keys.slice(0, SLOW_KEYS_KEPT).map(clientKey).map(detached),
       keyCount: keys.length,
+      ...(db > 0 && { db }),
       client: request.client,
       clientName: request.clientName,
       outcome: request.outcome,

@@ -39,8 +39,8 @@ const OF_ALL = {
     "consecutive failures.",
   audit:
     "A request tried to change the leader, the tokens, the quorum or a drain, or to delete a " +
-    "prefix. The fields are `who`, `from`, `what` and `outcome`. It is logged at every " +
-    "LOG_LEVEL except silent.",
+    "prefix or a database. The fields are `who`, `from`, `what` and `outcome`. It is logged at " +
+    "every LOG_LEVEL except silent.",
   "tokens.unusable":
     "TOKENS_FILE can't be used. `reason` says why, and which tokens apply in the meantime.",
   "certificate.renewed": "The TLS files changed, and new connections use them.",

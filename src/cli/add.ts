@@ -1,9 +1,11 @@
 /** `kvnode add`: increments or decrements a number. */
+
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { NotAllowed } from "../config/setting.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions, asOption, type ClientOptions } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { type NodeRequest, pathOfKey } from "./node-client.ts";
 import { printLine, showKey, showTtl } from "./output.ts";
 import {
@@ -28,6 +30,7 @@ export function addAdd(program: Command): void {
     .addOption(ttlOption("set a new TTL for the key"))
     .addOption(idempotencyKeyOption())
     .action(add);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode add visits",
     "kvnode add stock/apples -3",

@@ -1,9 +1,11 @@
 /** `kvnode batch`: applies several operations atomically. */
+
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
 import { readStdin, textOf } from "./input.ts";
 import type { Reply } from "./node-client.ts";
@@ -26,6 +28,7 @@ export function addBatch(program: Command): void {
     .argument("<file>", "the file, or - for standard input")
     .addOption(idempotencyKeyOption())
     .action(batch);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode batch order.json",
     `echo '{"do":[{"add":"sold"},{"put":"order/7","value":"paid"}]}' | kvnode batch -`,

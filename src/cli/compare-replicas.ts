@@ -2,6 +2,8 @@
  * Compares the replicas of a group or partition for `kvnode check`: first by digest and then, if
  * the digests still differ when the wait is over, key by key.
  */
+import type { KeysDigest } from "../api/service.ts";
+import { inDatabase } from "../base/databases.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { compareDumps, type Differences, type Dump } from "./compare-dumps.ts";
 import type { NodeClient } from "./node-client.ts";
@@ -15,6 +17,8 @@ export interface Replica {
   readonly partition: number | undefined;
   readonly keys: number | undefined;
   readonly digest: string | undefined;
+  /** The databases besides 0 in which it has keys. */
+  readonly otherDatabases?: readonly number[];
   readonly problem: string | undefined;
 }
 
@@ -30,10 +34,11 @@ export async function fetchDigest(
 ): Promise<Replica> {
   const fields = { client, partition };
   try {
-    const { keys, digest } = (await client?.get(`/digest${queryOf(partition)}`)) ?? {};
+    const answer = await client?.get(`/digest${queryOf(partition)}`);
+    const { keys, digest, otherDatabases = [] } = (answer ?? {}) as Partial<KeysDigest>;
     if (typeof digest !== "string")
       throw new CommandError(`${node} did not return a digest.`, EXIT.no);
-    return { ...fields, keys: Number(keys), digest, problem: undefined };
+    return { ...fields, keys: Number(keys), digest, otherDatabases, problem: undefined };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     return { ...fields, keys: undefined, digest: undefined, problem: error.message };
@@ -58,9 +63,18 @@ export async function findDifferences<R extends Replica>(
   return new Map(await Promise.all(found));
 }
 
-async function dumpOf({ client, partition }: Replica): Promise<Dump> {
+/** A key outside database 0 is named like `user/7 (db 3)`. */
+async function dumpOf({ client, partition, otherDatabases = [] }: Replica): Promise<Dump> {
   const patient = client?.within(client.timeoutMs * DUMP_FACTOR);
-  return ((await patient?.get(`/dump${queryOf(partition)}`)) ?? {}) as unknown as Dump;
+  const read = async (database: number) =>
+    (await patient?.get(inDatabase(`/dump${queryOf(partition)}`, database))) ?? {};
+  const dump: Record<string, unknown> = await read(0);
+  for (const database of otherDatabases) {
+    for (const [key, value] of Object.entries(await read(database))) {
+      dump[`${key} (db ${database})`] = value;
+    }
+  }
+  return dump as Dump;
 }
 
 function queryOf(partition: number | undefined): string {

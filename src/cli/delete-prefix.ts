@@ -1,10 +1,12 @@
 /** `kvnode delete --prefix`: removes all keys with a prefix, after asking. */
+
 import { createInterface } from "node:readline";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { count, size } from "../base/words.ts";
 import { pathWith } from "../client/prefixes.ts";
 import { requestAtLeader } from "./at-leader.ts";
 import { type ClientOptions, clientOf } from "./client-options.ts";
+import { selectedDatabase } from "./database.ts";
 import type { NodeClient, Reply } from "./node-client.ts";
 import { printable, printJson, printLine } from "./output.ts";
 import { errorOfPrefixReply, readUsage } from "./prefix-requests.ts";
@@ -21,7 +23,8 @@ export async function deletePrefix(options: DeletePrefixOptions): Promise<void> 
   checkOptions(options);
   const { prefix = "", yes, dryRun, json } = options;
   const client = clientOf(options);
-  const which = prefix === "" ? "" : ` with the prefix ${printable(JSON.stringify(prefix))}`;
+  const named = prefix === "" ? "" : ` with the prefix ${printable(JSON.stringify(prefix))}`;
+  const which = selectedDatabase() === 0 ? named : `${named} in database ${selectedDatabase()}`;
   let progress: Progress | undefined;
   if (dryRun || !yes) {
     const { keys, bytes } = await readUsage(client, { prefix, delimiter: "" });

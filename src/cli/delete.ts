@@ -1,8 +1,10 @@
 /** `kvnode delete`: removes one key, or all keys with a prefix. */
+
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { type DeletePrefixOptions, deletePrefix } from "./delete-prefix.ts";
 import { type NodeRequest, pathOfKey, type Reply } from "./node-client.ts";
 import { printLine, showKey } from "./output.ts";
@@ -33,6 +35,7 @@ export function addDelete(program: Command): void {
     .option("--yes", "with --prefix or --all: do not ask")
     .option("--dry-run", "with --prefix or --all: only count the keys")
     .action(run);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode delete greeting",
     "kvnode delete greeting --if-version 1.42",

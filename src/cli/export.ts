@@ -1,8 +1,11 @@
 /** `kvnode export`: writes keys and values in formats that other programs can read. */
+
 import type { Command } from "commander";
+import { isEntryLine } from "../api/backup.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { ForbiddenError } from "./call-errors.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { addDatabaseOption, selectedDatabase } from "./database.ts";
 import type { NodeClient } from "./node-client.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { BackupCheck } from "./transfer/backup-check.ts";
@@ -28,15 +31,16 @@ export function addExport(program: Command): void {
     .command("export")
     .summary("export keys and values as CSV, TSV, JSON or JSON Lines")
     .description(
-      "Writes all keys at one point in time, sorted by key, to a file that kvnode import " +
-        "can read. In CSV and TSV, strings that a spreadsheet would treat as formulas are " +
-        "prefixed with an apostrophe.",
+      "Writes all keys of a database at one point in time, sorted by key, to a file that kvnode " +
+        "import can read. In CSV and TSV, strings that a spreadsheet would treat as formulas " +
+        "are prefixed with an apostrophe.",
     )
     .argument("[file]", "the file, or - for standard output", "-")
     .addOption(formatOption())
     .option("--prefix <text>", "only keys with this prefix", "")
     .addOption(staleOption())
     .action(exportAll);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode export users.csv --prefix user/",
     "kvnode export all.jsonl.gz",
@@ -77,8 +81,9 @@ async function readAll(
   const entries = new Map<string, BackupEntry>();
   for await (const line of linesOf(downloadBackup(client, check, options))) {
     if (line === RESET) entries.clear();
-    else if (line.startsWith('{"key":')) {
+    else if (isEntryLine(line)) {
       const entry = readBackupEntry(line);
+      if (entry.db !== selectedDatabase()) continue;
       if (entry.value === undefined) entries.delete(entry.key);
       else if (entry.key.startsWith(options.prefix)) entries.set(entry.key, entry);
     }

@@ -1,9 +1,11 @@
 /** `kvnode get`: reads one key. */
+
 import { type Command, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { memberTexts } from "../base/json-text.ts";
 import { requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { pathOfKey, refusal, withQuery } from "./node-client.ts";
 import {
   count,
@@ -39,6 +41,7 @@ export function addGet(program: Command): void {
     )
     .option("--raw", "print a string without quotes, and raw bytes unencoded")
     .action(get);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode get greeting",
     "kvnode get greeting --node http://127.0.0.1:5003",

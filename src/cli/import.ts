@@ -1,7 +1,9 @@
 /** `kvnode import`: writes the entries of a file, or the strings of a running Redis. */
+
 import { type Command, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { addClientOptions, parseCount } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { type FileImportOptions, importFile } from "./import/import-file.ts";
 import { importRedis, type RedisImportOptions } from "./import/redis/import-redis.ts";
 import { formatOption } from "./transfer/formats.ts";
@@ -32,12 +34,14 @@ export function addImport(program: Command): void {
     .option("--from-cert <file>", "a client certificate for a rediss:// server")
     .option("--from-key <file>", "the private key of --from-cert")
     .action(runImport);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode import users.csv --dry-run",
     "kvnode import users.csv --key-column id --value-column email",
     "kvnode import old.csv --encoding windows-1252",
     'etcdctl get "" --prefix -w json | kvnode import -',
     "kvnode import --from redis://127.0.0.1:6379/0",
+    "kvnode import --from redis://127.0.0.1:6379/3 --db 3",
   ]);
 }
 

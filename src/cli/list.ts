@@ -1,9 +1,11 @@
 /** `kvnode list`: keys and values in key order. */
+
 import type { Command } from "commander";
 import { memberTexts } from "../base/json-text.ts";
 import { isPlainWord } from "../base/words.ts";
 import { inKeyOrder, pathWith } from "../client/prefixes.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
 import { type NodeClient, requestKeys } from "./node-client.ts";
 import { count, onClosedOutput, printLine, printNote, showKey } from "./output.ts";
@@ -42,6 +44,7 @@ export function addList(program: Command): void {
     .addOption(delimiterOption("list the prefixes that end with this text instead of their keys"))
     .option("--keys-only", "print only the keys, one per line")
     .action(list);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode list",
     "kvnode list --prefix user/ --limit 20",

@@ -1,10 +1,12 @@
 /** `kvnode lock`: runs a command while holding a distributed lock. */
+
 import { hostname } from "node:os";
 import type { Command } from "commander";
 import { CommandEnd } from "../base/exit-code.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import { NodeOrder } from "../client/node-order.ts";
 import { addNodeOptions, type ClientOptions, clientOf, exampleHelp } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { discoverNodes } from "./failover.ts";
 import { findProgram } from "./guard/find-program.ts";
 import { Guard } from "./guard/guard.ts";
@@ -69,6 +71,7 @@ export function addLock(program: Command): void {
     )
     .option("--no-wait", "fail immediately if the lock is held")
     .action(lock);
+  addDatabaseOption(command);
   addNodeOptions(command).addHelpText(
     "after",
     exampleHelp([

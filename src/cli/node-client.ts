@@ -1,7 +1,10 @@
 /** Sends HTTP requests to one node, and converts failures to messages and exit codes. */
+
+import { inDatabase } from "../base/databases.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { within } from "../client/event-stream.ts";
 import { parseObject } from "../client/exchange.ts";
+import { lacksDatabases } from "../client/prefixes.ts";
 import { type LastLine, readProgress } from "../client/progress.ts";
 import { transport } from "./access/transport.ts";
 import {
@@ -13,6 +16,7 @@ import {
   UnknownHostError,
   UnreachableError,
 } from "./call-errors.ts";
+import { selectedDatabase } from "./database.ts";
 
 /** A node's response, successful or not. */
 export interface Reply {
@@ -26,6 +30,8 @@ export interface Reply {
 export interface NodeRequest {
   readonly method?: "GET" | "PUT" | "PATCH" | "DELETE" | "POST";
   readonly path: string;
+  /** The database of a request on keys. By default, that of --db. */
+  readonly db?: number;
   /** JSON text or raw bytes. */
   readonly body?: string | Uint8Array<ArrayBuffer>;
   readonly headers?: Readonly<Record<string, string>>;
@@ -121,8 +127,8 @@ export class NodeClient {
   }
 
   #send(request: NodeRequest, signal: AbortSignal): Promise<Response> {
-    const { method = "GET", path, body, headers } = request;
-    return transport().send(this.url + path, {
+    const { method = "GET", path, db = selectedDatabase(), body, headers } = request;
+    return transport().send(this.url + inDatabase(path, db), {
       method,
       signal,
       headers: { ...(body === undefined ? {} : { "content-type": typeOf(body) }), ...headers },
@@ -237,6 +243,10 @@ export function refusal(reply: Reply): CommandError {
   const sentence =
     typeof message === "string" ? message : `The node returned ${reply.status} ${error ?? ""}.`;
   if (reply.body.loading === true) return new LoadingError(sentence);
+  if (lacksDatabases(reply.body)) {
+    const old = "The node runs an older kvnode that has only database 0: upgrade it first.";
+    return new CommandError(old, EXIT.no);
+  }
   if (error === "forbidden") return new ForbiddenError(sentence);
   if (error === "unauthenticated") {
     return new DeniedError(

@@ -1,9 +1,11 @@
 /** `kvnode put`: writes one key. */
+
 import type { Command } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { readStdin, textOf } from "./input.ts";
 import { type NodeRequest, pathOfKey, withQuery } from "./node-client.ts";
 import { count, printable, printLine, showKey } from "./output.ts";
@@ -45,6 +47,7 @@ export function addPut(program: Command): void {
     .option("--if-absent", "only if the key does not exist")
     .addOption(idempotencyKeyOption())
     .action(put);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode put greeting hello",
     'kvnode put user/7 \'{"name":"Ada"}\'',

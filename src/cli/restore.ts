@@ -122,11 +122,11 @@ async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<
  */
 function operationOf(line: string, momentMs: number): BulkOperation {
   const entry = readBackupEntry(line);
-  const { key, value } = entry;
+  const { db, key, value } = entry;
   const expiry = ttlAt(momentMs, entry);
   const isGone = value === undefined || expiry === null;
   const text = isGone
     ? `{"delete":${JSON.stringify(key)}}`
     : putText({ key, value, ...(entry.raw && { raw: true }), ...expiry });
-  return { key, text };
+  return { db, key, text };
 }

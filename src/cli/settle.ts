@@ -1,8 +1,10 @@
 /** `kvnode settle`: finds out whether a write was applied after its response was lost. */
+
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { errorOfReply, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, asOption, type ClientOptions, clientOf } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { printLine } from "./output.ts";
 import { durationOption, parseIdempotencyKey, ttlText } from "./write-options.ts";
 
@@ -31,6 +33,7 @@ export function addSettle(program: Command): void {
       ),
     )
     .action(settle);
+  addDatabaseOption(command);
   addClientOptions(command, [
     "kvnode settle visits 0d2f3a9a-1c55-4f0e-9a57-b1f6c1d27a6e",
     "kvnode settle order/7 order-7-paid --age 5s",

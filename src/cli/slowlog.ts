@@ -64,6 +64,7 @@ function rowOf(request: SlowRequest): string[] {
   const { queueMs, diskMs, followersMs, leaderMs, otherMs, keys, keyCount } = request;
   const parts = [queueMs, diskMs, followersMs, leaderMs, otherMs];
   const more = keyCount > 1 ? [`and ${keyCount - 1} more`] : [];
+  const db = request.db === undefined ? [] : [`(db ${request.db})`];
   const forwarded = request.protocol === "forwarded" ? ["(forwarded)"] : [];
   return [
     clockTime(Date.parse(request.at)),
@@ -71,6 +72,6 @@ function rowOf(request: SlowRequest): string[] {
     ...parts.map((ms) => (ms < 0.005 ? "-" : duration(ms))),
     request.outcome,
     printable(request.clientName || request.client),
-    [request.operation, ...keys.slice(0, 1).map(showKey), ...more, ...forwarded].join(" "),
+    [request.operation, ...keys.slice(0, 1).map(showKey), ...more, ...db, ...forwarded].join(" "),
   ];
 }

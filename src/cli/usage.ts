@@ -1,8 +1,10 @@
 /** `kvnode usage`: which prefixes have the most data. */
+
 import type { Command } from "commander";
 import { maxOf } from "../base/arrays.ts";
 import { count, size } from "../base/words.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { printJson, printNote, printTable, showKey } from "./output.ts";
 import { delimiterOption, readUsage } from "./prefix-requests.ts";
 
@@ -33,6 +35,7 @@ export function addUsage(program: Command): void {
     "kvnode usage --prefix user/ --limit 10",
     "kvnode usage --delimiter : --json",
   ];
+  addDatabaseOption(command);
   addClientOptions(command, examples, TIMEOUT_MS);
 }
 

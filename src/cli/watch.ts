@@ -1,7 +1,9 @@
 /** `kvnode watch`: prints changes as they commit, or runs a command for each. */
+
 import { once } from "node:events";
 import type { Command } from "commander";
 import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { addDatabaseOption } from "./database.ts";
 import { onClosedOutput, printNote } from "./output.ts";
 import { type Change, watchChanges, withPlainStart } from "./watch/changes.ts";
 import { ExecCommand } from "./watch/exec.ts";
@@ -32,6 +34,7 @@ export function addWatch(program: Command): void {
         "set",
     )
     .action(watch);
+  addDatabaseOption(command);
   addExamples(addNodeOptions(command), [
     "kvnode watch",
     "kvnode watch user/ --state",

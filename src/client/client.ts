@@ -1,5 +1,7 @@
 /** The client's public methods. HTTP details are not visible to callers. */
+
 import type { SlowLogPage } from "../api/activity.ts";
+import { LAST_DATABASE, parseDatabase } from "../base/databases.ts";
 import { invalid, KvnodeError } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";
 import type { Answer, Call } from "./exchange.ts";
@@ -40,6 +42,8 @@ import { watchKeys } from "./watch.ts";
 export interface ConnectOptions extends Credentials {
   /** The time limit for each call, including retries. Default: 10s. */
   readonly timeout?: Duration;
+  /** The database of every call, 0 to 15. Default: 0. */
+  readonly db?: number | undefined;
 }
 
 /** A listing of every key with its value. */
@@ -53,14 +57,19 @@ export class Client {
   readonly #nodes: Nodes;
   readonly #requests: Requests;
   readonly #timeoutMs: number;
+  readonly #database: number;
 
   constructor(
     addresses?: string | readonly string[],
-    { timeout = "10s", ...credentials }: ConnectOptions = {},
+    { timeout = "10s", db = 0, ...credentials }: ConnectOptions = {},
   ) {
+    if (typeof db !== "number" || parseDatabase(String(db)) === undefined) {
+      throw invalid(`The option db must be a whole number from 0 to ${LAST_DATABASE}.`);
+    }
+    this.#database = db;
     this.#nodes = new Nodes(addresses, credentials);
     this.#timeoutMs = msOf(timeout);
-    this.#requests = new Requests(this.#nodes, this.#timeoutMs);
+    this.#requests = new Requests(this.#nodes, this.#timeoutMs, db);
   }
 
   /** Reads a key. Returns undefined if it does not exist. */
@@ -191,7 +200,7 @@ export class Client {
    */
   watch<Value = unknown>(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Value>, void> {
     const limits = { timeoutMs: this.#timeoutMs, silenceMs: SILENCE_MS };
-    return watchKeys(this.#nodes, options, limits);
+    return watchKeys(this.#nodes, options, limits, this.#database);
   }
 
   /** Waits until the named lock is free, acquires it, and renews it until it is released. */

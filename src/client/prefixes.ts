@@ -40,3 +40,8 @@ export function isFromOlderNode(path: string, { error, field, message }: Answer)
   if (error !== "invalid_request" || !path.startsWith("/kv?")) return false;
   return field === "key" || /"(delimiter|values)" is unknown/.test(String(message));
 }
+
+/** Whether this is how an older node rejects `?db=`. */
+export function lacksDatabases({ error, message }: Answer): boolean {
+  return error === "invalid_request" && String(message).includes('parameter "db" is unknown');
+}

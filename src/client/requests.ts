@@ -6,10 +6,11 @@
  * in flight when the client gives up, `POST /settle` decides the outcome: it was applied, or it
  * never will be.
  */
+import { inDatabase } from "../base/databases.ts";
 import { isTransient, KvnodeError } from "./errors.ts";
 import { type Answer, type Call, exchange } from "./exchange.ts";
 import type { Nodes } from "./nodes.ts";
-import { isFromOlderNode } from "./prefixes.ts";
+import { isFromOlderNode, lacksDatabases } from "./prefixes.ts";
 import { Rounds } from "./rounds.ts";
 import type { Settled } from "./types.ts";
 
@@ -26,8 +27,10 @@ const ATTEMPT_PART = 0.5;
 export class Requests {
   readonly #nodes: Nodes;
   readonly #timeoutMs: number;
+  readonly #database: number;
 
-  constructor(nodes: Nodes, timeoutMs: number) {
+  constructor(nodes: Nodes, timeoutMs: number, database: number) {
+    this.#database = database;
     this.#nodes = nodes;
     this.#timeoutMs = timeoutMs;
   }
@@ -92,7 +95,8 @@ export class Requests {
   async #repeat(callOf: () => Call, endMs: number, onDoubt?: () => void): Promise<Answer> {
     const rounds = new Rounds(this.#nodes);
     for (;;) {
-      const call = callOf();
+      const asked = callOf();
+      const call = { ...asked, path: inDatabase(asked.path, this.#database) };
       const node = rounds.next();
       const leftMs = endMs - performance.now();
       try {
@@ -116,7 +120,9 @@ export class Requests {
   async #explain(thrown: unknown, node: string, { path }: Call): Promise<KvnodeError> {
     if (!(thrown instanceof KvnodeError)) throw thrown;
     const { code, message: text, details } = thrown;
-    if (isFromOlderNode(path, { ...details, error: code, message: text })) return tooOld(node);
+    const answer = { ...details, error: code, message: text };
+    if (lacksDatabases(answer)) return tooOld(node, "databases");
+    if (isFromOlderNode(path, answer)) return tooOld(node);
     const isUnknownCall = thrown.code === "not_found" && thrown.details.key === undefined;
     if (!isUnknownCall || path.startsWith("/kv")) return thrown;
     const call = { method: "GET", path: "/status", repeatable: true } as const;

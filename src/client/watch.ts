@@ -1,4 +1,5 @@
 /** `Client.watch`: converts the resumable event stream to typed events. */
+import { inDatabase } from "../base/databases.ts";
 import { isTransient, KvnodeError } from "./errors.ts";
 import { readEvents, type StreamEvent, within } from "./event-stream.ts";
 import { openStream, type Route, unreachable } from "./exchange.ts";
@@ -22,12 +23,14 @@ export async function* watchKeys<Value>(
   nodes: Nodes,
   { prefix = "", after, signal }: WatchOptions,
   limits: WatchLimits,
+  database = 0,
 ): AsyncGenerator<WatchEvent<Value>, void> {
   const source: WatchSource = {
     nodes,
     eventsAt(node, token) {
       const query = new URLSearchParams({ prefix, ...(token !== undefined && { after: token }) });
-      return eventsAt(nodes.routeTo(node), `/watch?${query}`, { ...limits, signal });
+      const path = inDatabase(`/watch?${query}`, database);
+      return eventsAt(nodes.routeTo(node), path, { ...limits, signal });
     },
     classify(node, error) {
       if (!(error instanceof KvnodeError) || !isTransient(error)) return "fatal";

@@ -2,8 +2,9 @@
  * Databases are ranges of one key space. A key of database 0 is stored under its own name, and any
  * other behind a reserved prefix. So replication, catch-up and storage know nothing about them.
  */
+import { LAST_DATABASE } from "../base/databases.ts";
 
-export const DATABASES = 16;
+export const DATABASES = LAST_DATABASE + 1;
 
 /** Followed by a hexadecimal digit. It lies within the prefix that clients can't use. */
 export const DATABASE_PREFIX = "\u0000kvnode\u0000db";
@@ -32,9 +33,4 @@ export function databaseOf(stored: string): number {
 /** The name that clients know a stored key by. */
 export function clientKey(stored: string): string {
   return databaseOf(stored) === 0 ? stored : stored.slice(DATABASE_PREFIX_LENGTH);
-}
-
-/** Reads a database's number. Returns undefined if the text is not one. */
-export function parseDatabase(text: string): number | undefined {
-  return /^\d{1,2}$/.test(text) && Number(text) < DATABASES ? Number(text) : undefined;
 }

@@ -26,6 +26,7 @@ import { leaderProxy } from "./forwarding/leader-proxy.ts";
 import { createVia, via } from "./forwarding/via.ts";
 import { backup } from "./kv/backup.ts";
 import { contents } from "./kv/contents.ts";
+import { databases } from "./kv/databases.ts";
 import { deletePrefix } from "./kv/delete-prefix.ts";
 import { keyHandlers, keysFirst, kv } from "./kv/kv.ts";
 import { list } from "./kv/list.ts";
@@ -74,9 +75,7 @@ export function createApp(options: NodeAppOptions) {
   const features = [
     list(parts),
     kv(calls),
-    deletePrefix(parts),
-    usage(parts),
-    prefixSteps(parts),
+    ...[deletePrefix(parts), usage(parts), databases(parts), prefixSteps(parts)],
     transactions(parts),
     transact(parts),
     watch(parts),

@@ -17,7 +17,7 @@ export function toKey(arg: string | undefined, { database }: Session): string {
   return storedKey(database, toClientKey(arg));
 }
 
-export function toClientKey(arg = ""): string {
+function toClientKey(arg = ""): string {
   if (!NOT_ASCII.test(arg)) return checkKey(arg);
   const bytes = Buffer.from(arg, "latin1");
   if (isUtf8(bytes)) return checkKey(bytes.toString());

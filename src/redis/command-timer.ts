@@ -1,6 +1,6 @@
 /** Times one connection's commands, one at a time, and adds the slow ones to the slow log. */
 import { timedKeys } from "../api/slow-log.ts";
-import { toClientKey } from "./arguments.ts";
+import { toKey } from "./arguments.ts";
 import type { Client, NamedCommand, Plan } from "./client.ts";
 import { keysOf } from "./commands/table.ts";
 import type { Args } from "./parser.ts";
@@ -55,7 +55,7 @@ export class CommandTimer {
       {
         protocol: "redis",
         operation: this.#isPipeline ? "PIPELINE" : command.typed,
-        keys: timedKeys(timing) ?? validKeys(keysOf(command, args)),
+        keys: timedKeys(timing) ?? validKeys(keysOf(command, args), this.#client),
         client: address,
         clientName: labels.name || (token?.name ?? ""),
         outcome: outcomeOf(reply),
@@ -66,9 +66,9 @@ export class CommandTimer {
   }
 }
 
-function validKeys(args: Args): string[] {
+function validKeys(args: Args, client: Client): string[] {
   try {
-    return args.map((arg) => toClientKey(arg));
+    return args.map((arg) => toKey(arg, client));
   } catch {
     // The command has failed for the same reason.
     return [];

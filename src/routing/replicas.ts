@@ -1,7 +1,8 @@
 /** Totals and scans over all of a node's replicas. */
 
-import type { ListPage, NodeCounters } from "../api/service.ts";
+import type { KeysDigest, ListPage, NodeCounters } from "../api/service.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
+import { ALL_DATABASES } from "../entries/databases.ts";
 import { Digest } from "../entries/digest.ts";
 import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { Group } from "../replication/group.ts";
@@ -37,10 +38,19 @@ export function databaseStatsOf({ groups }: Node, database: number): DatabaseSta
 }
 
 /** See KvService.digest. */
-export function* digestOf(node: Node): Generator<undefined, { keys: number; digest: string }> {
+export function* digestOf(node: Node): Generator<undefined, KeysDigest> {
   const digest = new Digest();
   for (const { replica } of node.groups.values()) digest.addAll(yield* replica.digesting());
-  return { keys: digest.keys, digest: digest.toHex() };
+  return keysDigestOf(digest, [...node.groups.values()]);
+}
+
+/** Describes the digest of these replicas. */
+export function keysDigestOf(digest: Digest, groups: readonly Group[]): KeysDigest {
+  const otherDatabases = ALL_DATABASES.filter(
+    (database) => database > 0 && groups.some((group) => group.databaseStats(database).keys > 0),
+  );
+  const others = otherDatabases.length > 0 && { otherDatabases };
+  return { keys: digest.keys, digest: digest.toHex(), ...others };
 }
 
 /** See KvService.entries. */

@@ -4,6 +4,7 @@ import { renamedPage } from "../api/database-service.ts";
 import type { KeyForward, LeaderForward, Sent } from "../api/forward-port.ts";
 import { prefixEntry } from "../api/prefixes.ts";
 import type { CurrentConfig, ListPage } from "../api/service.ts";
+import { inDatabase } from "../base/databases.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
@@ -68,12 +69,11 @@ function listPath(options: ListOptions, database: number): string {
   const parameters = [
     `prefix=${encoded(prefix)}`,
     ...(after === null ? [] : [`after=${encoded(after)}`]),
-    ...(database > 0 ? [`db=${database}`] : []),
     `limit=${limit}`,
     ...delimiters.map((delimiter) => `delimiter=${encodeURIComponent(delimiter)}`),
     ...(values === false ? ["values=false"] : []),
   ];
-  return `/kv?${parameters.join("&")}`;
+  return inDatabase(`/kv?${parameters.join("&")}`, database);
 }
 
 function readListPage(body: string, database: number): ListPage {

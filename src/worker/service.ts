@@ -2,7 +2,7 @@
 import type { ForwardPort } from "../api/forward-port.ts";
 import type { PartitionedService } from "../api/service.ts";
 import { pull } from "../routing/pull.ts";
-import { keysOf } from "../routing/replicas.ts";
+import { keysDigestOf, keysOf } from "../routing/replicas.ts";
 import { Router } from "../routing/router.ts";
 import { Service } from "../routing/service.ts";
 import { workerAdmin } from "./admin.ts";
@@ -45,7 +45,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
       const digest = yield* group.replica.digesting();
       const watermark = group.leader?.sequence ?? group.follower.core.summary.watermark;
       const generation = group.report().synced;
-      return { partition, generation, watermark, keys: digest.keys, digest: digest.toHex() };
+      return { partition, generation, watermark, ...keysDigestOf(digest, [group]) };
     },
   };
   return Object.assign(new Service(node, topology, router), {

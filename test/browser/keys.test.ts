@@ -238,6 +238,18 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     await untilTexts(names(page), ["w/b/"]);
   });
 
+  test("chooses a database, which is part of the link", async () => {
+    await call("PUT", urlOf("in-three", "db=3"), { value: "three" });
+    const page = await open({ prefix: "in-" });
+    await page.getByLabel("Database").selectOption({ label: "3 (1 key)" });
+    await untilTexts(names(page), ["in-three"]);
+    await createKey(page, { key: "in-new", value: "1" });
+    await untilTexts(names(page), ["in-new", "in-three"]);
+    expect((await get("in-new")).status).toBe(404);
+    await page.reload();
+    await untilTexts(names(page), ["in-new", "in-three"]);
+  });
+
   test("says whether a failed write may have been applied, and keeps the input", async () => {
     const page = await open({ prefix: "f" });
     follower.kill("SIGKILL");

@@ -1,9 +1,11 @@
 /** Checks every entry of a file before the first one is written. */
+
 import { isUtf8 } from "node:buffer";
 import { checkKey, MAX_KEY_BYTES } from "../../api/keys.ts";
 import { TTL_MS_MAX } from "../../api/transaction.ts";
 import { durationMs, readDuration } from "../../base/duration.ts";
 import { findUnkeepable } from "../../base/json-text.ts";
+import { selectedDatabase } from "../database.ts";
 import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
 import { quote } from "./quote.ts";
 
@@ -17,12 +19,13 @@ export function checkEntries(file: string, entries: readonly FileEntry[]): void 
       (ttl === undefined ? undefined : ttlProblem(ttl)) ??
       (raw ? base64Problem(value) : jsonProblem(value));
     if (problem !== undefined) throw wrongFile(file, `${problem}.`, line);
-    const first = lines.get(key);
+    const place = `${entry.db ?? selectedDatabase()} ${key}`;
+    const first = lines.get(place);
     if (first !== undefined) {
       const what = `the key ${quote(key)} already appears in line ${first}`;
       throw wrongFile(file, `${what}; keep only one of them.`, line);
     }
-    lines.set(key, line);
+    lines.set(place, line);
   }
 }
 

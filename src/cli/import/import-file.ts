@@ -29,7 +29,8 @@ export async function importFile(path: string, options: FileImportOptions): Prom
   try {
     if (largest !== undefined) await writer.writeAlone({ ...largest, text: textOf(largest) });
     for (const entry of entries) {
-      if (entry !== largest) await writer.add({ key: entry.key, text: textOf(entry) });
+      if (entry !== largest)
+        await writer.add({ db: entry.db, key: entry.key, text: textOf(entry) });
       progress.show(writer.written);
     }
     await writer.end();

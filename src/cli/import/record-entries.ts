@@ -1,4 +1,5 @@
 /** Turns JSON records into entries: kvnode's own, those with selected fields, and foreign ones. */
+import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
 import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { foreignEntry, foreignStoreOf, refuseKeysOnly } from "./foreign-records.ts";
@@ -7,7 +8,7 @@ import { fieldOf, type JsonRecord } from "./json-record.ts";
 import { quote, quoteAll } from "./quote.ts";
 
 /** `version`, `epoch`, `node` and `warning` are what kvnode's own responses add to an entry. */
-const OWN_FIELDS = ["key", "value", "base64", "ttl", "version", "epoch", "node", "warning"];
+const OWN_FIELDS = ["key", "db", "value", "base64", "ttl", "version", "epoch", "node", "warning"];
 
 /** Collects the entries of one file. Records are recognized one by one, so `jq` may unwrap them. */
 export class RecordEntries {
@@ -52,7 +53,7 @@ export class RecordEntries {
   #own(record: JsonRecord): FileEntry {
     const { fields, line } = record;
     const fail = (problem: string) => wrongFile(this.#file.name, problem, line);
-    const isDelete = fields.size === 2 && fields.get("deleted") === "true";
+    const isDelete = fields.size === (fields.has("db") ? 3 : 2) && fields.get("deleted") === "true";
     for (const name of fields.keys()) {
       if (isDelete && name === "deleted") continue;
       if (OWN_FIELDS.includes(name)) continue;
@@ -63,13 +64,16 @@ export class RecordEntries {
     }
     const key = fieldOf(record, "key");
     if (typeof key !== "string") throw fail('expected a string in the field "key".');
-    if (isDelete) return { key, value: "null", deleted: true, line };
+    const db = parseDatabase(fields.get("db")?.trim() ?? "0");
+    if (db === undefined) throw fail(`expected 0 to ${LAST_DATABASE} in the field "db".`);
+    const place = { key, ...(fields.has("db") && { db }) };
+    if (isDelete) return { ...place, value: "null", deleted: true, line };
     const [value, base64] = [fields.get("value"), fields.get("base64")];
     if ((value === undefined) === (base64 === undefined)) {
       throw fail('expected either the field "value" or, for raw bytes, "base64".');
     }
     const raw = base64 === undefined ? undefined : ({ raw: true } as const);
-    return { key, value: value ?? base64 ?? "", ...raw, ...expiryOf(record, "ttl"), line };
+    return { ...place, value: value ?? base64 ?? "", ...raw, ...expiryOf(record, "ttl"), line };
   }
 
   #selected(record: JsonRecord): FileEntry {

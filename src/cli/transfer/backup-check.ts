@@ -53,7 +53,8 @@ export class BackupCheck {
   }
 
   /**
-   * Returns the trailer line. Throws CommandError if it is missing or does not match the content.
+   * Returns the trailer line, with the lines of all databases in `entries`. Throws CommandError if
+   * it is missing or does not match the content.
    */
   end(): BackupEnd {
     this.#ended ??= this.#readEnd();
@@ -70,11 +71,14 @@ export class BackupCheck {
     }
     // The checksum does not cover the last line, whose counts decide what is restored.
     const { lines, resets } = this.#seen;
-    const fits = end.entries === lines - 1 && end.resets === resets && Number.isInteger(end.moment);
+    const { others = 0, ...counts } = end;
+    const entries = lines - 1;
+    const fits =
+      end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);
     if (!fits || end.sha256 !== this.#checksum.digest("hex")) {
       throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
-    return end as BackupEnd;
+    return { ...counts, entries } as BackupEnd;
   }
 
   #readHead(bytes: Buffer): BackupHead {

@@ -2,6 +2,7 @@
 import { memberTexts } from "../../base/json-text.ts";
 
 export interface BackupEntry {
+  readonly db: number;
   readonly key: string;
   /** JSON text, or base64 in a JSON string for raw bytes. Undefined if the key was deleted. */
   readonly value: string | undefined;
@@ -18,6 +19,7 @@ export function readBackupEntry(line: string): BackupEntry {
   const key = JSON.parse(members.get("key") ?? "") as string;
   const [base64, ends] = [members.get("base64"), members.get("ends")];
   return {
+    db: Number(members.get("db") ?? 0),
     key,
     value: base64 ?? members.get("value"),
     ...(base64 !== undefined && { raw: true }),

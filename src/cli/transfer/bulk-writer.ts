@@ -2,6 +2,7 @@
  * Writes many entries in batches. After a transient failure a batch is retried with the same
  * idempotency key, so it is applied only once.
  */
+
 import { randomUUID } from "node:crypto";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
@@ -9,11 +10,14 @@ import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { NodeOrder } from "../../client/node-order.ts";
 import { errorOfReply, requestAtLeader } from "../at-leader.ts";
 import { ForbiddenError, isAccessError } from "../call-errors.ts";
+import { selectedDatabase } from "../database.ts";
 import { retry } from "../failover.ts";
 import type { NodeClient, NodeRequest } from "../node-client.ts";
 
 /** One operation of a batch, as JSON text. */
 export interface BulkOperation {
+  /** By default, the database of --db. */
+  readonly db?: number | undefined;
   readonly key: string;
   readonly text: string;
 }
@@ -26,8 +30,9 @@ const LANE_IN_FLIGHT_MAX = 4;
 export const IN_FLIGHT_MAX = 8;
 const RETRY = { everyMs: 200, forMs: 30_000 };
 
-/** The buffered operations for one partition, or for the whole group. */
+/** The buffered operations of one database, for one partition or for the whole group. */
 interface Lane {
+  readonly db: number;
   texts: string[];
   bytes: number;
   /** Batches that have not been confirmed. */
@@ -55,7 +60,7 @@ export interface BulkOptions {
 export class BulkWriter {
   readonly #client: NodeClient;
   readonly #laneOf: (key: string) => number;
-  readonly #lanes = new Map<number, Lane>();
+  readonly #lanes = new Map<string, Lane>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
   #failure: unknown;
@@ -82,9 +87,9 @@ export class BulkWriter {
   }
 
   /** Resolves when there is room for the next operation. */
-  async add({ key, text }: BulkOperation): Promise<void> {
-    const at = this.#laneOf(key);
-    const lane = this.#lanes.get(at) ?? { texts: [], bytes: 0, inFlight: new Set() };
+  async add({ db = selectedDatabase(), key, text }: BulkOperation): Promise<void> {
+    const at = `${db} ${this.#laneOf(key)}`;
+    const lane = this.#lanes.get(at) ?? { db, texts: [], bytes: 0, inFlight: new Set() };
     this.#lanes.set(at, lane);
     const bytes = Buffer.byteLength(text);
     if (lane.texts.length > 0 && lane.bytes + bytes > BATCH_MAX.bytes) await this.#flush(lane);
@@ -94,9 +99,9 @@ export class BulkWriter {
   }
 
   /** Writes one operation now, in a batch of its own. Its failure does not stop the writer. */
-  async writeAlone({ text }: BulkOperation): Promise<void> {
+  async writeAlone({ db = selectedDatabase(), text }: BulkOperation): Promise<void> {
     this.#check();
-    await this.#send([text]);
+    await this.#send(db, [text]);
   }
 
   /** Waits for the batches in flight, whether they succeed or not, and sends no more. */
@@ -126,7 +131,7 @@ export class BulkWriter {
     const { texts } = lane;
     lane.texts = [];
     lane.bytes = 0;
-    const sent = this.#send(texts)
+    const sent = this.#send(lane.db, texts)
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -142,10 +147,10 @@ export class BulkWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #send(texts: readonly string[]): Promise<void> {
+  async #send(db: number, texts: readonly string[]): Promise<void> {
     const headers = { "idempotency-key": randomUUID() };
     const body = `{"do":[${texts.join(",")}]}`;
-    const request = { method: "POST", path: "/batch", body, headers } as const;
+    const request = { method: "POST", path: "/batch", db, body, headers } as const;
     try {
       await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
         pauseMs: RETRY.everyMs,
@@ -153,17 +158,19 @@ export class BulkWriter {
         isTransient,
       });
     } catch (error) {
-      if (error instanceof ManyPartitionsError) return this.#sendSingly(texts);
+      if (error instanceof ManyPartitionsError) return this.#sendSingly(db, texts);
       throw error;
     }
     this.written += texts.length;
   }
 
   /** The fallback for a token with a prefix, which may not read how keys are partitioned. */
-  async #sendSingly(texts: readonly string[]): Promise<void> {
+  async #sendSingly(db: number, texts: readonly string[]): Promise<void> {
     for (let at = 0; at < texts.length; at += this.#laneLimit) {
       this.#check();
-      await Promise.all(texts.slice(at, at + this.#laneLimit).map((text) => this.#send([text])));
+      await Promise.all(
+        texts.slice(at, at + this.#laneLimit).map((text) => this.#send(db, [text])),
+      );
     }
   }
 

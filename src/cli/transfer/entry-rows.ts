@@ -6,6 +6,8 @@ import type { StoredEntry } from "./put-text.ts";
 export interface FileEntry extends StoredEntry {
   /** The line on which it starts, from 1. */
   readonly line: number;
+  /** Set if the file names its database. */
+  readonly db?: number;
   /** The key is deleted instead, and `value` is `null`. */
   readonly deleted?: true;
 }

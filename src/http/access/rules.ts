@@ -27,8 +27,8 @@ const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
   [
     { needs: "read", withPrefix: true },
     ...["GET /kv/*", "GET /kv", "GET /usage", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
-    ...["GET /ui/*", "GET /stories", "GET /swagger", "GET /swagger/*"],
-    ...proxied("GET", "/kv/*", "/kv", "/usage", "/watch"),
+    ...["GET /databases", "GET /ui/*", "GET /stories", "GET /swagger", "GET /swagger/*"],
+    ...proxied("GET", "/kv/*", "/kv", "/usage", "/watch", "/databases"),
   ],
   [{ needs: "read", withPrefix: true, namesNodes: true }, "GET /"],
   [

@@ -1,8 +1,11 @@
 /** Adds slow HTTP requests to the slow log. */
+
 import { type SlowLog, timedKeys } from "../../api/slow-log.ts";
 import type { Timing } from "../../api/timing.ts";
+import { storedKey } from "../../entries/databases.ts";
 import { tokenOf } from "../access/caller.ts";
 import { keyOfPath } from "../kv/keys.ts";
+import { databaseIn } from "../request/database.ts";
 import { errorCodeOf } from "../response/answers.ts";
 import type { Connections } from "../server/connections.ts";
 
@@ -66,7 +69,7 @@ export class SlowRequests {
 
 function keysInPath(url: string, route: string): string[] {
   try {
-    return [keyOfPath(url, `${route}/`)];
+    return [storedKey(databaseIn(url), keyOfPath(url, `${route}/`))];
   } catch {
     // The request names no key, or an invalid one.
     return [];

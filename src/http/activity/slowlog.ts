@@ -37,7 +37,8 @@ const REQUEST: SlowRequest = {
   ...{ totalMs: 41.5, queueMs: 19.5, diskMs: 1.25, followersMs: 20.5, leaderMs: 0, otherMs: 0.25 },
 };
 
-const REQUEST_SCHEMA = schemaOf(REQUEST, Object.keys(REQUEST), {
+const REQUEST_SCHEMA = schemaOf({ ...REQUEST, db: 1 }, Object.keys(REQUEST), {
+  db: { description: "The database of the first key. Absent for database 0." },
   at: { format: "date-time" },
   protocol: { enum: ["http", "redis", "forwarded"] },
   keys: { description: `The first ${SLOW_KEYS_KEPT} keys.` },

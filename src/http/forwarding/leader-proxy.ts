@@ -8,7 +8,7 @@ import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
 import { keyOfPath } from "../kv/keys.ts";
 import { INDETERMINATE, PUT_BODY, UNAVAILABLE } from "../openapi/kv-docs.ts";
-import { describeRoute } from "../openapi/openapi.ts";
+import { DATABASE_IN_QUERY, describeRoute } from "../openapi/openapi.ts";
 import { leaderAt, noLeader } from "../overview/directories.ts";
 import type { HttpParts } from "../parts.ts";
 import { createProxy } from "./proxy.ts";
@@ -43,6 +43,7 @@ function docOf(summary: string, body?: typeof PUT_BODY) {
       "the leader directly.",
     parameters: [
       { name: "key", in: "path", required: true, description: "The key.", example: "greeting" },
+      DATABASE_IN_QUERY,
     ],
     ...(body && { body }),
     answers: { 200: { description: "The leader's response.", example: {} } },

@@ -1,6 +1,7 @@
 /** Forwards a linearizable read from a follower to its leader. */
 
 import { FORWARDED_HEADER, forwardedBy } from "../../api/forward-port.ts";
+import { inDatabase } from "../../base/databases.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
 import { HttpPool } from "../../base/http-pool.ts";
@@ -38,13 +39,11 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
         "This node currently knows of no leader; try again soon, or read with level=local.",
       );
     }
-    const path = pathOfKey("/kv/", key);
-    const database = databaseIn(request.url);
-    const query = database === 0 ? "level=linearizable" : `level=linearizable&db=${database}`;
+    const path = inDatabase(pathOfKey("/kv/", key), databaseIn(request.url));
     const conditions = CONDITIONS.filter((name) => request.headers.has(name));
     const asked = requestTo(leader, {
       method: "GET",
-      path: `${path}${path.includes("?") ? "&" : "?"}${query}`,
+      path: `${path}${path.includes("?") ? "&" : "?"}level=linearizable`,
       headers: [mark, ...conditions.map((name) => `${name}: ${request.headers.get(name)}`)],
     });
     const exchange = await pool.exchange(leader, asked, forwardTimeoutMs + MARGIN_MS);

@@ -2,10 +2,12 @@
  * `GET /backup?level=local`: a backup from any reachable replicas, for when there is no leader. It
  * reads replicas directly, because a watch waits for a leader to report what is committed.
  */
+import { isEntryLine } from "../../api/backup.ts";
 import type { KvService, PartitionedService } from "../../api/service.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { memberTexts } from "../../base/json-text.ts";
+import { storedKey } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { valueIn } from "../../entries/value.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
@@ -104,9 +106,7 @@ async function* remotePages(open: () => Promise<Response>): AsyncGenerator<reado
     const lines = (rest + text).split("\n");
     rest = lines.pop() ?? "";
     const elapsedMs = performance.now() - beganAtMs;
-    yield lines
-      .filter((line) => line.startsWith('{"key":'))
-      .map((line) => entryOf(line, elapsedMs));
+    yield lines.filter(isEntryLine).map((line) => entryOf(line, elapsedMs));
     if (lines.at(-1)?.startsWith('{"moment":')) return;
   }
   throw refusal("worker_unreachable", "A worker stopped sending its replica.");
@@ -116,7 +116,7 @@ function entryOf(line: string, elapsedMs: number): ReadEntry {
   const members = memberTexts(line);
   const ends = members.get("ends");
   return {
-    key: JSON.parse(members.get("key") ?? "") as string,
+    key: storedKey(Number(members.get("db") ?? 0), JSON.parse(members.get("key") ?? "")),
     ...valueIn(members),
     // Backups do not contain versions.
     ...{ epoch: 0, sequence: 0 },

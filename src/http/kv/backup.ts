@@ -3,12 +3,18 @@
  */
 import { createHash } from "node:crypto";
 import { Elysia } from "elysia";
-import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
+import {
+  BACKUP_FORMAT,
+  type BackupEnd,
+  type BackupHead,
+  FIRST_BACKUP_FORMAT,
+} from "../../api/backup.ts";
 import type { KvService } from "../../api/service.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
+import { ALL_DATABASES, clientKey, databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
@@ -20,7 +26,7 @@ import { jsonOf, NO_STORE, quote } from "../response/answers.ts";
 import { valueField } from "../response/transaction-text.ts";
 import { localBackup } from "./backup-local.ts";
 import { partitionOfQuery } from "./contents.ts";
-import { listPastEmptyPages } from "./list.ts";
+import { databasesInUse, FIRST_KEY } from "./databases.ts";
 
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
@@ -28,8 +34,6 @@ const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_ST
 const PAUSE = { times: 20, msMax: 250 };
 /** In a partitioned cluster, other workers do most of a page's work in advance, so pause longer. */
 const CLUSTER_PAUSE = { times: 80, msMax: 1_000 };
-
-const FIRST_KEY = { prefix: "", after: null, limit: 1 };
 
 const encoder = new TextEncoder();
 
@@ -46,7 +50,9 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
     request.signal.addEventListener("abort", () => moment.close());
     const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
     const text = new BackupText(moment, () => (connections?.busy ? pause : undefined));
-    return new Response(text.stream(stale), { headers: HEADERS });
+    const hasOthers = ALL_DATABASES.some((db) => db > 0 && service.databaseStats(db).keys > 0);
+    const format = hasOthers ? BACKUP_FORMAT : FIRST_BACKUP_FORMAT;
+    return new Response(text.stream(format, stale), { headers: HEADERS });
   }
 
   async function save(request: Request): Promise<Response> {
@@ -66,8 +72,7 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
       // Only a confirmed leader knows that there are no keys: a follower may lag.
       const leading = service.here ?? service;
       await leading.readLinearizable("restore");
-      const { items, next } = await listPastEmptyPages(leading, FIRST_KEY);
-      if (items.length === 0 && next === null) return jsonOf({ empty: true });
+      if ((await databasesInUse(leading)).length === 0) return jsonOf({ empty: true });
       throw refusal(
         "not_empty",
         "The store already contains keys; restore the backup into an empty group or cluster.",
@@ -103,6 +108,7 @@ class BackupText {
   /** Returns undefined if no other requests are active. */
   readonly #currentPause: () => typeof PAUSE | undefined;
   #entries = 0;
+  #others = 0;
   #resets = 0;
   /** How long the last page took to produce. */
   #pageMs = 0;
@@ -113,14 +119,9 @@ class BackupText {
   }
 
   /** The stream aborts without its last line if the node can't continue. */
-  stream(stale: boolean): ReadableStream<Uint8Array> {
+  stream(format: number, stale: boolean): ReadableStream<Uint8Array> {
     const made = new Date().toISOString();
-    const head: BackupHead = {
-      kvnode: "backup",
-      format: BACKUP_FORMAT,
-      made,
-      ...(stale && { stale }),
-    };
+    const head: BackupHead = { kvnode: "backup", format, made, ...(stale && { stale }) };
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
@@ -161,7 +162,6 @@ class BackupText {
   #lines(event: WatchEvent): string {
     switch (event.type) {
       case "changes":
-        this.#entries += event.entries.length;
         return event.entries.map((entry) => this.#line(entry)).join("");
       case "reset":
         this.#entries += 1;
@@ -175,17 +175,24 @@ class BackupText {
 
   #line(entry: ReadEntry): string {
     const { key, value, ttlMs } = entry;
-    if (value === undefined) return `{"key":${quote(key)}}\n`;
+    const database = databaseOf(key);
+    // There is nothing to delete, and the line would keep earlier releases from reading the backup.
+    if (database > 0 && value === undefined && this.#others === 0) return "";
+    if (database === 0) this.#entries += 1;
+    else this.#others += 1;
+    const name = `${database === 0 ? "" : `"db":${database},`}"key":${quote(clientKey(key))}`;
+    if (value === undefined) return `{${name}}\n`;
     const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(this.#sinceMs() + ttlMs)}`;
     // JSON text may contain line breaks between tokens.
     const valueText = valueField(entry).replace(/[\r\n]+/g, " ");
-    return `{"key":${quote(key)},${valueText}${ends}}\n`;
+    return `{${name},${valueText}${ends}}\n`;
   }
 
   #end(): BackupEnd {
     const moment = Math.floor(this.#sinceMs());
     const sha256 = this.#checksum.digest("hex");
-    return { moment, entries: this.#entries, resets: this.#resets, sha256 };
+    const others = this.#others > 0 && { others: this.#others };
+    return { moment, entries: this.#entries, ...others, resets: this.#resets, sha256 };
   }
 
   #sinceMs(): number {
@@ -197,7 +204,7 @@ const BACKUP_DOC = describeRoute({
   tag: "cluster",
   summary: "Download a backup",
   description:
-    "Streams a point-in-time copy of all keys while writes continue. The format is JSON " +
+    "Streams a point-in-time copy of all databases while writes continue. The format is JSON " +
     "lines, and the last line has a checksum of the others. `kvnode backup` saves it to a " +
     "file, and `kvnode restore` loads it. A follower forwards the request to its leader.",
   parameters: [

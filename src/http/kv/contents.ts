@@ -1,14 +1,17 @@
 /** `GET /digest` and `GET /dump`: a node's contents, as a hash or in full. */
+
 import { Elysia } from "elysia";
 import { systemClock } from "../../base/clock.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { runInSlices, TimeSlice } from "../../base/time-slice.ts";
+import { clientKey } from "../../entries/databases.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { STORED } from "../openapi/kv-docs.ts";
-import { answerLike, describeRoute } from "../openapi/openapi.ts";
+import { answerLike, DATABASE_IN_QUERY, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
+import { databaseIn } from "../request/database.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
 import { jsonOf, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
@@ -38,8 +41,9 @@ export function contents({ service }: HttpParts) {
           ...ofWorker,
           answers: {
             200: answerLike(
-              "The number of live keys and their digest.",
-              { keys: 100, digest: "9c1f04d2a7b35e68" },
+              "The number of live keys in all databases, and their digest. `otherDatabases` " +
+                "lists those besides 0 that have keys, if there are any.",
+              { keys: 100, digest: "9c1f04d2a7b35e68", otherDatabases: [1] },
               ["keys", "digest"],
             ),
           },
@@ -52,20 +56,22 @@ export function contents({ service }: HttpParts) {
       ({ request }) => {
         // This is also a compatibility endpoint, so unknown parameters are ignored.
         const partition = partitioned && partitionOfQuery(queryOf(request.url, ["partition"]));
-        const own = partition === undefined ? undefined : partitioned?.entries(partition);
-        return streamMembers(own ?? service.entries(), { head: "{", member: dumped, tail: "}" });
+        const database = databaseIn(request.url);
+        const own = partition === undefined ? undefined : partitioned?.entries(partition, database);
+        const entries = own ?? service.entries(database);
+        return streamMembers(entries, { head: "{", member: dumped, tail: "}" });
       },
       {
         detail: describeRoute({
           tag: "cluster",
-          summary: "Dump all keys with their values and versions",
+          summary: "Dump the keys of a database with their values and versions",
           description:
             "The response is streamed in no particular order, while writes continue. " +
             "`version` is the sequence number as an integer; the full version also includes " +
             "`epoch`.",
-          ...ofWorker,
+          parameters: [DATABASE_IN_QUERY, ...(ofWorker?.parameters ?? [])],
           answers: { 200: DUMPED },
-          errors: ["recovering", ...notMember],
+          errors: ["invalid_request", "recovering", ...notMember],
         }),
       },
     );
@@ -107,5 +113,5 @@ export function partitionOfQuery(query: ReadonlyMap<string, string>): number | u
 function dumped(entry: ReadEntry): string {
   const { key, sequence, epoch } = entry;
   const valueText = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
-  return `${quote(key)}:{${valueText}${ttlField(entry)}}`;
+  return `${quote(clientKey(key))}:{${valueText}${ttlField(entry)}}`;
 }

@@ -1,4 +1,5 @@
 /** `DELETE /kv?prefix=`: deletes all keys with a prefix. */
+
 import { Elysia } from "elysia";
 import type { KvError } from "../../base/errors.ts";
 import { noteAudited, noteOutcome } from "../access/audit.ts";
@@ -6,6 +7,7 @@ import { DELETE_PREFIX_DOC } from "../openapi/prefix-docs.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { clientGone } from "../request/client-gone.ts";
+import { databaseIn } from "../request/database.ts";
 import { flagOf, queryOf, strictQuery } from "../request/query.ts";
 import { errorFields, jsonOf, NO_STORE, toKvError } from "../response/answers.ts";
 import { failWithoutKey } from "./keys.ts";
@@ -18,7 +20,8 @@ const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_ST
 export function deletePrefix(parts: HttpParts) {
   async function remove(request: Request): Promise<Response> {
     const { prefix, progress } = readOptions(request);
-    noteAudited(request, { prefix });
+    const db = databaseIn(request.url);
+    noteAudited(request, { prefix, ...(db > 0 && { db }) });
     parts.connections?.disableTimeout(request);
     const { service } = rangesFor(request, parts);
     const options = { prefix, signal: clientGone(request) };

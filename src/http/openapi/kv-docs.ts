@@ -1,6 +1,13 @@
 /** The OpenAPI descriptions of the single-key endpoints. */
 import type { Deleted, Entry, Written } from "../../api/answers.ts";
-import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
+import {
+  ANY_VALUE,
+  closedObject,
+  DATABASE_IN_QUERY,
+  describeRoute,
+  KEY_IN_PATH,
+  schemaOf,
+} from "./openapi.ts";
 import { IF_MATCH, PRECONDITION_ERRORS, PRECONDITION_HEADERS, TTL } from "./precondition-docs.ts";
 
 const ETAG = { etag: "The version as an entity tag." };
@@ -52,7 +59,7 @@ export const PUT_DOC = describeRoute({
     "key's primary. If a field appears twice, the last one is used. The body may be " +
     "compressed with gzip, deflate, br or zstd. With `?raw`, the body itself is stored as " +
     "the value, byte for byte.",
-  parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
+  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, ...PRECONDITION_HEADERS],
   body: PUT_BODY,
   answers: {
     200: {
@@ -82,6 +89,7 @@ export const GET_DOC = describeRoute({
     "primary.",
   parameters: [
     KEY_IN_PATH,
+    DATABASE_IN_QUERY,
     {
       name: "level",
       in: "query",
@@ -161,7 +169,7 @@ export const DELETE_DOC = describeRoute({
   description:
     "Behaves like a write. Deleting an absent key writes nothing; `existed` tells you whether " +
     "the key was present.",
-  parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
+  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, ...PRECONDITION_HEADERS],
   answers: {
     200: {
       description:

@@ -1,5 +1,7 @@
 /** Helpers for describing routes in OpenAPI. Most descriptions are next to their routes. */
+
 import type { DocumentDecoration } from "elysia";
+import { LAST_DATABASE } from "../../base/databases.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 import { errorAnswers } from "./error-docs.ts";
 
@@ -64,6 +66,15 @@ export const KEY_IN_PATH: ParameterDoc = {
     "normalize the path. To use the key `.` or `..` itself, leave the path key empty and " +
     "use the query: `/kv/?key=..`.",
   example: "greeting",
+};
+
+/** Selects the database of a request on keys. */
+export const DATABASE_IN_QUERY: ParameterDoc = {
+  name: "db",
+  in: "query",
+  description: "The database, as in Redis's `SELECT`.",
+  example: 0,
+  schema: { type: "integer", minimum: 0, maximum: LAST_DATABASE, default: 0 },
 };
 
 /** Converts a route description to the form that Elysia and OpenAPI expect. */

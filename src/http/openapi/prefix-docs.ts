@@ -2,7 +2,7 @@
 import type { Usage } from "../../api/answers.ts";
 import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "../../api/prefixes.ts";
 import { INDETERMINATE, LISTED, STORED, UNAVAILABLE, VERSION } from "./kv-docs.ts";
-import { describeRoute, type ParameterDoc, schemaOf } from "./openapi.ts";
+import { DATABASE_IN_QUERY, describeRoute, type ParameterDoc, schemaOf } from "./openapi.ts";
 
 const PREFIX: ParameterDoc = {
   name: "prefix",
@@ -49,6 +49,7 @@ export const LIST_DOC = describeRoute({
     "null. A worker lists all partitions, reading each from its primary.",
   parameters: [
     PREFIX,
+    DATABASE_IN_QUERY,
     { name: "after", in: "query", description: "Only keys after this one.", example: "user:7" },
     limit("The maximum number of keys and common prefixes in the page."),
     delimiter("The page lists each common prefix instead of its keys."),
@@ -96,6 +97,7 @@ export const USAGE_DOC = describeRoute({
     "of a group counts its own replica. A worker counts each partition at its primary.",
   parameters: [
     PREFIX,
+    DATABASE_IN_QUERY,
     delimiter("The default is `/`. An empty one returns only the totals."),
     limit("The maximum number of common prefixes to return."),
   ],
@@ -122,6 +124,7 @@ export const DELETE_PREFIX_DOC = describeRoute({
     "that are known to be gone. It stops if the client disconnects. Send it where you send writes.",
   parameters: [
     { ...PREFIX, description: "Deletes the keys with this prefix.", example: "session:" },
+    DATABASE_IN_QUERY,
     flag("all", "Must be true if the prefix is empty.", false),
     flag(
       "progress",

@@ -2,7 +2,14 @@
 import type { BatchAnswer, Confirmed, Entry, Settled } from "../../api/answers.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import { INDETERMINATE, STORED, UNAVAILABLE, VERSION } from "./kv-docs.ts";
-import { ANY_VALUE, closedObject, describeRoute, KEY_IN_PATH, schemaOf } from "./openapi.ts";
+import {
+  ANY_VALUE,
+  closedObject,
+  DATABASE_IN_QUERY,
+  describeRoute,
+  KEY_IN_PATH,
+  schemaOf,
+} from "./openapi.ts";
 import {
   IDEMPOTENCY_KEY,
   PRECONDITION_ERRORS,
@@ -29,7 +36,7 @@ export const PATCH_DOC = describeRoute({
     "`add` takes a whole number, and treats an absent key as 0. It keeps the key's TTL " +
     "unless you also send `ttl`. `ttl` alone renews the TTL (null removes it) and keeps the " +
     "value and version.",
-  parameters: [KEY_IN_PATH, ...PRECONDITION_HEADERS],
+  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, ...PRECONDITION_HEADERS],
   body: {
     schema: {
       type: "object",
@@ -110,7 +117,7 @@ export const BATCH_DOC = describeRoute({
     "and `ttl`, `delete`, `add` with `by`, `get`, and `renew` with `ttl`. The limits are " +
     "1,000 operations and 4 MiB. In a partitioned cluster all keys must be in one " +
     "partition; give them the same tag in braces.",
-  parameters: [IDEMPOTENCY_KEY],
+  parameters: [DATABASE_IN_QUERY, IDEMPOTENCY_KEY],
   body: {
     schema: closedObject(["do"], {
       if: { type: "array", maxItems: OPERATIONS_MAX, items: CONDITION },
@@ -141,6 +148,7 @@ export const SETTLE_DOC = describeRoute({
     "final: if the request arrives later, it is refused. `unknown` means that the " +
     "idempotency key may have expired; sending `age` (how long ago you sent the request) " +
     "makes this less likely.",
+  parameters: [DATABASE_IN_QUERY],
   body: {
     schema: {
       type: "object",

@@ -3,7 +3,7 @@ import { Elysia } from "elysia";
 import type { WatchEvent } from "../../api/watch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { describeRoute } from "../openapi/openapi.ts";
+import { DATABASE_IN_QUERY, describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { strictQuery } from "../request/query.ts";
 import { NO_STORE, quote } from "../response/answers.ts";
@@ -103,6 +103,7 @@ const WATCH_DOC = describeRoute({
     "in the whole cluster. A node that is cut off ends the stream.",
   parameters: [
     { name: "prefix", in: "query", description: "Only keys with this prefix.", example: "user:" },
+    DATABASE_IN_QUERY,
     {
       name: "after",
       in: "query",

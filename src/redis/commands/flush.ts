@@ -18,7 +18,22 @@ export const FLUSHES: Commands = {
 
 async function flush(args: Args, client: Client, databases: readonly number[]): Promise<Reply> {
   if (args.length > 2 || !/^a?sync$/i.test(args[1] ?? "sync")) throw syntaxError();
-  const { keyspace } = client;
+  const { server, token, ip: from, command, database } = client;
+  const audited = { who: token?.name ?? "(anonymous)", from, what: command?.typed };
+  const asked = databases.length === 1 ? { db: database } : undefined;
+  let outcome = "done";
+  try {
+    await deleteAll(client, databases);
+    return OK;
+  } catch (error) {
+    outcome = error instanceof KvError ? error.code : "internal";
+    throw error;
+  } finally {
+    server.logger.info("audit", { ...audited, asked, outcome });
+  }
+}
+
+async function deleteAll({ keyspace }: Client, databases: readonly number[]): Promise<void> {
   let deleted = 0;
   try {
     for (const database of databases) deleted += await keyspace.deleteAll(database);
@@ -30,5 +45,4 @@ async function flush(args: Args, client: Client, databases: readonly number[]): 
     const message = `Only some of the keys may have been deleted (${cause}); repeat the command.`;
     throw new KvError({ code: "interrupted", message, outcome: "indeterminate" });
   }
-  return OK;
 }

@@ -1,4 +1,5 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
+import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { type Entry, versionOf } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
 import { toJson } from "../../entries/value.ts";
@@ -27,7 +28,9 @@ export function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined):
 
 /** Formats an entry as a line for `kvnode import`. One that has expired counts as deleted. */
 export function lineOf(entry: Entry, clockMs: number): string {
-  const key = `"key":${JSON.stringify(entry.key)}`;
+  const database = databaseOf(entry.key);
+  const db = database === 0 ? "" : `,"db":${database}`;
+  const key = `"key":${JSON.stringify(clientKey(entry.key))}${db}`;
   const ttlMs = Math.ceil((entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - clockMs);
   if (entry.value === undefined || ttlMs <= 0) return `{${key},"deleted":true}\n`;
   const { value, raw } = toJson(entry);

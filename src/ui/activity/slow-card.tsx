@@ -94,7 +94,7 @@ function Row({ request }: { readonly request: SlowRequest }) {
         <div class="slow-request">
           <code>{operation}</code>
           {keys.slice(0, KEYS_SHOWN).map((key) => (
-            <a key={key} href={hrefOf("keys", { key })} title={key}>
+            <a key={key} href={hrefOf("keys", { db: request.db?.toString(), key })} title={key}>
               {key}
             </a>
           ))}

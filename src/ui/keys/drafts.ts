@@ -1,7 +1,9 @@
 /** Unsaved edits. They outlive their panel, so that opening another key or view loses nothing. */
+
 import { useState } from "preact/hooks";
 import type { Reply } from "../net/reply.ts";
 import type { Entry } from "./entry.ts";
+import { usePlace } from "./place.ts";
 import type { Typed } from "./typed.ts";
 
 export interface Draft extends Typed {
@@ -12,7 +14,7 @@ export interface Draft extends Typed {
   readonly ttl: string;
 }
 
-/** By key. The empty string, which is not a valid key, stands for the New key form. */
+/** By database and key. The empty key, which is not valid, stands for the New key form. */
 const drafts = new Map<string, Draft>();
 
 /** The responses to New key, each kept until the key's own panel shows it. */
@@ -22,7 +24,8 @@ export function emptyDraft(key: string): Draft {
   return { key, original: null, as: "auto", text: "", ttl: "" };
 }
 
-export function useDraft(id: string): [Draft | undefined, (draft: Draft | undefined) => void] {
+export function useDraft(key: string): [Draft | undefined, (draft: Draft | undefined) => void] {
+  const id = `${usePlace().database} ${key}`;
   const [draft, setDraft] = useState(drafts.get(id));
   const keep = (next: Draft | undefined) => {
     if (next === undefined) drafts.delete(id);

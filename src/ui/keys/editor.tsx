@@ -1,6 +1,5 @@
 /** Edits a value, saves it on condition of its version, and resolves a conflict. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { ask } from "../net/ask.ts";
 import type { Reply } from "../net/reply.ts";
 import { Button, Denied } from "../parts/button.tsx";
 import { Form } from "../parts/form.tsx";
@@ -70,7 +69,7 @@ export function Editor(props: EditorProps) {
 }
 
 function useSave({ draft, onSaved }: EditorProps) {
-  const { writes } = usePlace();
+  const { ask, writes } = usePlace();
   const [note, setNote] = useState<Note>();
   // A complaint about the input no longer applies once the user changes it.
   useLayoutEffect(() => setNote((last) => (last?.tone === "failed" ? undefined : last)), [draft]);

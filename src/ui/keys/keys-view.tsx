@@ -1,7 +1,10 @@
-/** `#/keys?prefix=&key=`. `new=` opens New key; `node=` and `level=` control reads. */
+/** `#/keys?db=&prefix=&key=`. `new=` opens New key; `node=` and `level=` control reads. */
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
-import { ask } from "../net/ask.ts";
+import { inDatabase, parseDatabase } from "../../base/databases.ts";
+import { ask as askNode } from "../net/ask.ts";
+import type { Listen } from "../net/event-stream.ts";
 import { listen } from "../net/listen.ts";
+import type { Ask } from "../net/reply.ts";
 import { viaNode } from "../net/via.ts";
 import { useLive, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
@@ -21,7 +24,7 @@ export function KeysView({ parameters }: { readonly parameters: RouteParameters 
   const place = usePlaceOf(parameters);
   const key = parameters.key || undefined;
   const isNew = parameters.new !== undefined;
-  const { tree, reads } = place;
+  const { tree, reads, database } = place;
   useEffect(() => {
     if (key !== undefined) tree.reveal(key);
   }, [tree, key]);
@@ -39,13 +42,13 @@ export function KeysView({ parameters }: { readonly parameters: RouteParameters 
     <PlaceContext.Provider value={place}>
       <div ref={element} class={hasPanel ? "keys keys-with-panel" : "keys"}>
         <Toolbar parameters={parameters} />
-        <TreeCard selected={key} />
+        <TreeCard key={`tree ${database}`} selected={key} />
         {isNew ? (
-          <NewKeyPanel start={parameters.new ?? ""} />
+          <NewKeyPanel key={`new ${database}`} start={parameters.new ?? ""} />
         ) : key === undefined ? (
           <UsagePanel />
         ) : (
-          <KeyPanel key={`${reads} ${key}`} name={key} />
+          <KeyPanel key={`${reads} ${database} ${key}`} name={key} />
         )}
         <ChangesCard />
       </div>
@@ -67,12 +70,21 @@ function usePlaceOf(parameters: RouteParameters): Place {
   const allowed = session.token?.prefix ?? "";
   const prefix = allowed.startsWith(searched) ? allowed : searched;
 
+  const database = parseDatabase(parameters.db ?? "0") ?? 0;
+  const ask = useCallback<Ask>(
+    (call) => askNode({ ...call, path: inDatabase(call.path, database) }),
+    [database],
+  );
+
   const onChange = useRedraw(30);
   const tree = useMemo(
     () => new KeyTree(prefix, { ask, base: reads, isLive, onChange }),
-    [prefix, reads, isLive, onChange],
+    [prefix, ask, reads, isLive, onChange],
   );
-  const changes = useMemo(() => new Changes(listen, reads), [reads]);
+  const changes = useMemo(() => {
+    const listenThere: Listen = (path, ...rest) => listen(inDatabase(path, database), ...rest);
+    return new Changes(listenThere, reads);
+  }, [reads, database]);
   useLayoutEffect(() => {
     tree.start();
     const unsubscribe = changes.subscribe((changed) => tree.touch(changed));
@@ -91,7 +103,7 @@ function usePlaceOf(parameters: RouteParameters): Place {
 
   const { level = partitioned ? "linearizable" : "local" } = parameters;
   return {
-    ...{ reads, writes, partitioned, tree, changes, isLive },
+    ...{ reads, writes, database, ask, partitioned, tree, changes, isLive },
     level: level === "local" ? level : "linearizable",
     hrefWith: (changed) => hrefOf("keys", { ...parameters, ...changed }),
   };

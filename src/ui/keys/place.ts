@@ -1,6 +1,8 @@
 /** What all parts of the Keys view share. */
+
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
+import type { Ask } from "../net/reply.ts";
 import type { RouteParameters } from "../shell/route.ts";
 import type { Changes } from "./changes.ts";
 import type { KeyTree } from "./key-tree.ts";
@@ -9,6 +11,9 @@ export interface Place {
   /** The base paths for reads and writes. */
   readonly reads: string;
   readonly writes: string;
+  readonly database: number;
+  /** Sends requests on keys to that database. */
+  readonly ask: Ask;
   readonly partitioned: boolean;
   readonly level: "local" | "linearizable";
   readonly tree: KeyTree;

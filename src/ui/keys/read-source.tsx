@@ -1,7 +1,8 @@
 /** Where and how the open key was read, and what each node holds. */
+
 import { useState } from "preact/hooks";
+import { inDatabase } from "../../base/databases.ts";
 import { clockTime, duration } from "../../base/words.ts";
-import { ask } from "../net/ask.ts";
 import { explain } from "../net/reply.ts";
 import { viaNode } from "../net/via.ts";
 import { Button } from "../parts/button.tsx";
@@ -26,7 +27,7 @@ interface Compared {
 const LEVELS = "A linearizable read returns the latest committed value. A local read may be stale.";
 
 export function ReadSource({ name, read }: { readonly name: string; readonly read: Read }) {
-  const { reads, level, hrefWith } = usePlace();
+  const { ask, database, reads, level, hrefWith } = usePlace();
   const nodes = storingNodes(useOverview().overview);
   const [compared, setCompared] = useState<Compared>();
   const copyAt = async (node: string) => ({
@@ -59,7 +60,11 @@ export function ReadSource({ name, read }: { readonly name: string; readonly rea
           </Button>
         )}
         {read.entry && (
-          <a class="keys-link" href={pathOfKey(reads, name, "raw")} download={name}>
+          <a
+            class="keys-link"
+            href={inDatabase(pathOfKey(reads, name, "raw"), database)}
+            download={name}
+          >
             Download
           </a>
         )}

@@ -1,12 +1,12 @@
-/** The search, the node to read from, and New key. */
+/** The search, the database, the node to read from, and New key. */
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { Overview } from "../../api/overview.ts";
-import { ask } from "../net/ask.ts";
 import { Button } from "../parts/button.tsx";
 import { Form } from "../parts/form.tsx";
 import { useOverview, useSession } from "../shell/contexts.ts";
 import type { RouteParameters } from "../shell/route.ts";
 import { navigate } from "../shell/use-route.ts";
+import { DatabaseChoice } from "./database-choice.tsx";
 import { readKey } from "./entry.ts";
 import { problemOfKey } from "./paths.ts";
 import { usePlace } from "./place.ts";
@@ -24,6 +24,7 @@ export function Toolbar({ parameters }: { readonly parameters: RouteParameters }
   return (
     <div class="keys-toolbar">
       <Search prefix={parameters.prefix} />
+      <DatabaseChoice />
       <NodeChoice chosen={parameters.node ?? ""} />
       <Button
         look="strong"
@@ -66,7 +67,7 @@ function Search({ prefix }: { readonly prefix: string | undefined }) {
   async function open(): Promise<void> {
     const key = search();
     if (problemOfKey(key) !== undefined) return;
-    const { entry } = await readKey(ask, place.reads, key, "level=local");
+    const { entry } = await readKey(place.ask, place.reads, key, "level=local");
     if (entry && input.current?.value === key) {
       navigate(state.place.hrefWith({ prefix: key, key, new: undefined }));
     }

@@ -9,8 +9,10 @@ import { Tree } from "./tree.tsx";
 import { useDeletePrefix } from "./use-delete-prefix.ts";
 import { shorten } from "./wording.ts";
 
+const ADD = "Add one with New key.";
+
 export function TreeCard({ selected }: { readonly selected: string | undefined }) {
-  const { tree } = usePlace();
+  const { tree, database } = usePlace();
   const { prefix, usage, children, failure } = tree.root;
   const mayWrite = useDenial("write") === undefined;
   const [note, deletePrefix] = useDeletePrefix();
@@ -34,7 +36,7 @@ export function TreeCard({ selected }: { readonly selected: string | undefined }
       {children?.length === 0 && !failure && (
         <p class="keys-empty">
           {prefix === ""
-            ? "There are no keys yet. Add one with New key."
+            ? `There are no keys ${database === 0 ? "" : `in database ${database} `}yet. ${ADD}`
             : `No key starts with “${shorten(prefix, 60)}”. Shorten the search, or add a key.`}
         </p>
       )}

@@ -1,7 +1,6 @@
 /** Deletes a prefix after a confirmation that states how many keys it has now. */
 import { useState } from "preact/hooks";
 import { count, size } from "../../base/words.ts";
-import { ask } from "../net/ask.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { failureNote, type Note } from "../parts/note.tsx";
 import type { Usage } from "./level.ts";
@@ -13,7 +12,7 @@ import { shorten } from "./wording.ts";
 const TIMEOUT_MS = 600_000;
 
 export function useDeletePrefix(): [Note | undefined, (prefix: string) => Promise<void>] {
-  const { writes, tree } = usePlace();
+  const { ask, database, writes, tree } = usePlace();
   const confirm = useConfirm();
   const [note, setNote] = useState<Note>();
 
@@ -29,10 +28,13 @@ export function useDeletePrefix(): [Note | undefined, (prefix: string) => Promis
       return { tone: "ok", title: "Nothing to delete.", sentence: `No key starts with ${named}.` };
     }
     setNote(undefined);
+    const where = database === 0 ? "" : ` in database ${database}`;
     const all = count(keys, "key");
     const wanted = await confirm({
       title: `Delete ${all}?`,
-      text: `Every key that starts with ${named} (${size(bytes)}) will be deleted permanently.`,
+      text:
+        `Every key${where} that starts with ${named} (${size(bytes)}) will be deleted ` +
+        "permanently.",
       yes: `Delete ${all}`,
     });
     if (!wanted) return undefined;

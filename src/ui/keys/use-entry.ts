@@ -1,6 +1,5 @@
 /** Keeps the open key up to date. */
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { ask } from "../net/ask.ts";
 import { type Read, readKey } from "./entry.ts";
 import { usePlace } from "./place.ts";
 import { Refresher } from "./refresher.ts";
@@ -13,7 +12,7 @@ export function useEntry(
   key: string,
   written: string | undefined,
 ): [Read | undefined, (written: string | undefined) => Promise<void>] {
-  const { reads, level, changes, isLive } = usePlace();
+  const { ask, reads, level, changes, isLive } = usePlace();
   const [read, setRead] = useState<Read>();
   const atLeast = useRef(written);
   const refresher = useMemo(() => {
@@ -29,7 +28,7 @@ export function useEntry(
     const restMs = (tookMs: number) => Math.min(3_000, Math.max(300, 3 * tookMs));
     const made = new Refresher({ run, restMs, isLive });
     return made;
-  }, [key, reads, level, isLive]);
+  }, [ask, key, reads, level, isLive]);
 
   useLayoutEffect(() => {
     void refresher.now();

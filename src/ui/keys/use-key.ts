@@ -1,6 +1,5 @@
 /** The open key, the writes to it, and the note on the last of them. */
 import { useEffect, useState } from "preact/hooks";
-import { ask } from "../net/ask.ts";
 import type { Call, Reply } from "../net/reply.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { failureNote, type Note } from "../parts/note.tsx";
@@ -15,7 +14,7 @@ import { shorten } from "./wording.ts";
 const WAITING: Note = { tone: "busy", title: "Waiting for the response …", sentence: "" };
 
 export function useKey(key: string) {
-  const { writes, tree, partitioned } = usePlace();
+  const { ask, writes, tree, partitioned } = usePlace();
   const session = useSession();
   const confirm = useConfirm();
   const confirmed = (title: string, reply: Reply): Note => {

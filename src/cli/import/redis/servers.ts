@@ -98,7 +98,8 @@ function notesOf(info: string, { database }: RedisTarget): string[] {
   const others = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, index]) => index !== "0");
   const notes = (database === undefined ? others : []).map(
     ([, db, keys]) =>
-      `Database ${db} has ${count(Number(keys), "key")}; to import it, add /${db} to the URL.`,
+      `Database ${db} has ${count(Number(keys), "key")}; to import it, add /${db} to the URL, ` +
+      "and choose where it goes with --db.",
   );
   if (/^master_link_status:down/m.test(info)) {
     notes.push("This Redis is a replica that is cut off from its primary; its data may be stale.");
