@@ -54,6 +54,8 @@ export interface RedisClient {
   readonly library: string;
   readonly tokenName: string;
   readonly lastCommand: string;
+  /** Its channels and patterns. */
+  readonly subscriptions: number;
   readonly ageMs: number;
   readonly idleMs: number;
 }

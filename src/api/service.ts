@@ -287,4 +287,6 @@ export interface RedisCounts {
   readonly commands: number;
   /** The size of commands that have been received but not run yet. */
   readonly heldBytes: number;
+  /** Subscribers that were disconnected because they did not keep up. */
+  readonly droppedSubscribers: number;
 }

@@ -124,6 +124,8 @@ const OF_NODES_AND_WORKERS = {
     "A leader of another group connected. One of the two nodes has the wrong data directory.",
   "peer.connected": "Another node opened a link to this one.",
   "peer.outdated": "A node of an earlier release was rejected. `reason` says which to upgrade.",
+  "subscriber.dropped":
+    "A subscriber was disconnected because it did not read its messages fast enough.",
   "peer.missed":
     "Pub/sub messages or scripts may not have reached the node at `address`. `reason` says why.",
   "follower.connected": "The link to a follower is up.",

@@ -13,6 +13,7 @@ export function listClients(clients: ReadonlySet<Client>, limit: number): Excerp
       library: `${labels["lib-name"]} ${labels["lib-ver"]}`.trim(),
       tokenName: token?.name ?? "",
       lastCommand: command?.typed ?? "",
+      subscriptions: client.subscriber?.count ?? 0,
       ageMs: Math.round(nowMs - client.connectedAtMs),
       idleMs: Math.round(nowMs - client.activeAtMs),
     };

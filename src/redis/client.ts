@@ -9,6 +9,8 @@ import { FreshReads, type Input } from "./fresh-reads.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
 import type { Args } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
+import type { Mailbox } from "./pubsub/mailbox.ts";
+import { Subscriber } from "./pubsub/subscriber.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
 import type { Rewind } from "./rewind.ts";
 import type { Session } from "./session.ts";
@@ -68,6 +70,8 @@ export interface Command {
   readonly notInMulti?: true;
   /** It changes the database, so EXEC also runs it while it plans the commands that follow. */
   readonly selects?: true;
+  /** Throws if the client may not run it with these arguments. MULTI then does not queue it. */
+  readonly check?: (args: Args, client: Client) => void;
   readonly plan?: (args: Args, session: Session) => Plan;
   /** Returns the same reply as the plan, if there is a faster way to produce it. */
   readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
@@ -89,6 +93,11 @@ export interface Queue {
   readonly commands: { readonly command: Command; readonly args: Args }[];
   /** A command was rejected, so EXEC will fail. */
   aborted: boolean;
+}
+
+interface Remote {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
 }
 
 export class Client implements Session {
@@ -118,12 +127,16 @@ export class Client implements Session {
   quits = false;
   /** The client has stopped sending, and may have disconnected. */
   ended = false;
+  /** Set by its first SUBSCRIBE or related command. */
+  subscriber: Subscriber | undefined;
+  readonly #openMailbox: () => Mailbox;
 
-  constructor(server: Server, ip: string, port: number, input: Input) {
+  constructor(server: Server, peer: Remote, input: Input, openMailbox: () => Mailbox) {
+    this.#openMailbox = openMailbox;
     this.server = server;
     this.id = ++server.counts.connections;
-    this.ip = ip;
-    this.port = port;
+    this.ip = peer.remoteAddress;
+    this.port = peer.remotePort;
     this.reads = new FreshReads(server.service, input);
     this.keyspace = new Keyspace(server, this.reads);
   }
@@ -137,9 +150,20 @@ export class Client implements Session {
     return this.token ? !this.token.revoked.aborted : this.server.access?.tokens === undefined;
   }
 
+  /** Whether it is in subscriber mode, which RESP3 does not have. */
+  get onlyListens(): boolean {
+    return this.subscriber !== undefined && this.subscriber.count > 0 && this.protocol === 2;
+  }
+
+  toSubscriber(): Subscriber {
+    this.subscriber ??= new Subscriber(this, this.server.channels, this.#openMailbox());
+    return this.subscriber;
+  }
+
   useToken(token: Token | undefined): void {
     const { service } = this.server;
     this.token = token;
+    this.subscriber?.useToken(token);
     this.keyspace.service = token === undefined ? service : scopeService(service, token);
   }
 

@@ -13,8 +13,9 @@ import { CommandTimer } from "./command-timer.ts";
 import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
 import type { Waiter } from "./keyspace.ts";
-import { Outbox } from "./outbox.ts";
+import { Outbox, type Output } from "./outbox.ts";
 import { Parser } from "./parser.ts";
+import { Mailbox } from "./pubsub/mailbox.ts";
 import type { Reply } from "./reply.ts";
 
 /** Replies are batched up to about this size. Then other connections get a turn. */
@@ -54,7 +55,7 @@ export class Connection {
   readonly client: Client;
   readonly #socket: Socket<unknown>;
   readonly #parser: Parser;
-  readonly #outbox: Outbox;
+  #outbox: Output;
   readonly #timer: CommandTimer;
   readonly #done: () => void;
   /** The latest chunk of input, until it is passed to the parser. */
@@ -74,7 +75,7 @@ export class Connection {
     this.#outbox = new Outbox(socket);
     this.#done = done;
     this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
-    this.client = new Client(server, socket.remoteAddress, socket.remotePort, this.#parser);
+    this.client = new Client(server, socket, this.#parser, () => this.#openMailbox());
     this.#timer = new CommandTimer(this.client);
   }
 
@@ -118,6 +119,18 @@ export class Connection {
   quit(): void {
     this.client.quits = true;
     this.ended();
+  }
+
+  #openMailbox(): Mailbox {
+    const { client } = this;
+    const mailbox = new Mailbox({
+      ...{ socket: this.#socket, earlier: this.#outbox, address: client.address },
+      ledger: client.server.channels.deliveries,
+      isListening: () => !client.quits && !client.ended && client.subscriber?.count !== 0,
+    });
+    if (this.#closed) mailbox.close();
+    this.#outbox = mailbox;
+    return mailbox;
   }
 
   #resume(): void {
@@ -269,6 +282,7 @@ export class Connection {
     if (this.#finished) return;
     this.#finished = true;
     this.#hold(0);
+    this.client.subscriber?.close();
     // With unread input, the OS would reset the connection and the last replies would be lost.
     if (this.#paused) this.#socket.resume();
     this.#socket.end();

@@ -7,6 +7,7 @@ import { beyondPrefix, checkRole, checkScope } from "../security/scope.ts";
 import { toKey } from "./arguments.ts";
 import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
+import { checkWhileSubscribed } from "./commands/pubsub.ts";
 import { commandOf, keysOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
@@ -35,6 +36,8 @@ export function dispatch(
     if (args instanceof Error) throw args;
     client.command = commandOf(args);
     command = admit(client.command, args, client);
+    if (client.onlyListens) checkWhileSubscribed(client.command);
+    command.check?.(args, client);
     if (client.queue !== undefined && !command.immediate) return enqueue(client, command, args);
   } catch (error) {
     return refuse(args, client, error);

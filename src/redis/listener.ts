@@ -51,7 +51,9 @@ export class RedisListener {
   }
 
   counts(): RedisCounts {
-    return { ...this.#server.counts, open: this.#connections.size };
+    const { counts, channels } = this.#server;
+    const droppedSubscribers = channels.deliveries.dropped;
+    return { ...counts, open: this.#connections.size, droppedSubscribers };
   }
 
   /** The `limit` most recently active clients. */

@@ -14,6 +14,9 @@ interface Sink {
   write(bytes: Reply): number;
 }
 
+/** Where a connection puts its replies. The members are described in Outbox. */
+export type Output = Pick<Outbox, "blocked" | "add" | "flush" | "drain" | "close">;
+
 export class Outbox {
   readonly #sink: Sink;
   #gathered: Reply[] = [];

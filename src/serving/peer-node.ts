@@ -19,6 +19,7 @@ import { createApp } from "../http/app.ts";
 import { createMetrics } from "../http/metrics/metrics.ts";
 import { measureStorage } from "../http/metrics/storage-metrics.ts";
 import { RedisListener } from "../redis/listener.ts";
+import { Channels } from "../redis/pubsub/channels.ts";
 import type { Network } from "../replication/links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Callee } from "../routing/calls/callee.ts";
@@ -110,6 +111,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const peers = new Mesh({ ...served, network, clock: systemClock, logger });
       closeLast(peers);
       const shared = { ...settings, logger, stalls, slowLog, version };
+      const channels = new Channels({ ...shared, peers });
       const callee = new Callee({ ...shared, service: here, node, clock: systemClock });
       connections.callLinks = () => callee.links + peers.links;
       const app = createApp({
@@ -125,7 +127,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       });
       const openRedis = (port: number) =>
         new RedisListener({
-          ...{ ...shared, ...security, port, peers },
+          ...{ ...shared, ...security, port, peers, channels },
           ...{
             service: anyKey,
             meter: metrics,

@@ -12,9 +12,10 @@ const { nodes, directory } = redisNodes();
 const { credentials } = nodes;
 const { tokens } = credentials;
 const ca = credentials.authority.cert;
-const WRITES = /^(p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire|persist|flush)/;
+const WRITES =
+  /^(publish|p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire|persist|flush)/;
 const LINES = Object.entries(COMMANDS)
-  .filter(([name]) => !["auth", "quit", "reset"].includes(name))
+  .filter(([name]) => !["auth", "quit", "reset", "subscribe", "psubscribe"].includes(name))
   .map(([name, { arity }]) => times(Math.abs(arity), (at) => name.split("|")[at] ?? "1").join(" "));
 let node: GroupNode;
 
@@ -64,6 +65,31 @@ test("a token with a prefix sees and changes only its own keys", async () => {
   expect(await wire.ask("INFO")).not.toContain("keys=");
 });
 
+test("a token's prefix applies to channels", async () => {
+  using admin = await dialAs("admin");
+  using other = await dialAs("read");
+  using wire = await dialAs("app");
+  await other.pipelined(["SUBSCRIBE secret", "SUBSCRIBE app/a", "PSUBSCRIBE secret*"]);
+  for (const line of ["SUBSCRIBE app/a secret", "PUBLISH secret 1", "PUBSUB NUMSUB secret"]) {
+    expect(await wire.ask(line)).toStartWith("-NOPERM ");
+  }
+  const seen = await wire.pipelined(["PUBSUB CHANNELS", "PUBSUB CHANNELS s*", "PUBSUB NUMPAT"]);
+  expect(seen).toEqual([encode("app/a"), "*0\r\n", ":0\r\n"]);
+  await wire.ask("PSUBSCRIBE *");
+  expect(await admin.pipelined(["PUBLISH secret 1", "PUBLISH app/b 2"])).toEqual([
+    ":2\r\n",
+    ":1\r\n",
+  ]);
+  expect(await wire.reply()).toBe(encode("pmessage * app/b 2"));
+});
+
+test("a subscription does not outlast a change to a narrower token", async () => {
+  using wire = await dialAs("read");
+  await wire.pipelined(["HELLO 3", "SUBSCRIBE secret"]);
+  expect(await wire.pipelined([`AUTH ${tokens.write}`, "PING"])).toEqual([OK, "+PONG\r\n"]);
+  expect(await wire.pipelined([`AUTH ${tokens.app}`, "PING"])).toEqual([OK, ""]);
+});
+
 test("large replies arrive intact over TLS, including the last one before closing", async () => {
   using wire = await dialAs("read");
   const word = "\xc3\xa9".repeat(200_000);
@@ -82,6 +108,8 @@ test("a renewed certificate and a revoked token take effect without a restart", 
   using kept = await dialAs("admin");
   using revoked = await dialAs("write");
   await revoked.pipelined(["MULTI", "SET late 1"]);
+  using subscriber = await dialAs("read");
+  await subscriber.ask("SUBSCRIBE news");
   credentials.renew({ name: "renewed" });
   credentials.admit(["admin"]);
   const isRenewed = async () => {
@@ -91,6 +119,7 @@ test("a renewed certificate and a revoked token take effect without a restart", 
   await waitUntil(isRenewed, { what: "the new certificate", intervalMs: 100 });
   await waitUntil(async () => (await revoked.ask("PING")).includes("NOAUTH"), { what: "NOAUTH" });
   expect(await revoked.ask("EXEC")).toStartWith("-EXECABORT");
+  expect(await subscriber.rest()).toBe("");
   expect(await kept.ask("SETNX late 1")).toBe(":1\r\n");
 });
 

@@ -9,6 +9,7 @@ import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { randomLines, SCRIPTED, STREAMS, transcript } from "./corpus.ts";
 import { dial, lacks, portOf, redisNodes } from "./nodes.ts";
+import { playPubSub } from "./pubsub-corpus.ts";
 import { bulk, OK, times, Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -63,6 +64,11 @@ test.skipIf(!hasRedis)("the recorded replies are those of Redis 7.0", async () =
   const replies = await playScript(redisPort, "oneByOne");
   if (process.env.RECORD_REDIS) await Bun.write(RECORDED, `${JSON.stringify(replies, null, 2)}\n`);
   expect(replies).toEqual(await Bun.file(RECORDED).json());
+});
+
+test.skipIf(!hasRedis).each([2, 3])("pub/sub in RESP%d is that of Redis 7.0", async (protocol) => {
+  const port = portOf(places["failover follower"]);
+  expect(await playPubSub(port, protocol)).toEqual(await playPubSub(redisPort, protocol));
 });
 
 describe.each([...PLACES])("a %s", (place) => {

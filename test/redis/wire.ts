@@ -73,7 +73,7 @@ export class Wire implements Disposable {
       await this.#until(() => this.#text.length >= count + 2);
       return reply + this.#take(count + 2);
     }
-    const items = { "*": count, "~": count, "%": 2 * count }[kind] ?? 0;
+    const items = { "*": count, "~": count, ">": count, "%": 2 * count }[kind] ?? 0;
     for (let item = 0; item < items; item++) reply += await this.reply();
     return reply;
   }

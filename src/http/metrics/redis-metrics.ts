@@ -16,11 +16,16 @@ export function defineRedis(registry: Registry, count: () => RedisCounts): () =>
     "kvnode_redis_pending_bytes",
     "Bytes of Redis commands waiting to run, limited by PENDING_BYTES.",
   );
+  const dropped = total(
+    "kvnode_redis_subscribers_dropped_total",
+    "Subscribers disconnected because they did not read their messages.",
+  );
   return () => {
     const now = count();
     open.set(now.open);
     refused(now.refused);
     commands(now.commands);
     held.set(now.heldBytes);
+    dropped(now.droppedSubscribers);
   };
 }

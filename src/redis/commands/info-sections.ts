@@ -32,7 +32,7 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
     Cluster: { cluster_enabled: 0 },
   };
   if (token?.prefix) return ofHandshakes;
-  const { service, clients, counts, maxConnections } = server;
+  const { service, clients, counts, channels, maxConnections } = server;
   const status = service.status();
   const stalls = server.stalls();
   const refusedWrites = status.memory?.refusedWrites ?? 0;
@@ -43,6 +43,9 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
       connected_clients: clients.size,
       maxclients: maxConnections,
       blocked_clients: counts.blocked,
+      pubsub_clients: clients
+        .values()
+        .reduce((sum, one) => sum + (one.subscriber?.count ? 1 : 0), 0),
     },
     Memory: memory(status),
     Persistence: {
@@ -67,6 +70,9 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
       evicted_keys: status.memory?.evictedKeys ?? 0,
       keyspace_hits: counts.hits,
       keyspace_misses: counts.misses,
+      pubsub_channels: channels.local.channel.size,
+      pubsub_patterns: channels.local.pattern.size,
+      kvnode_dropped_subscribers: channels.deliveries.dropped,
       kvnode_stalls: stalls.count,
       kvnode_longest_stall_usec: 1_000 * stalls.longestMs,
     },

@@ -23,7 +23,7 @@ const needs = "read";
 
 /** Fields of CLIENT INFO without which redis-py fails. */
 const UNCOUNTED = {
-  ...{ sub: 0, psub: 0, qbuf: 0, "qbuf-free": 0, "argv-mem": 0 },
+  ...{ qbuf: 0, "qbuf-free": 0, "argv-mem": 0 },
   ...{ obl: 0, oll: 0, omem: 0, "tot-mem": 0 },
 };
 
@@ -107,6 +107,7 @@ function quit(_: Args, client: Client): Reply {
 
 function reset(_: Args, client: Client): Reply {
   client.discard();
+  client.subscriber?.clear();
   client.useToken(undefined);
   client.protocol = 2;
   client.database = 0;
@@ -120,8 +121,9 @@ function allowStaleReads(client: Client, allowed: boolean): Reply {
   return OK;
 }
 
-function ping(args: Args): Reply {
+function ping(args: Args, client: Client): Reply {
   if (args.length > 2) throw wrongArity("ping");
+  if (client.onlyListens) return array([bulk("pong"), echoed(args[1] ?? "")]);
   return args[1] === undefined ? "+PONG\r\n" : echoed(args[1]);
 }
 
@@ -155,13 +157,14 @@ function list(_: Args, { server, token, protocol }: Client): Reply {
 }
 
 function lineOf(client: Client): string {
-  const { id, address, labels, queue, token, protocol, reads, command } = client;
+  const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
   const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
-  const flags = (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
+  const flags = (subscriber?.count ? "P" : "") + (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
   const fields = {
     ...{ id, addr: address },
     ...{ age: secondsSince(client.connectedAtMs), idle: secondsSince(client.activeAtMs) },
     ...{ flags: flags || "N", db: client.database, multi: queue?.commands.length ?? -1 },
+    ...{ sub: subscriber?.names.channel.size ?? 0, psub: subscriber?.names.pattern.size ?? 0 },
     ...UNCOUNTED,
     cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
     ...{ user: token?.name ?? "default", resp: protocol, ...labels },

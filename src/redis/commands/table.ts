@@ -11,6 +11,7 @@ import { FLUSHES } from "./flush.ts";
 import { INFO } from "./info.ts";
 import { MEMORY } from "./memory.ts";
 import { TRANSACTIONS } from "./multi.ts";
+import { PUBSUB } from "./pubsub.ts";
 import { RANDOM_KEY } from "./random-key.ts";
 import { SCANS } from "./scan.ts";
 import { SESSION } from "./session.ts";
@@ -27,6 +28,7 @@ export const COMMANDS: Commands = {
   ...{ ...STRINGS, ...COUNTERS, ...EXPIRY, ...SCANS, ...TRANSACTIONS, ...WAITS },
   ...{ ...RANDOM_KEY, ...MEMORY, "memory|help": HELP },
   ...{ ...SESSION, ...INFO, ...SLOWLOG, ...FLUSHES },
+  ...{ ...PUBSUB, "pubsub|help": HELP },
   ...commandsAbout(() => COMMANDS),
   ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP, "slowlog|help": HELP },
 };

@@ -44,6 +44,7 @@ export class BatchStream {
   /** The pieces of the batch that is arriving. */
   #pieces: Uint8Array[] = [];
   #flushScheduled = false;
+  #paused = false;
 
   constructor(link: Link, clock: Clock, records: Records) {
     this.#link = link;
@@ -64,6 +65,17 @@ export class BatchStream {
     }
   }
 
+  /** While paused, nothing more is confirmed, so the peer stops sending after one window. */
+  setPaused(paused: boolean): void {
+    this.#paused = paused;
+    this.#confirmIfDue();
+  }
+
+  #confirmIfDue(): void {
+    const isDue = this.#receivedBytes - this.#reportedBytes >= CONFIRM_BYTES;
+    if (isDue && !this.#paused) this.#send(NO_BYTES, false);
+  }
+
   /** Handles a message from the peer. A malformed one closes the link. */
   receive(message: CallsMessage): void {
     try {
@@ -82,7 +94,7 @@ export class BatchStream {
     if (!this.#hasRoom) this.flushSoon();
     this.#confirmedBytes = Math.max(this.#confirmedBytes, confirmed);
     this.#receivedBytes += bytes.length;
-    if (this.#receivedBytes - this.#reportedBytes >= CONFIRM_BYTES) this.#send(NO_BYTES, false);
+    this.#confirmIfDue();
     if (last) {
       this.#readBatch(
         this.#pieces.length === 0 ? bytes : Buffer.concat([...this.#pieces.splice(0), bytes]),
@@ -130,7 +142,7 @@ export class BatchStream {
   #send(bytes: Uint8Array, last: boolean): void {
     const offset = this.#sentBytes;
     this.#sentBytes += bytes.length;
-    this.#reportedBytes = this.#receivedBytes;
-    this.#link.send({ type: "calls", offset, confirmed: this.#receivedBytes, last, bytes });
+    if (!this.#paused) this.#reportedBytes = this.#receivedBytes;
+    this.#link.send({ type: "calls", offset, confirmed: this.#reportedBytes, last, bytes });
   }
 }

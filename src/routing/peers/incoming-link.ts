@@ -1,6 +1,7 @@
 /** The receiving end of one topic link. It handles messages in order, and answers questions. */
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
+import { inOwnTurn, TimeSlice } from "../../base/time-slice.ts";
 import type { Link, LinkEvents } from "../../replication/links/network.ts";
 import type { PeerMessage } from "../../replication/messages.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
@@ -29,12 +30,16 @@ export class IncomingLink implements LinkEvents {
   readonly instance: string;
   readonly #options: IncomingLinkOptions;
   readonly #stream: BatchStream;
+  /** The messages that wait for a time slice. One may go to thousands of subscribers. */
+  readonly #unhandled = new Backlog<Message>();
   readonly #answers = new Backlog<Answer>();
   readonly #cancelCheck: Cancel;
   #sender: Identity | undefined;
   #identified = false;
   /** Whether anything has arrived since the last check for silence. */
   #active = true;
+  #behind = false;
+  #closed = false;
 
   constructor(options: IncomingLinkOptions) {
     const { link, clock } = options;
@@ -64,6 +69,7 @@ export class IncomingLink implements LinkEvents {
     } else if (message.type === "calls") {
       this.#stream.receive(message);
       if (!message.last) held();
+      else if (!this.#behind) this.#handleSome();
     } else if (message.type === "ping") {
       link.send({ type: "pong", receivedBytes: link.receivedBytes });
     } else {
@@ -76,12 +82,13 @@ export class IncomingLink implements LinkEvents {
   }
 
   closed(): void {
+    this.#closed = true;
     this.#cancelCheck();
     this.#options.closed();
   }
 
   #read(from: ByteReader): void {
-    const { directory, admitted, handle } = this.#options;
+    const { directory, admitted } = this.#options;
     if (this.#sender === undefined) {
       const sender = IDENTITY.read(from);
       if (!admits(directory, sender)) throw new FrameError("the sender is not a member");
@@ -89,10 +96,26 @@ export class IncomingLink implements LinkEvents {
       admitted();
       return;
     }
-    const message = MESSAGE.read(from);
-    const payload = handle(message);
+    if (this.#unhandled.bytes > BACKLOG_BYTES_MAX) throw new FrameError("too many messages");
+    this.#unhandled.add(MESSAGE.read(from));
+  }
+
+  readonly #handleSome = (): void => {
+    const { clock } = this.#options;
+    const slice = new TimeSlice(clock);
+    while (!this.#closed && this.#unhandled.length > 0) {
+      this.#handle(this.#unhandled.take() as Message);
+      if (slice.over) break;
+    }
+    this.#behind = !this.#closed && this.#unhandled.length > 0;
+    this.#stream.setPaused(this.#behind);
+    if (this.#behind) inOwnTurn(clock, this.#handleSome);
+  };
+
+  #handle(message: Message): void {
+    const payload = this.#options.handle(message);
     if (message.question === 0) return;
-    if (this.#answers.bytes > BACKLOG_BYTES_MAX) throw new FrameError("too many questions");
+    if (this.#answers.bytes > BACKLOG_BYTES_MAX) this.close("too many questions");
     this.#answers.add({ question: message.question, payload });
     this.#stream.flushSoon();
   }

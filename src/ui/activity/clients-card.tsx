@@ -38,11 +38,14 @@ function RedisClients({ list }: { readonly list: Excerpt<RedisClient> | null }) 
   return (
     <>
       <Table label="Redis clients" headings={["Redis client", "Last command", "Active", "Age"]}>
-        {list.items.map(({ id, address, name, library, tokenName, lastCommand, ageMs, idleMs }) => (
+        {list.items.map(({ id, address, name, library, tokenName, ageMs, idleMs, ...client }) => (
           <tr key={id}>
             <Who name={name} address={address} details={[library, tokenName]} />
             <td>
-              <code>{lastCommand}</code>
+              <code>{client.lastCommand}</code>
+              {client.subscriptions > 0 && (
+                <span class="hint"> {count(client.subscriptions, "subscription")}</span>
+              )}
             </td>
             <td>{ago(idleMs)}</td>
             <td>{duration(ageMs)}</td>

@@ -1,0 +1,122 @@
+/** PUBLISH, SUBSCRIBE and their relatives; see ../pubsub/DESIGN.md. */
+import { systemClock } from "../../base/clock.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
+import type { Client, Command, Commands, NamedCommand } from "../client.ts";
+import { errorReply } from "../errors.ts";
+import { compileGlob } from "../glob.ts";
+import type { Args } from "../parser.ts";
+import { type Kind, prefixOf } from "../pubsub/channels.ts";
+import { literalOf } from "../pubsub/patterns.ts";
+import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
+
+const needs = "read";
+
+export const PUBSUB: Commands = {
+  publish: { arity: 3, needs: "write", check: checkChannel, run: publish },
+  subscribe: changing("subscribe", "channel"),
+  psubscribe: changing("subscribe", "pattern"),
+  unsubscribe: changing("unsubscribe", "channel"),
+  punsubscribe: changing("unsubscribe", "pattern"),
+  "pubsub|channels": { arity: -2, needs, run: listChannels },
+  "pubsub|numsub": { arity: -2, needs, run: countSubscribers },
+  "pubsub|numpat": { arity: 2, needs, run: countPatterns },
+};
+
+const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
+
+/** Throws unless the command may run in subscriber mode. */
+export function checkWhileSubscribed({ typed }: NamedCommand): void {
+  if (WHILE_SUBSCRIBED.test(typed)) return;
+  throw new ReplyError(
+    `ERR Can't execute '${typed.toLowerCase().replace(" ", "|")}': only (P|S)SUBSCRIBE / ` +
+      "(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context",
+  );
+}
+
+function checkChannel([, channel = ""]: Args, { server, token }: Client): void {
+  server.channels.check([channel], token);
+}
+
+/** While another node falls behind, the reply is delayed, and with it the next command. */
+function publish([, channel = "", message = ""]: Args, { server }: Client): Reply | Promise<Reply> {
+  const reply = integer(server.channels.publish(channel, message));
+  return server.peers.room()?.then(() => reply) ?? reply;
+}
+
+function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
+  const check = (args: Args, { server, token }: Client) => {
+    if (verb === "unsubscribe") return;
+    server.channels.check(args.slice(1), kind === "channel" ? token : undefined);
+  };
+  const confirmations = (args: Args, client: Client) =>
+    client.toSubscriber()[verb](kind, args.slice(1));
+  return {
+    ...{ arity: verb === "subscribe" ? -2 : -1, needs, check },
+    // Each confirmation is queued at once, because messages may arrive between two slices.
+    run(args, client) {
+      const { mailbox } = client.toSubscriber();
+      return inSlices(confirmations(args, client), (reply) => mailbox.add(reply));
+    },
+    async runInMulti(args, client) {
+      // An AUTH earlier in the transaction may have changed the token.
+      check(args, client);
+      client.toSubscriber().mailbox.holdMessages();
+      const replies: Reply[] = [];
+      const last = await inSlices(confirmations(args, client), (reply) => replies.push(reply));
+      return joinedInSlices([...replies, last]);
+    },
+  };
+}
+
+/** Passes each reply to `take`. Returns an error reply if there is one, and otherwise nothing. */
+function inSlices(
+  replies: Iterator<Reply, void>,
+  take: (reply: Reply) => void,
+  slice = new TimeSlice(systemClock),
+): Reply | Promise<Reply> {
+  try {
+    for (let step = replies.next(); !step.done; step = replies.next()) {
+      take(step.value);
+      if (slice.over) return slice.next().then(() => inSlices(replies, take, slice));
+    }
+    return "";
+  } catch (error) {
+    return errorReply(error);
+  }
+}
+
+async function listChannels(args: Args, { server, token }: Client): Promise<Reply> {
+  const [, subcommand, pattern, ...others] = args;
+  if (others.length > 0) {
+    throw new ReplyError(
+      `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try PUBSUB HELP.`,
+    );
+  }
+  server.channels.check([pattern ?? ""]);
+  const [prefix, literal] = [prefixOf(token), literalOf(pattern ?? "")];
+  const matches = compileGlob(pattern ?? "*");
+  const names = await server.channels.census.names(
+    "channel",
+    literal.startsWith(prefix) ? literal : prefix,
+  );
+  const slice = new TimeSlice(systemClock);
+  const replies: Reply[] = [];
+  for (const name of names) {
+    // In Redis, not even `*` matches an empty name.
+    if (name === "" ? !pattern : matches(name)) replies.push(echoed(name));
+    if (slice.over) await slice.next();
+  }
+  return joinedInSlices([`*${replies.length}\r\n`, ...replies]);
+}
+
+async function countSubscribers(args: Args, { server, token }: Client): Promise<Reply> {
+  const names = args.slice(2);
+  server.channels.check(names, token);
+  const counts = await server.channels.census.counts(names);
+  return array(names.flatMap((name, at) => [echoed(name), integer(counts[at] ?? 0)]));
+}
+
+async function countPatterns(_: Args, { server, token }: Client): Promise<Reply> {
+  server.channels.check([]);
+  return integer((await server.channels.census.names("pattern", prefixOf(token))).size);
+}

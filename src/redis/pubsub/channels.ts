@@ -1,0 +1,155 @@
+/**
+ * A node's subscriptions. Every message goes to every node, which delivers it to its own
+ * subscribers. Names and messages have one character per byte.
+ */
+import { MAX_KEY_BYTES } from "../../api/keys.ts";
+import type { Peers } from "../../api/peers.ts";
+import { refusal } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { checkScope } from "../../security/scope.ts";
+import type { Token } from "../../security/tokens.ts";
+import { type Protocol, ReplyError } from "../reply.ts";
+import { Census } from "./census.ts";
+import { Deliveries } from "./deliveries.ts";
+import { Envelope } from "./envelope.ts";
+import type { Mailbox } from "./mailbox.ts";
+import { PATTERN_WEIGHT_MAX, Patterns, weightOf } from "./patterns.ts";
+
+/** The approximate memory of a subscription apart from its name. */
+const SUBSCRIPTION_BYTES = 256;
+
+export type Kind = "channel" | "pattern";
+
+export interface Recipient {
+  readonly mailbox: Mailbox;
+  readonly client: { readonly protocol: Protocol; readonly quits: boolean };
+  /** It receives only the channels that start with these bytes. */
+  readonly prefix: string;
+}
+
+export interface ChannelsOptions {
+  readonly peers: Peers;
+  readonly logger: Logger;
+  /** Limits the memory of subscriptions and, separately, that of unsent messages. */
+  readonly pendingBytes: number;
+}
+
+export class Channels {
+  readonly deliveries: Deliveries;
+  readonly census: Census;
+  /** The subscribers at this node, by name. */
+  readonly local = {
+    channel: new Map<string, Set<Recipient>>(),
+    pattern: new Map<string, Set<Recipient>>(),
+  } as const;
+  readonly #options: ChannelsOptions;
+  readonly #patterns = new Patterns();
+  #subscriptionBytes = 0;
+
+  constructor(options: ChannelsOptions) {
+    const { peers, logger, pendingBytes } = options;
+    this.#options = options;
+    this.deliveries = new Deliveries(pendingBytes, logger);
+    this.census = new Census(peers, this.local);
+    peers.serve("publish", ([channel, message]) => {
+      const isValid = channel !== undefined && message !== undefined;
+      if (isValid && channel.length <= MAX_KEY_BYTES) this.#deliver(channel, message);
+      return undefined;
+    });
+  }
+
+  /** Throws unless these names may be used now. For a pattern, `token` is left out. */
+  check(names: readonly string[], token?: Token): void {
+    if (!this.#options.peers.upgraded) {
+      throw refusal(
+        "upgrade_first",
+        "Pub/sub works only after all nodes have run this release at the same time; start the " +
+          "ones that are down, and upgrade the rest.",
+      );
+    }
+    const prefix = prefixOf(token);
+    for (const name of names) {
+      if (name.length > MAX_KEY_BYTES) {
+        throw new ReplyError(
+          `ERR A channel or pattern has at most ${MAX_KEY_BYTES} bytes; shorten it.`,
+        );
+      }
+      if (token !== undefined) checkScope(token, name.startsWith(prefix) ? token.prefix : "");
+    }
+  }
+
+  /** Sends a message to all nodes, and returns how often this node delivered it. See `check`. */
+  publish(channel: string, message: string): number {
+    this.#options.peers.broadcast("publish", [channel, message]);
+    return this.#deliver(channel, message);
+  }
+
+  /** Returns what `publish` would, without sending anything. */
+  countSubscribers(channel: string): number {
+    return this.#visit(channel, undefined);
+  }
+
+  /** Throws if the node has no room for this new subscription. */
+  checkRoom(kind: Kind, name: string): void {
+    const bytes = this.#subscriptionBytes + SUBSCRIPTION_BYTES + name.length;
+    const isNewPattern = kind === "pattern" && !this.local.pattern.has(name);
+    if (bytes > this.#options.pendingBytes) {
+      throw new ReplyError(
+        "ERR This node has too many subscriptions; use another node, or raise PENDING_BYTES.",
+      );
+    }
+    if (isNewPattern && this.#patterns.weight + weightOf(name) > PATTERN_WEIGHT_MAX) {
+      throw new ReplyError(
+        "ERR This node has too many complex patterns; use channels, or patterns such as news.*.",
+      );
+    }
+  }
+
+  /** The recipient must not have this subscription yet. */
+  add(kind: Kind, name: string, recipient: Recipient): void {
+    const recipients = this.local[kind].get(name);
+    this.#subscriptionBytes += SUBSCRIPTION_BYTES + name.length;
+    if (recipients !== undefined) {
+      recipients.add(recipient);
+      return;
+    }
+    this.local[kind].set(name, new Set([recipient]));
+    if (kind === "pattern") this.#patterns.add(name);
+  }
+
+  delete(kind: Kind, name: string, recipient: Recipient): void {
+    const recipients = this.local[kind].get(name);
+    if (recipients?.delete(recipient)) this.#subscriptionBytes -= SUBSCRIPTION_BYTES + name.length;
+    if (recipients?.size !== 0) return;
+    this.local[kind].delete(name);
+    if (kind === "pattern") this.#patterns.delete(name);
+  }
+
+  #deliver(channel: string, message: string): number {
+    if (this.#subscriptionBytes === 0) return 0;
+    const count = this.#visit(channel, new Envelope(channel, message));
+    this.deliveries.limit();
+    return count;
+  }
+
+  #visit(channel: string, envelope: Envelope | undefined): number {
+    let count = 0;
+    const visit = (recipients: Iterable<Recipient> = [], pattern?: string) => {
+      for (const { mailbox, client, prefix } of recipients) {
+        if (client.quits || (prefix !== "" && !channel.startsWith(prefix))) continue;
+        envelope?.deliver(mailbox, client.protocol, pattern);
+        count += 1;
+      }
+    };
+    visit(this.local.channel.get(channel));
+    for (const pattern of this.#patterns.matching(channel)) {
+      visit(this.local.pattern.get(pattern), pattern);
+    }
+    return count;
+  }
+}
+
+/** A token's prefix, with one character per byte. */
+export function prefixOf(token: Token | undefined): string {
+  return token?.prefix ? Buffer.from(token.prefix).toString("latin1") : "";
+}

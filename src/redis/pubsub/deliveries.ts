@@ -1,0 +1,68 @@
+/** Writes to each subscriber once per turn, and disconnects those that do not keep up. */
+import { formatBytes } from "../../base/bytes.ts";
+import { systemClock } from "../../base/clock.ts";
+import type { Logger } from "../../base/log.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
+import type { Ledger, Mailbox } from "./mailbox.ts";
+
+/** The limit on one subscriber's unsent messages, as in Redis. */
+export const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
+/** Longer than a publisher's slice, so that messages are sent faster than they are published. */
+const FLUSH_MS = 25;
+
+export class Deliveries implements Ledger {
+  bytes = 0;
+  readonly waiting = new Set<Mailbox>();
+  /** How many subscribers have been disconnected. */
+  dropped = 0;
+  readonly #bytesMax: number;
+  readonly #logger: Logger;
+  #due: Mailbox[] = [];
+
+  constructor(pendingBytes: number, logger: Logger) {
+    this.#bytesMax = UNSENT_BYTES_MAX + pendingBytes;
+    this.#logger = logger;
+  }
+
+  flushSoon(mailbox: Mailbox): void {
+    mailbox.isDue = true;
+    if (this.#due.push(mailbox) === 1) systemClock.endOfTurn(this.#flush);
+  }
+
+  /** Keeps the total within its limit, by dropping the subscribers that are furthest behind. */
+  limit(): void {
+    if (this.bytes <= this.#bytesMax) return;
+    for (const mailbox of this.waiting) mailbox.flush();
+    const worstFirst = [...this.waiting].sort(
+      (one, other) => other.messageBytes - one.messageBytes,
+    );
+    for (const mailbox of worstFirst) {
+      // The margin keeps the next message from sorting them all again.
+      if (this.bytes <= 0.9 * this.#bytesMax) return;
+      this.#drop(mailbox, `all subscribers together were ${formatBytes(this.#bytesMax)} behind`);
+    }
+  }
+
+  readonly #flush = (): void => {
+    const due = this.#due;
+    const slice = new TimeSlice(systemClock, FLUSH_MS);
+    let done = 0;
+    do {
+      const mailbox = due[done++] as Mailbox;
+      mailbox.isDue = false;
+      mailbox.flush();
+      if (mailbox.messageBytes > UNSENT_BYTES_MAX) {
+        this.#drop(mailbox, `it was more than ${formatBytes(UNSENT_BYTES_MAX)} behind`);
+      }
+    } while (done < due.length && !slice.over);
+    this.#due = due.slice(done);
+    if (this.#due.length > 0) systemClock.endOfTurn(this.#flush);
+  };
+
+  #drop(mailbox: Mailbox, reason: string): void {
+    const { options, messageBytes: bytes } = mailbox;
+    this.dropped += 1;
+    this.#logger.warn("subscriber.dropped", { client: options.address, bytes, reason });
+    mailbox.disconnect();
+  }
+}

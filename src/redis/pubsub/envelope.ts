@@ -1,0 +1,50 @@
+/** Encodes a message once for each protocol in which subscribers receive it. */
+import type { Protocol } from "../reply.ts";
+import { Frame, type Mailbox } from "./mailbox.ts";
+
+/** A larger message is a frame of its own, so that it is not copied for each matching pattern. */
+const INLINE_BYTES_MAX = 1_024;
+
+function bulkOf(bytes: string): string {
+  return `$${bytes.length}\r\n${bytes}\r\n`;
+}
+
+function frameOf(bytes: string): Frame {
+  return new Frame(Buffer.from(bytes, "latin1"), true);
+}
+
+export class Envelope {
+  readonly #channel: string;
+  readonly #message: string;
+  #body: Frame | undefined;
+  #pattern: string | undefined;
+  /** By protocol, for `#pattern`. */
+  #heads: Partial<Record<Protocol, Frame>> = {};
+
+  constructor(channel: string, message: string) {
+    this.#channel = channel;
+    this.#message = message;
+  }
+
+  /** `pattern` is undefined for a subscriber of the channel itself. */
+  deliver(mailbox: Mailbox, protocol: Protocol, pattern: string | undefined): void {
+    if (pattern !== this.#pattern) {
+      this.#pattern = pattern;
+      this.#heads = {};
+    }
+    this.#heads[protocol] ??= this.#head(protocol, pattern);
+    mailbox.push(this.#heads[protocol]);
+    if (this.#body !== undefined) mailbox.push(this.#body);
+  }
+
+  #head(protocol: Protocol, pattern: string | undefined): Frame {
+    const kind =
+      pattern === undefined
+        ? "3\r\n$7\r\nmessage\r\n"
+        : `4\r\n$8\r\npmessage\r\n${bulkOf(pattern)}`;
+    const head = `${protocol === 3 ? ">" : "*"}${kind}${bulkOf(this.#channel)}`;
+    if (this.#message.length <= INLINE_BYTES_MAX) return frameOf(head + bulkOf(this.#message));
+    this.#body ??= frameOf(bulkOf(this.#message));
+    return frameOf(head);
+  }
+}

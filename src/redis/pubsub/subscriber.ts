@@ -1,0 +1,106 @@
+/** One connection's subscriptions. */
+import { checkScope } from "../../security/scope.ts";
+import type { Token } from "../../security/tokens.ts";
+import { echoed, joined, nil, type Protocol, type Reply, ReplyError } from "../reply.ts";
+import { type Channels, type Kind, prefixOf, type Recipient } from "./channels.ts";
+import type { Mailbox } from "./mailbox.ts";
+
+export const SUBSCRIPTIONS_MAX = 100_000;
+
+interface Owner {
+  readonly protocol: Protocol;
+  readonly token: Token | undefined;
+  quits: boolean;
+}
+
+export class Subscriber implements Recipient {
+  readonly client: Owner;
+  readonly mailbox: Mailbox;
+  readonly names = { channel: new Set<string>(), pattern: new Set<string>() } as const;
+  prefix = "";
+  readonly #channels: Channels;
+  #token: Token | undefined;
+
+  constructor(client: Owner, channels: Channels, mailbox: Mailbox) {
+    this.client = client;
+    this.mailbox = mailbox;
+    this.#channels = channels;
+    this.useToken(client.token);
+  }
+
+  get count(): number {
+    return this.names.channel.size + this.names.pattern.size;
+  }
+
+  /** Subscribes to the names one by one, and yields each confirmation. Throws at a limit. */
+  *subscribe(kind: Kind, names: readonly string[]): Generator<Reply, void> {
+    const own = this.names[kind];
+    for (const name of names) {
+      // The token may have been revoked while a transaction was committing.
+      if (this.#token !== undefined) checkScope(this.#token, this.#token.prefix);
+      if (!own.has(name)) {
+        if (this.count >= SUBSCRIPTIONS_MAX) {
+          throw new ReplyError(
+            `ERR A connection has at most ${SUBSCRIPTIONS_MAX} subscriptions; open another one.`,
+          );
+        }
+        this.#channels.checkRoom(kind, name);
+        // An argument is a view of the input around it, which would stay in memory with it.
+        const copy = Buffer.from(name, "latin1").toString("latin1");
+        own.add(copy);
+        this.#channels.add(kind, copy, this);
+      }
+      yield this.#confirmation(kind, "subscribe", name);
+    }
+  }
+
+  /** Like `subscribe`. No names stand for all of this kind. */
+  *unsubscribe(kind: Kind, names: readonly string[]): Generator<Reply, void> {
+    const own = this.names[kind];
+    if (names.length + own.size === 0) yield this.#confirmation(kind, "unsubscribe", undefined);
+    for (const name of names.length > 0 ? names : own) {
+      if (own.delete(name)) this.#channels.delete(kind, name, this);
+      yield this.#confirmation(kind, "unsubscribe", name);
+    }
+  }
+
+  /** Ends all subscriptions without confirming it. */
+  clear(): void {
+    for (const kind of ["channel", "pattern"] as const) {
+      for (const name of this.names[kind]) this.#channels.delete(kind, name, this);
+      this.names[kind].clear();
+    }
+  }
+
+  /** A token that covers less than the previous one closes a connection with subscriptions. */
+  useToken(token: Token | undefined): void {
+    const prefix = prefixOf(token);
+    if (this.count > 0 && !this.prefix.startsWith(prefix)) this.client.quits = true;
+    this.#token?.revoked.removeEventListener("abort", this.#revoked);
+    token?.revoked.addEventListener("abort", this.#revoked);
+    this.#token = token;
+    this.prefix = prefix;
+  }
+
+  /** Called when the connection has ended. */
+  close(): void {
+    this.clear();
+    this.useToken(undefined);
+    this.mailbox.close();
+  }
+
+  /** A client notices a closed connection, but would wait forever on a silent one. */
+  readonly #revoked = (): void => {
+    if (this.count > 0) this.mailbox.disconnect();
+  };
+
+  #confirmation(kind: Kind, verb: string, name: string | undefined): Reply {
+    const { protocol } = this.client;
+    return joined([
+      protocol === 3 ? ">3\r\n" : "*3\r\n",
+      echoed(kind === "pattern" ? `p${verb}` : verb),
+      name === undefined ? nil(protocol) : echoed(name),
+      `:${this.count}\r\n`,
+    ]);
+  }
+}
