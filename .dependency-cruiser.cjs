@@ -43,7 +43,7 @@ const PURE_REPLICATION =
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "clock/reports|membership/(steps|sightings)|" +
   "follower/(follower|before|changes|incoming|own-state|room|snapshot|sorted-staging)|" +
-  "follower/(watermark|holding)|" +
+  "follower/(watermark|holding|uncommitted-tail)|" +
   "tombstone-(dropper|limits)|" +
   "rollback/(positions|history|missing-writes)|" +
   "election/(preference|vote-count|votes|state-merge))\\.ts$";

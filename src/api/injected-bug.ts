@@ -55,6 +55,7 @@ const TRANSACTION_BUGS = {
   "read-in-batch": "a batch is answered before the values it read are committed",
   "batch-split": "a catch-up or election page ends in the middle of a batch",
   "shown-half-way": "a follower serves reads from an incomplete catch-up",
+  "half-inherited": "a follower votes with the uncommitted entries of an incomplete catch-up",
   "lives-anew": "TTLs restart after an election",
   "once-forgotten": "a new leader forgets uncommitted idempotency keys",
   "removal-unseen": "a key whose tombstone was removed counts as never written",

@@ -11,7 +11,8 @@
  *
  * A new leader's state is built *next to* the current state and replaces it only when complete
  * (incoming.ts). The leader may fail halfway, and the next election may depend on the current
- * state.
+ * state. For the same reason, the current state never has part of an uncommitted batch
+ * (uncommitted-tail.ts).
  *
  * This file is pure. The shell (group-follower.ts) passes in messages, stores the result of
  * `takeChange`, and then sends the result of `takeAcknowledgement`.
@@ -32,6 +33,7 @@ import { OwnState } from "./own-state.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SortedStaging } from "./sorted-staging.ts";
+import { UncommittedTail } from "./uncommitted-tail.ts";
 
 export class Follower {
   readonly #createReplica: () => Replica;
@@ -41,6 +43,8 @@ export class Follower {
   readonly #own: OwnState;
   /** The state that will replace `#own`, while it is being built. */
   #incoming: Snapshot | OverlayState | undefined;
+  /** Belongs to the state that votes; see `#votesWith`. */
+  #tail = new UncommittedTail();
   #leaderSequence = 0;
   #round = 0;
   #above: number[] = [];
@@ -69,7 +73,7 @@ export class Follower {
   get stagedBytes(): number {
     const incoming = this.#incoming;
     const built = incoming instanceof Snapshot ? incoming.bytes : incoming?.replica.bytes;
-    return (built ?? 0) + this.#own.viewBytes;
+    return (built ?? 0) + this.#own.viewBytes + this.#tail.bytes;
   }
 
   get #unstaged(): SortedStaging | undefined {
@@ -210,8 +214,8 @@ export class Follower {
     }
     const { commitWatermark = 0, horizon = 0 } = page;
     const incoming = this.#incoming;
-    if (this.#unstaged !== undefined && page.upTo > target.watermark.value) {
-      // A complete snapshot that gets more pages is inconsistent again until the last one.
+    if (page.upTo > target.watermark.value) {
+      // A complete state that gets more pages is inconsistent again until the last one.
       target.jumped = false;
     }
     const bypasses =
@@ -222,12 +226,12 @@ export class Follower {
       this.#own.keepView();
       this.#own.compactedTo = Number.POSITIVE_INFINITY;
     }
-    for (const entry of page.entries) {
-      // At or below the watermark, a late page could revive a key whose tombstone was dropped.
-      if (entry.sequence > target.watermark.value) {
-        const isOwn = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
-        this.#apply(isOwn ? this.#own.target : target, entry);
-      }
+    target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
+    // At or below the watermark, a late page could revive a key whose tombstone was dropped.
+    const entries = page.entries.filter(({ sequence }) => sequence > target.watermark.value);
+    for (const entry of this.#withoutTail(target, entries)) {
+      const isOwn = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
+      this.#apply(isOwn ? this.#own.target : target, entry);
     }
     if (incoming !== undefined) {
       incoming.horizon = Math.max(incoming.horizon, horizon);
@@ -236,7 +240,6 @@ export class Follower {
     if (incoming instanceof Snapshot && this.#room.stagesOnDisk) {
       incoming.deferStaging(this.#room.stagingBytes);
     }
-    target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
     target.pagedTo = Math.max(target.pagedTo, page.upTo);
     this.#leaderSequence = Math.max(this.#leaderSequence, page.needs);
     if (page.last) {
@@ -408,6 +411,30 @@ export class Follower {
     }
   }
 
+  /** Whether the next vote would use this state. Votes wait for a snapshot that is loading. */
+  #votesWith(target: Target): boolean {
+    return target === this.#own.target || this.loading;
+  }
+
+  /** Returns the entries of a page that may be applied now, and keeps the others in the tail. */
+  #withoutTail(target: Target, entries: readonly Entry[]): readonly Entry[] {
+    if (!this.#votesWith(target) || INJECTED_BUG === "half-inherited") {
+      return entries;
+    }
+    const { commitWatermark } = target;
+    this.#applyTail(target, commitWatermark);
+    this.#tail.keep(entries.filter(({ sequence }) => sequence > commitWatermark));
+    return entries.filter(({ sequence }) => sequence <= commitWatermark);
+  }
+
+  #applyTail(target: Target, upTo: number): void {
+    for (const entry of this.#votesWith(target) ? this.#tail.take(upTo) : []) {
+      if (entry.sequence > target.watermark.value) {
+        this.#apply(target, entry);
+      }
+    }
+  }
+
   #apply(target: Target, entry: Entry): void {
     if (target === this.#own.target) {
       this.#own.apply(entry);
@@ -426,10 +453,12 @@ export class Follower {
     if (jump !== undefined) {
       const filled = target.watermark.wouldReach(jump.to, jump.needs);
       if (filled || INJECTED_BUG === "jump-early") {
+        this.#applyTail(target, jump.to);
         target.watermark.raiseTo(jump.to);
         target.jump = undefined;
-        target.jumped = true;
-        if (target === this.#own.target) {
+        // Another catch-up may have begun while this jump waited.
+        target.jumped = target.pagedTo <= target.watermark.value;
+        if (target.jumped && target === this.#own.target) {
           this.#own.caughtUp();
         }
       }
@@ -446,6 +475,7 @@ export class Follower {
     if (this.loading || !this.mayChangeOver(incoming instanceof Snapshot ? undefined : lookup)) {
       return;
     }
+    this.#tail = new UncommittedTail();
     if (incoming instanceof OverlayState || incoming.place === "memory") {
       this.#changeOver(incoming);
     } else {

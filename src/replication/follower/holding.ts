@@ -63,7 +63,7 @@ export interface Target {
   pagedTo: number;
   commitWatermark: number;
   jump: Jump | undefined;
-  /** Whether the watermark has been raised to the end of the last page. */
+  /** Whether the watermark has been raised past all pages that were applied. */
   jumped: boolean;
 }
 

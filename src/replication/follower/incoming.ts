@@ -48,6 +48,8 @@ export class OverlayState implements Target {
   readonly #absent = new Set<string>();
   #answered = 0;
   #asked = 0;
+  /** The newest write that an answer reflects. It may be only part of a batch. */
+  #needs = 0;
 
   /** `replica` must be empty. The commit watermark of `base` may exceed its watermark. */
   constructor(epoch: number, replica: Replica, base: Holding, limits: OverlayLimits) {
@@ -75,9 +77,10 @@ export class OverlayState implements Target {
     return this.#continues && !this.#isDivergent.has(key);
   }
 
-  /** Whether all pages have arrived, their gaps are filled, and every divergent key is answered. */
+  /** Whether all pages and answers have arrived, as well as the new entries that they rely on. */
   get complete(): boolean {
-    return this.jumped && !this.hopeless && this.#answered === this.#divergent.length;
+    const isAnswered = !this.hopeless && this.#answered === this.#divergent.length;
+    return this.jumped && isAnswered && this.watermark.value >= this.#needs;
   }
 
   reconnected(): void {
@@ -99,8 +102,11 @@ export class OverlayState implements Target {
       return;
     }
     this.horizon = Math.max(this.horizon, horizon);
+    // A key may be absent because of any delete up to the horizon.
+    this.#needs = Math.max(this.#needs, horizon);
     for (const entry of entries) {
       this.replica.apply(entry);
+      this.#needs = Math.max(this.#needs, entry.sequence);
     }
     for (const key of absent) {
       this.#absent.add(key);

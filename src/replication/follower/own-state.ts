@@ -162,6 +162,8 @@ export class OwnState {
       target.replica.raiseHorizon(horizon);
     }
     this.compactedTo = 0;
-    this.caughtUp();
+    this.#before = undefined;
+    // Another catch-up may have begun while a snapshot was loading.
+    this.#half = !target.jumped;
   }
 }

@@ -160,6 +160,16 @@ export const SCHEDULES = {
     needs: { ...WITH_TRANSACTIONS, clients: LARGE_VALUES },
     play: transactions.halfOnDisk,
   },
+  "half-elected": {
+    finds: "half-inherited",
+    needs: { ...WITH_TRANSACTIONS, clients: LARGE_VALUES },
+    play: transactions.halfElected,
+  },
+  "half-restarted": {
+    finds: undefined,
+    needs: { ...WITH_TRANSACTIONS, clients: LARGE_VALUES },
+    play: transactions.halfRestarted,
+  },
   "dies-inheriting": { finds: undefined, needs: THREE, play: elections.crashWhileMerging },
   "only-report": { finds: "one-report", needs: ASYNCHRONOUS, play: outages.onlyReport },
   "missed-outage": { finds: "stale-report", needs: ASYNCHRONOUS, play: outages.missedOutage },

@@ -58,6 +58,48 @@ export function halfOnDisk(stage: Stage): void {
   stage.pass(200);
 }
 
+/** The leader fails between two pages, and only node 2 has any of its unacknowledged batch. */
+export function halfElected(stage: Stage): void {
+  failBetweenPages(stage);
+  stage.promote(2);
+  stage.until("2 leads", () => stage.isFollowed(2, [1]));
+}
+
+/** Like the above, but node 2 restarts, and then votes for node 1. */
+export function halfRestarted(stage: Stage): void {
+  failBetweenPages(stage);
+  stage.kill(2);
+  stage.start(2);
+  stage.promote(1);
+  stage.until("1 leads", () => stage.isFollowed(1, [2]));
+}
+
+function failBetweenPages(stage: Stage): void {
+  const batchOf = (value: string) => [...PAIR, MIXED].map((key) => put(key, value));
+  stage.until("a batch is acknowledged", stage.transact(0, { operations: batchOf('"first"') }));
+  stage.pass(50);
+  stage.cut([0], [1]);
+  const apart = stage.cut([0], [2]);
+  stage.transact(0, { operations: batchOf('"second"') });
+  stage.pass(5);
+  for (const key of ["k0", "k1", "k2", "k3"]) {
+    stage.ask(0, "write", key);
+  }
+  stage.pass(5);
+  stage.transact(0, { operations: [put(MIXED, '"third"')], isPlain: true });
+  stage.pass(5);
+  let hasFirst = false;
+  stage.onceSent("page", 0, 2, () => {
+    stage.cutOneWay(2, 0);
+    hasFirst = true;
+  });
+  stage.breakLink(0, 2);
+  apart();
+  stage.until("the first page is in flight", () => hasFirst);
+  stage.pass(20);
+  stage.kill(0);
+}
+
 function catchUpInPages(stage: Stage): void {
   const batch = (value: string) => {
     const operations = [...PAIR, MIXED].map((key) => put(key, value));

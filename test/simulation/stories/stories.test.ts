@@ -27,7 +27,9 @@ const STALE = [
   "stale-wiped",
   "horizon-forgotten",
 ];
-const UNTOLD = [...DISTURBING, ...TIMED, ...SIMILAR, ...STALE];
+/** The story about half a batch stands for this one. */
+const PARTIAL = ["half-inherited"];
+const UNTOLD = [...DISTURBING, ...TIMED, ...SIMILAR, ...STALE, ...PARTIAL];
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;

@@ -1,0 +1,56 @@
+/**
+ * The entries of catch-up pages that were not committed when they arrived. They are kept apart from
+ * the state that votes, because a page lacks the keys of a batch that were overwritten since, and
+ * no other voter need have the rest of an uncommitted batch.
+ *
+ * The tail is at most as large as the leader's pending writes. It is neither stored nor
+ * acknowledged, so after a restart the pages simply bring it again. This file is pure.
+ */
+import type { Entry } from "../../entries/entry.ts";
+import { sizeOf, unpacked } from "../../entries/packed-entry.ts";
+import { ENTRY_BYTES } from "../../entries/replica.ts";
+
+export class UncommittedTail {
+  /** By sequence number, not by key: a jump needs its entries even if later pages replace them. */
+  readonly #batches = new Map<number, readonly Entry[]>();
+  #bytes = 0;
+  #takenTo = 0;
+
+  /** The approximate memory; see Replica.bytes. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Keeps these entries of one page, which must be above everything that was taken. */
+  keep(entries: readonly Entry[]): void {
+    for (const [sequence, batch] of Map.groupBy(entries, (entry) => entry.sequence)) {
+      // Pages are repeated after a reconnect. A later copy of a batch can only have fewer keys.
+      const known = this.#batches.get(sequence) ?? [];
+      if (batch.length > known.length) {
+        this.#batches.set(sequence, batch.map(unpacked));
+        this.#bytes += bytesOf(batch) - bytesOf(known);
+      }
+    }
+  }
+
+  /** Removes and returns the entries up to this sequence number. */
+  take(upTo: number): Entry[] {
+    if (upTo <= this.#takenTo) {
+      return [];
+    }
+    this.#takenTo = upTo;
+    const taken: (readonly Entry[])[] = [];
+    for (const [sequence, batch] of this.#batches) {
+      if (sequence <= upTo) {
+        taken.push(batch);
+        this.#batches.delete(sequence);
+        this.#bytes -= bytesOf(batch);
+      }
+    }
+    return taken.flat();
+  }
+}
+
+function bytesOf(entries: readonly Entry[]): number {
+  return entries.reduce((sum, entry) => sum + sizeOf(entry) + ENTRY_BYTES, 0);
+}
