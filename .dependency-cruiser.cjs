@@ -186,9 +186,15 @@ module.exports = {
     }),
     ...only({
       name: "security-is-protocol-independent",
-      comment: "src/security serves both HTTP and Redis, and may import only api and base",
+      comment:
+        "src/security serves both HTTP and Redis, and may import only api, base and key names",
       from: { path: inside("security") },
-      to: [inside("security", "api", "base"), ...OUTSIDE],
+      to: [
+        inside("security", "api", "base"),
+        // A token's prefix applies to a key's name in every database.
+        "^src/entries/(databases|internal-keys)\\.ts$",
+        ...OUTSIDE,
+      ],
     }),
     ...only({
       name: "redis-knows-the-service",

@@ -1,5 +1,8 @@
 /** `?db=` in a group and in a partitioned cluster. Each test has its own databases. */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { fetchDigest, findDifferences } from "../../src/cli/compare-replicas.ts";
+import { NodeClient } from "../../src/cli/node-client.ts";
 import { BackupCheck } from "../../src/cli/transfer/backup-check.ts";
 import { connect } from "../../src/client/connect.ts";
 import { storedKey } from "../../src/entries/databases.ts";
@@ -81,6 +84,10 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
       expect(lines.at(-1).entries).not.toBe(lines.length - 2);
     }
     expect((await ask("GET /digest")).body.otherDatabases).toEqual([15]);
+    // What `kvnode check` would report about a node that has nothing.
+    const full = await fetchDigest("it", new NodeClient(store.urls[0] ?? "", replicationTimeoutMs));
+    const [found] = (await findDifferences(full, [{ ...full, client: undefined }])).values();
+    expect(found?.missing[0]).toMatch(/^[a-l] \(db 15\)$/);
     const counted = kind === "group" && { keys: 12 };
     expect((await ask("GET /databases")).body).toEqual({ databases: [{ db: 15, ...counted }] });
   });

@@ -275,8 +275,8 @@ export class EntryStore {
     const first = numbers.findIndex((n) => records.mayBeInternal(n) && isReserved(records.key(n)));
     if (first === -1) return numbers;
     probe.set(LAST_INTERNAL_KEY);
-    const before = numbers.slice(0, first);
-    return Int32Array.of(...before, ...this.#index.numbersFrom(probe, true, count - first));
+    const rest = this.#index.numbersFrom(probe, true, count - first);
+    return Int32Array.from([...numbers.subarray(0, first), ...rest]);
   }
 
   /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */

@@ -1,7 +1,9 @@
 /** Frames survive a round trip, and any other input causes only a FrameError. */
+
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { FrameError } from "../../../src/base/codec.ts";
+import { storedKey } from "../../../src/entries/databases.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import { decodeFrame, FrameEncoder } from "../../../src/transport/frames.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
@@ -160,7 +162,7 @@ describe("invalid frames", () => {
   );
 
   test("such as an entry whose key is too long are refused", () => {
-    const key = "k".repeat(1_025);
+    const key = storedKey(1, "k".repeat(1_025));
     const entries = [{ key, value: "1", epoch: 1, sequence: 1 }];
     const message = { type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries } as const;
     expect(() => decodeFrame(encode(message))).toThrow(FrameError);
