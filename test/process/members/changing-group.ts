@@ -20,7 +20,12 @@ export interface GroupOptions {
   readonly env?: Env;
 }
 
+const REPORTED_LINES = 15;
+const STATUS_MS_MAX = 3_000;
+
 export class ChangingGroup {
+  /** The newest process of each node, including those that are not members, by name. */
+  readonly #nodes = new Map<string, GroupNode>();
   /** The newest process of each node that is expected to be a member, by name. */
   readonly #members = new Map<string, GroupNode>();
   readonly #fleet: ReturnType<typeof processFleet>;
@@ -68,6 +73,7 @@ export class ChangingGroup {
   start(node: Pick<GroupNode, "env">, env: Env = {}): GroupNode {
     const started = this.#fleet.start({ ...node.env, ...env });
     const replacement = { ...started, url: this.#urlOf(Number(started.env.PORT)) };
+    this.#nodes.set(started.id, replacement);
     if (this.#members.has(started.id)) this.expectMember(replacement);
     return replacement;
   }
@@ -91,8 +97,7 @@ export class ChangingGroup {
   /** Starts an empty node and adds it. */
   async add(...flags: string[]): Promise<GroupNode> {
     const node = await this.startEmpty();
-    const { code, stderr } = await this.run(["member", "add", node.url, ...flags]);
-    expect(code, stderr).toBe(0);
+    await this.complete(["member", "add", node.url, ...flags]);
     this.expectMember(node);
     return node;
   }
@@ -100,8 +105,17 @@ export class ChangingGroup {
   /** Removes the node, which keeps running. */
   async remove(node: GroupNode): Promise<void> {
     this.expectGone(node);
-    const { code, stderr } = await this.run(["member", "remove", node.id]);
-    expect(code, stderr).toBe(0);
+    await this.complete(["member", "remove", node.id]);
+  }
+
+  /** Repeats a command until it succeeds, because a stalled node can make any of them fail. */
+  async complete(args: readonly string[], at?: GroupNode): Promise<void> {
+    const succeeds = async () => {
+      const { code, stderr } = await this.run(args, at);
+      expect(code, stderr).toBe(0);
+      return true;
+    };
+    await waitUntil(succeeds, { what: `kvnode ${args.join(" ")} to succeed`, intervalMs: 200 });
   }
 
   /** Runs a command, by default against the newest member. */
@@ -164,6 +178,17 @@ export class ChangingGroup {
       return answers[0];
     };
     return (await waitUntil(check, { what: "equal replicas" })).body.keys;
+  }
+
+  /** Describes every node by its status and its last log lines, to explain a failure. */
+  async report(): Promise<string> {
+    const describe = async (node: GroupNode) => {
+      const asked = this.ask(node, "GET", "/status?data=false").then(({ text }) => text, String);
+      const status = await Promise.race([asked, Bun.sleep(STATUS_MS_MAX).then(() => "no reply")]);
+      const lines = `${node.stdout()}${node.stderr()}`.trimEnd().split("\n");
+      return [`${node.id} (${node.url}): ${status}`, ...lines.slice(-REPORTED_LINES)].join("\n  ");
+    };
+    return (await Promise.all([...this.#nodes.values()].map(describe))).join("\n");
   }
 
   #roleAmong(urls: readonly string[]): Env {

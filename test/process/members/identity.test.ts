@@ -3,20 +3,25 @@ import { expect, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { freePorts } from "../../support/free-port.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
-import { kill, processFleet } from "../../support/process-fleet.ts";
+import { type Env, kill, processFleet } from "../../support/process-fleet.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { ChangingGroup, type Failover } from "./changing-group.ts";
 
 const fleet = processFleet();
 const FAILOVERS = ["automatic", "manual"] as const;
 
-function groupOfThree(failover: Failover): Promise<ChangingGroup> {
-  return new ChangingGroup(fleet, { failover, env: { WRITE_QUORUM: "1" } }).create(3);
+function groupOfThree(failover: Failover, env: Env = {}): Promise<ChangingGroup> {
+  return new ChangingGroup(fleet, { failover, env: { WRITE_QUORUM: "1", ...env } }).create(3);
 }
 
+/** Repeats the write until it is acknowledged, because a stall can cost the leader its quorum. */
 async function put(group: ChangingGroup, key: string): Promise<void> {
-  const { status, text } = await group.ask(await group.leader(), "PUT", `/kv/${key}`, { value: 1 });
-  expect(status, text).toBe(200);
+  const write = async () => {
+    const answer = await group.ask(await group.leader(), "PUT", `/kv/${key}`, { value: 1 });
+    expect(answer.status, answer.text).toBe(200);
+    return true;
+  };
+  await waitUntil(write, { what: `a write of ${key}` });
 }
 
 async function votingFollowers(group: ChangingGroup): Promise<[GroupNode, GroupNode]> {
@@ -38,7 +43,7 @@ test.each(FAILOVERS)("members return at other addresses (%s failover)", async (f
   const [moving, down] = await votingFollowers(group);
   await kill(down);
   await group.move(moving);
-  await waitUntil(() => put(group, "needed").then(() => true), { what: "the quorum to return" });
+  await put(group, "needed");
   group.start(down);
   await group.settled();
 
@@ -71,7 +76,7 @@ test("an empty node at an added member's address is readmitted, and a copy is no
   const original = group.start(emptied);
   await group.settled();
   const leader = await group.leader();
-  expect((await group.run(["quorum", "2"], leader)).code).toBe(0);
+  await group.complete(["quorum", "2"], leader);
   await kill(group.members.find(({ id }) => id === second.id) as GroupNode);
   const [PORT = "", REDIS_PORT = ""] = freePorts(2).map(String);
   const copy = group.start(original, { NODE_ID: "copy", DATA_DIR, PORT, REDIS_PORT });
@@ -85,7 +90,10 @@ test("an empty node at an added member's address is readmitted, and a copy is no
 });
 
 test.each(FAILOVERS)("stored members win over old settings (%s failover)", async (failover) => {
-  const group = await groupOfThree(failover);
+  // A stall must not cause an election, while the removed nodes are quick to try one.
+  const timeout = (FAILOVER_TIMEOUT: string): Env =>
+    failover === "automatic" ? { FAILOVER_TIMEOUT } : {};
+  const group = await groupOfThree(failover, timeout("20s"));
   const [first, second] = group.members as [GroupNode, GroupNode];
   await group.add();
   await group.add();
@@ -96,14 +104,14 @@ test.each(FAILOVERS)("stored members win over old settings (%s failover)", async
 
   // The first node would create a group. It is down during its removal, so it is not told.
   const stale = group.members.find(({ id }) => id === first.id) as GroupNode;
-  await group.run(["promote"]);
+  await group.complete(["promote"]);
   await kill(stale);
   await group.remove(stale);
   await group.settled();
   const leader = await group.leader();
   const epochOf = async () => (await group.ask(leader, "GET", "/status")).body.epoch;
   const epoch = await epochOf();
-  for (const node of [first, second].map((each) => group.start(each))) {
+  for (const node of [first, second].map((each) => group.start(each, timeout("2s")))) {
     const says = async () => (await group.ask(node, "GET", "/ready")).text.includes("was removed");
     await waitUntil(says, { what: `${node.id} to say that it was removed` });
     expect((await group.ask(node, "PUT", "/kv/refused", { value: 1 })).status).not.toBe(200);

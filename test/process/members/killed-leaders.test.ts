@@ -1,6 +1,7 @@
 /** Leaders are killed in the middle of each change, while clients record a history. */
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/base/random.ts";
+import type { Answer } from "../../support/call.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { kill, processFleet } from "../../support/process-fleet.ts";
 import { SEED } from "../../support/seed.ts";
@@ -39,14 +40,20 @@ class Scenario {
   }
 
   async add(): Promise<void> {
+    const voters = this.#group.members;
     const node = await this.#group.startEmpty();
     this.#urls.push(node.url);
-    await this.#interrupt(["add", node.url], () => this.#group.expectMember(node));
+    // It can be elected as soon as it has the joint entry.
+    this.#group.expectMember(node);
+    await this.#interrupt(["add", node.url], voters);
+    await this.#recover();
   }
 
   async removeLeader(): Promise<void> {
     const leader = await this.#group.leader();
-    await this.#interrupt(["remove", leader.url], () => this.#group.expectGone(leader));
+    await this.#interrupt(["remove", leader.url], this.#group.members);
+    this.#group.expectGone(leader);
+    await this.#recover();
   }
 
   /** Returns the violations. */
@@ -57,9 +64,8 @@ class Scenario {
     for (const node of this.#group.members) {
       expect((await this.#group.ask(node, "GET", "/status")).body.possibleLoss).toEqual([]);
     }
-    const leader = await this.#group.leader();
     for (const key of this.#ledger.keys) {
-      const { status, body } = await this.#group.ask(leader, "GET", `/kv/${key}`);
+      const { status, body } = await this.#read(key);
       const stored = status === 200 ? body : {};
       const found = { value: JSON.stringify(stored.value), version: stored.version };
       const violation = this.#ledger.check(key, found);
@@ -72,26 +78,48 @@ class Scenario {
     return this.#load.stop();
   }
 
-  /** Kills the leader that enters the joint configuration. The change must complete unaided. */
-  async #interrupt(args: readonly string[], expectResult: () => void): Promise<void> {
+  /** A read that an election interrupts must not count as a missing key. */
+  #read(key: string): Promise<Answer> {
+    const read = async () => {
+      const answer = await this.#group.ask(await this.#group.leader(), "GET", `/kv/${key}`);
+      expect([200, 404], answer.text).toContain(answer.status);
+      return answer;
+    };
+    return waitUntil(read, { what: `a read of ${key}` });
+  }
+
+  /** Kills the leader that enters the joint configuration. `voters` are those before the change. */
+  async #interrupt(args: readonly string[], voters: readonly GroupNode[]): Promise<void> {
     const group = this.#group;
     await this.#load.progress(20, PROGRESS_MS_MAX);
     const joints = (node: GroupNode) => node.stdout().match(JOINT)?.length ?? 0;
-    const before = new Map(group.members.map((node) => [node, joints(node)]));
-    const command = group.run(["member", ...args]);
+    const before = new Map(voters.map((node) => [node, joints(node)]));
     const hasEntered = (node: GroupNode) => joints(node) !== before.get(node);
-    const options = { what: "a joint configuration", intervalMs: 1 };
-    const leader = await waitUntil(() => group.members.find(hasEntered), options);
+    let command: Promise<unknown> | undefined;
+    const findLeader = () => {
+      const found = voters.find(hasEntered);
+      // A stall can fail the request before the change has begun. It is never repeated afterward.
+      if (found === undefined) {
+        command ??= group.run(["member", ...args], voters.at(-1)).then(() => {
+          command = undefined;
+        });
+      }
+      return found;
+    };
+    const leader = await waitUntil(findLeader, { what: "a joint configuration", intervalMs: 1 });
     // The entry has then reached none of the followers, some, or all.
     await Bun.sleep(40 * this.#random.next());
     await kill(leader);
     const others = group.members.filter((node) => node !== leader);
     // The default quorum of a smaller group needs the killed node.
-    if (group.options.failover === "automatic" && others.length >= 2) await group.leader(others);
+    if (group.options.failover === "automatic" && voters.length >= 3) await group.leader(others);
     group.start(leader);
     await command;
-    expectResult();
-    await group.settled();
+  }
+
+  /** The change must complete unaided. */
+  async #recover(): Promise<void> {
+    await this.#group.settled();
     await this.#load.progress(20, PROGRESS_MS_MAX);
   }
 }
@@ -105,6 +133,9 @@ async function resize(failover: Failover, sizes: readonly number[]): Promise<str
       while (group.members.length > size) await scenario.removeLeader();
     }
     return await scenario.check();
+  } catch (error) {
+    process.stderr.write(`${await group.report()}\n`);
+    throw error;
   } finally {
     await scenario.stop();
   }
