@@ -227,8 +227,10 @@ export class MemberChanges {
   /** Stores the addresses that have changed. Names are refreshed with every other entry. */
   #recordMoves(current: Configuration): void {
     if (this.#active) return;
-    const { roster } = this.#parts.host;
-    roster.noteOwnMove();
+    const { leader, host } = this.#parts;
+    const { roster } = host;
+    // A node that has always been alone may change its port without getting a membership record.
+    if (leader.quorum.membership || leader.availableCount > 0) roster.noteOwnMove();
     const moved = roster.members.filter(
       ({ slot, address }) => memberAt(current.membership, slot)?.address !== address,
     );

@@ -70,9 +70,13 @@ export function obstacleOf(
     const whose = isOurs ? "old data of this group" : "the data of another group";
     return `holds ${whose}; check the URL, or ${START_EMPTY}`;
   }
-  const isJoiningAnother = state.leader !== "" && state.leader !== hello.address && !isOurs;
-  if (isJoiningAnother || state.promised > group.epoch) {
+  const follows = state.leader !== "" && state.leader !== hello.address;
+  if ((follows && !isOurs) || state.promised > group.epoch) {
     return `is a member of another group; check the URL, or ${START_EMPTY}`;
+  }
+  if (follows) {
+    // Data that is still on its way would bind the node to the slot that it was removed from.
+    return `is still following ${state.leader} as a former member; try again in a few seconds`;
   }
   return undefined;
 }

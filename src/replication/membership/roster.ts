@@ -198,10 +198,10 @@ export class Roster {
   /** A leader announces its address to nobody, so it must notice that it has moved. */
   noteOwnMove(): void {
     const { address: to, logger } = this.#state.options;
-    const { own, members, recorded } = this;
+    const { own, members, unmoved } = this;
     const isTaken = members.some(({ address }) => address === to);
-    if (own && recorded && !isTaken && hasMoved(own.address, to)) {
-      this.#moves.set(own.slot, { from: memberAt(recorded, own.slot)?.address ?? "", to });
+    if (own && unmoved && !isTaken && hasMoved(own.address, to)) {
+      this.#moves.set(own.slot, { from: memberAt(unmoved, own.slot)?.address ?? "", to });
       logger.info("member.moved", { from: own.address, address: to });
     }
   }

@@ -50,12 +50,19 @@ export class GroupMembers implements MemberService {
 
   async add(address: string, { readOnly }: { readonly readOnly: boolean }): Promise<MemberChange> {
     const isAt = (member: GroupMember) => isSamePlace(member.address, address);
-    let leader = await this.#settledLeader();
+    const leader = await this.#settledLeader();
     const listed = this.#members().find(isAt);
     if (listed !== undefined) return this.#addedBefore(listed, readOnly);
     leader.memberChanges.checkIdle();
+    const revision = leader.quorum.membership?.revision;
     const probed = await this.#node.probe(address);
-    leader = await this.#settledLeader();
+    if (
+      (await this.#settledLeader()) !== leader ||
+      leader.quorum.membership?.revision !== revision
+    ) {
+      // The node may have been added and removed in the meantime, and then has data and a slot.
+      return this.add(address, { readOnly });
+    }
     const { hello, group } = this.#node;
     const { instance, node: name } = probed.hello;
     const isSame = (member: GroupMember) =>

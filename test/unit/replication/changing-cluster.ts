@@ -1,14 +1,19 @@
 /** An in-memory group whose members can be added and removed. */
 import type { NodeSettings } from "../../../src/replication/node.ts";
-import { Member, MemoryCluster } from "../../support/memory-cluster.ts";
+import { Member, MemoryCluster, type MemoryClusterOptions } from "../../support/memory-cluster.ts";
 import { putAt } from "../../support/writes.ts";
 
 export class Changing extends MemoryCluster {
   readonly all: Member[] = [this.leader, ...this.followers];
   written = 0;
 
-  static async start(voters: number, settings: Partial<NodeSettings> = {}): Promise<Changing> {
-    const group = new Changing({ followers: voters - 1, writeQuorum: Math.floor(voters / 2) });
+  static async start(
+    voters: number,
+    settings: Partial<NodeSettings> = {},
+    options: Partial<MemoryClusterOptions> = {},
+  ): Promise<Changing> {
+    const writeQuorum = Math.floor(voters / 2);
+    const group = new Changing({ followers: voters - 1, writeQuorum, ...options });
     for (const member of group.all) {
       Object.assign(member.settings, { failoverMs: 1_000, defaultQuorum: true, ...settings });
     }
