@@ -146,7 +146,7 @@ export class InboundLinks {
     }
   }
 
-  /** These links come and go with the load and may be idle, so they are not logged or timed here. */
+  /** Such links come and go with the load and may be idle, so they are not logged or timed. */
   #handOver(inbound: InboundLink, hello: HelloMessage): void {
     const { link } = inbound;
     inbound.callee = this.#options.takeOver(link, hello);

@@ -1,4 +1,4 @@
-/** Pub/sub between real nodes. replies.test.ts compares it with Redis; access.test.ts has tokens. */
+/** Pub/sub between real nodes. See also replies.test.ts for Redis, and access.test.ts. */
 import { beforeAll, expect, test } from "bun:test";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -73,7 +73,7 @@ test.each([...PLACES])("in a %s, PUBSUB reports on all nodes and INFO on one", a
   await waitUntil(async () => (await ask()).join() === none, { what: "the subscriptions to end" });
 });
 
-test("a message follows the commit of the writes before it, and a failed EXEC sends none", async () => {
+test("a message follows the commit of earlier writes, and a failed EXEC sends none", async () => {
   const [first, second, third] = places["partitioned cluster"];
   using subscriber = await subscribed(first, "SUBSCRIBE changes");
   using reader = dial(third);

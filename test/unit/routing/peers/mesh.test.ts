@@ -7,6 +7,7 @@ import { Mesh } from "../../../../src/routing/peers/mesh.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
 import type { VirtualWorld } from "../../../support/virtual-world.ts";
+import { Changing } from "../../replication/changing-cluster.ts";
 
 const MIB = 1024 * 1024;
 const LARGE = "\xff".repeat(MIB);
@@ -160,6 +161,53 @@ describe("messages in a group", () => {
     first.mesh.broadcast("publish", ["once"]);
     expect(await first.names()).toEqual(["follower2"]);
     expect([first.received, second.received]).toEqual([[], [["once"]]]);
+  });
+
+  test("follow the members as they are added and removed", async () => {
+    const world = await Changing.start(3);
+    const at = ({ node }: Member) => join(world, node, groupDirectory(node));
+    const [first, second] = [at(world.follower(0)), at(world.follower(1))];
+    at(world.leader);
+    expect(await first.names()).toEqual(["follower2", "leader"]);
+    const reader = at(await world.add("reader", true));
+    await world.remove("follower2");
+    await world.clock.advance(1_000);
+    expect(await first.names()).toEqual(["leader", "reader"]);
+    expect(await reader.names()).toEqual(["follower1", "leader"]);
+    expect(await second.names()).toEqual([]);
+  });
+
+  test("are handled in slices by a slow receiver, which holds the sender back", async () => {
+    const { world, first } = await group();
+    const { node } = world.follower(1);
+    const counts = { sent: 0, handled: 0, aheadMax: 0, inTurn: 0, inTurnMax: 0 };
+    const { clock: real, network } = world;
+    // Each message takes this node 10 ms, and a new turn 1 ms.
+    const clock = {
+      ...real.withWallClock(() => 0),
+      nowMs: () => real.nowMs() + 10 * counts.handled,
+      endOfTurn: (run: () => void) => void real.after(1, run),
+    };
+    const directory = groupDirectory(node);
+    new Mesh({ node, directory, network, clock, logger: silentLogger }).serve("publish", () => {
+      counts.inTurnMax = Math.max(counts.inTurnMax, ++counts.inTurn);
+      counts.aheadMax = Math.max(counts.aheadMax, counts.sent - counts.handled++);
+      real.endOfTurn(() => {
+        counts.inTurn = 0;
+      });
+      return undefined;
+    });
+    const send = async () => {
+      for (; counts.sent < 400; counts.sent++) {
+        await first.mesh.room();
+        first.mesh.broadcast("publish", [LARGE.slice(0, MIB / 16)]);
+      }
+    };
+    await world.outcome(send());
+    await world.untilHolds(() => counts.handled === 400);
+    expect(counts.inTurnMax).toBe(1);
+    // The backlog, the window, and what arrived before the pause.
+    expect(counts.aheadMax).toBeLessThan(15 * 16);
   });
 
   test("are not sent before the upgrade is complete", async () => {
