@@ -35,7 +35,7 @@ function library(name, path) {
 
 /** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
 const PURE_BASE =
-  "^src/base/(arrays|codec|deadline-heap|invariant|errors|hash|utf8|value-bytes)\\.ts$";
+  "^src/base/(databases|arrays|codec|deadline-heap|invariant|errors|hash|utf8|value-bytes)\\.ts$";
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
 const PURE_REPLICATION =
@@ -221,7 +221,7 @@ module.exports = {
       from: { path: inside("ui") },
       to: [
         inside("ui"),
-        "^src/base/(arrays|json-text|words|duration|order-statistic)\\.ts$",
+        "^src/base/(arrays|databases|json-text|words|duration|order-statistic)\\.ts$",
         "^src/api/quorum-risk\\.ts$",
         "^node_modules/preact/",
       ],
@@ -281,7 +281,8 @@ module.exports = {
       name: "the-client-stands-alone",
       comment: "src/client runs in users' programs and must not import other folders or libraries",
       from: { path: inside("client") },
-      to: [inside("client")],
+      // That file imports nothing, and is bundled with the client.
+      to: [inside("client"), "^src/base/databases\\.ts$"],
       // Response types.
       toTypes: [inside("api", "base")],
     }),
