@@ -56,6 +56,9 @@ function compiledModules() {
   return modules;
 }
 
+/** A late script gets this much more time, so that a stall of the process fails no short one. */
+const GRACE_MS = 10;
+
 /** A Lua state with the standard libraries. It can reach nothing but the functions pushed here. */
 export class Machine {
   readonly api: Api;
@@ -67,6 +70,7 @@ export class Machine {
   #doubles!: Float64Array;
   readonly #global: number;
   #deadlineMs = Number.POSITIVE_INFINITY;
+  #isLate = false;
   #memoryBytes = ADDRESS_SPACE;
   #heapLimit = ADDRESS_SPACE;
   #protectedCalls = 0;
@@ -103,6 +107,7 @@ export class Machine {
     const global = this.#global;
     const usedBytes = this.int(global + GC.totalBytes);
     this.#deadlineMs = deadlineMs;
+    this.#isLate = false;
     this.#memoryBytes = memoryBytes;
     // What earlier scripts left delays the next collection by up to its size, so it counts twice.
     this.#heapLimit = Math.min(this.int(HEAP_END) + usedBytes + memoryBytes, ADDRESS_SPACE);
@@ -114,7 +119,11 @@ export class Machine {
 
   /** Throws if the script's time is up. */
   checkDeadline(): void {
-    if (performance.now() >= this.#deadlineMs) throw new BudgetExceeded("time");
+    const nowMs = performance.now();
+    if (nowMs < this.#deadlineMs) return;
+    if (this.#isLate) throw new BudgetExceeded("time");
+    this.#isLate = true;
+    this.#deadlineMs = nowMs + GRACE_MS;
   }
 
   /** Throws if something that is built outside the module's memory would exceed the budget. */
