@@ -200,7 +200,12 @@ module.exports = {
       name: "redis-knows-the-service",
       comment: "src/redis must use the services of src/api, not their implementations",
       from: { path: inside("redis") },
-      to: [inside("redis", "engine/types", "security", "api", "entries", "base"), ...OUTSIDE],
+      to: [
+        inside("redis", "engine/types", "lua", "security", "api", "entries", "base"),
+        ...OUTSIDE,
+      ],
+      // Scripts and some commands are functions over the engine's view.
+      toTypes: ["^src/engine/view\\.ts$"],
     }),
     ...only({
       name: "http-knows-the-service",

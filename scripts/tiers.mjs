@@ -19,6 +19,7 @@ export const SLOW_FILES = [
   "test/process/members/under-load.test.ts",
   // A group, a cluster, and several commands between them.
   "test/redis/databases.test.ts",
+  "test/process/runaway-scripts.test.ts",
   // Searches over many states of a group.
   "test/unit/cli/status-recovery.test.ts",
   "test/unit/replication/stale-members.test.ts",

@@ -83,6 +83,7 @@ const ENGINE_BUGS = {
   "clock-old": "a TTL rests on a clock that was committed long ago",
   "cutoff-apart": "request records are deleted in a different batch than their cutoff",
   "evicted-uncommitted": "a key is evicted because of a TTL that is not committed yet",
+  "undeclared-unchecked": "a script uses an undeclared key whose value is not committed yet",
   "added-in-doubles": "a 64-bit counter is added in floating point",
 } as const;
 

@@ -37,8 +37,8 @@ export interface Proposer {
   readonly commitWatermark: number;
   /** How many followers must acknowledge a write. */
   readonly writeQuorum: number;
-  /** Whether the group is one partition of a cluster. */
-  readonly partitioned: boolean;
+  /** The group's number if it is one partition of a cluster. */
+  readonly partition: number | undefined;
   /** The reason why writes are rejected right now, if they are. */
   readonly refusal: KvError | undefined;
   /** Not part of `refusal`, because a full group still accepts deletes. */

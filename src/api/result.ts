@@ -22,4 +22,8 @@ export interface Result extends Value {
   /** For a `delete` that wrote nothing: the version of the key's tombstone, if it has one. */
   readonly tombstone?: Version | undefined;
   readonly failed?: Failure | undefined;
+  /** For a `watch`: the version of the key's entry, which also changes with its TTL. */
+  readonly written?: Version | undefined;
+  /** For a `call`: the channels and messages that it published, in turn. */
+  readonly messages?: readonly string[] | undefined;
 }

@@ -5,6 +5,7 @@ import { isoTime } from "../base/words.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
 import type { SlowRequest } from "./activity.ts";
 import { Timing } from "./timing.ts";
+import { keysIn } from "./transaction.ts";
 
 export const SLOW_REQUESTS_KEPT = 128;
 export const SLOW_KEYS_KEPT = 8;
@@ -89,9 +90,7 @@ export class SlowLog {
 /** The keys of the timed transaction, if the request had one. */
 export function timedKeys(timing: Timing | undefined): string[] | undefined {
   const transaction = timing?.transaction;
-  return (
-    transaction && [...transaction.conditions, ...transaction.operations].map(({ key }) => key)
-  );
+  return transaction && keysIn(transaction);
 }
 
 /** Rounds to microseconds. */

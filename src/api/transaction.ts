@@ -83,6 +83,22 @@ export function transactionOf(operation: Operation): Transaction {
   return { conditions: NO_CONDITIONS, operations: [operation] };
 }
 
+/** The keys that a transaction names. They may repeat, and a script may name none. */
+export function keysIn({ conditions, operations }: Pick<Transaction, "conditions" | "operations">) {
+  const keys: string[] = [];
+  for (const { key } of conditions) keys.push(key);
+  for (const operation of operations) {
+    if (operation.do !== "call") keys.push(operation.key);
+    else for (const key of operation.keys) keys.push(key);
+  }
+  return keys;
+}
+
+/** Whether a script is among the operations. */
+export function runsScript(operations: readonly Operation[]): boolean {
+  return operations.some((operation) => operation.do === "call" && operation.script !== undefined);
+}
+
 /** When a transaction was evaluated, as a range of the leader's sequence numbers. */
 export interface Span {
   /** It saw every write up to this committed sequence number. */

@@ -47,6 +47,12 @@ export const TEXT: Codec<string> = {
   read: (from) => from.text(),
 };
 
+/** Bytes, as a string with one Latin-1 character for each. */
+export const BYTE_STRING: Codec<string> = {
+  write: (to, value) => to.byteString(value),
+  read: (from) => from.byteString(),
+};
+
 /** Bytes that are not interpreted. They are read as a view of the frame, without a copy. */
 export const BYTES: Codec<Uint8Array> = {
   write(to, value) {

@@ -59,6 +59,10 @@ const OF_ALL = {
  * On a worker, each of these concerns one partition and is a debug event unless it is a problem.
  */
 const OF_NODES_AND_WORKERS = {
+  "script.stopped":
+    "The script with this `sha` exceeded its `budget`, so it was stopped and applied nothing. " +
+    "Do less in it, or raise SCRIPT_TIMEOUT or SCRIPT_MEMORY.",
+  "script.log": "A script called `redis.log`. Levels below `LOG_NOTICE` are logged as debug.",
   "possible.loss":
     "More nodes were lost or rolled back than the write quorum tolerates, or an operator " +
     "forced an election. `reason` says which writes may be lost, and names the file if they " +

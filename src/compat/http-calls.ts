@@ -77,7 +77,7 @@ function sendTransaction(
   if (needsTransact(transaction)) {
     const old = toOldTransaction(transaction);
     if (old === undefined) {
-      const message = `The leader ${to} is too old for increments beyond 2^53; upgrade it.`;
+      const message = `The leader ${to} is too old for this command; upgrade it.`;
       const error = refusal("upgrade_first", message, { nodes: [to] });
       return Promise.resolve({ kind: "error", error });
     }

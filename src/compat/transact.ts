@@ -34,6 +34,8 @@ export function toOldOperation(operation: Operation): OldOperation {
     }
     case "append":
       return { do: "append", key, ...toJson(operation), bytesMax: operation.bytesMax };
+    case "watch":
+      return { do: "get", key };
     case "increment":
       return { do: "add", key, by: Number(operation.by) };
     default:
@@ -50,8 +52,10 @@ export function needsTransact({ bytesMax }: Transaction): boolean {
 export function toOldTransaction(transaction: Transaction): OldTransaction | undefined {
   const { conditions, holdersOf } = transaction;
   const operations = transaction.operations.map(toOldOperation);
-  const isExact = operations.every((each) => each.do !== "add" || Number.isSafeInteger(each.by));
-  return isExact ? { conditions, operations, holdersOf, lenient: true } : undefined;
+  const isKnown = operations.every((each) =>
+    each.do === "add" ? Number.isSafeInteger(each.by) : each.do !== "call",
+  );
+  return isKnown ? { conditions, operations, holdersOf, lenient: true } : undefined;
 }
 
 export function fromOldTransaction(old: OldTransaction): Transaction {

@@ -98,6 +98,8 @@ const FORMATTERS: Readonly<Record<SettingName, (settings: AnySettings) => string
   MAX_CONNECTIONS: ({ maxConnections }) => String(maxConnections),
   IDLE_TIMEOUT: ({ idleTimeoutMs }) => formatDuration(idleTimeoutMs),
   SLOWLOG_THRESHOLD: ({ slowlogThresholdMs }) => formatDuration(slowlogThresholdMs),
+  SCRIPT_TIMEOUT: ({ scriptTimeoutMs }) => formatDuration(scriptTimeoutMs),
+  SCRIPT_MEMORY: ({ scriptMemoryBytes }) => formatBytes(scriptMemoryBytes),
   WARM_UP: ({ warmUpMs = 0 }) => formatDuration(warmUpMs),
   LOG_LEVEL: ({ logLevel }) => logLevel,
   LOG_FORMAT: ({ logFormat }) => logFormat,

@@ -236,11 +236,24 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
       tombstoneMaxAgeMs: parsed.TOMBSTONE_MAX_AGE ?? 3_600_000,
       tombstoneMaxBytes: parsed.TOMBSTONE_MAX_BYTES,
       slowlogThresholdMs: parsed.SLOWLOG_THRESHOLD ?? 10,
+      scriptTimeoutMs: resolveScriptTimeout(parsed),
+      scriptMemoryBytes: parsed.SCRIPT_MEMORY ?? 64 * MIB,
       warmUpMs: parsed.WARM_UP,
       redisPort: parsed.REDIS_PORT,
     },
     notes: { MAX_DELAY: delay.note, ...memory.notes },
   };
+}
+
+/** A leader sends no heartbeat while a script runs. The default fits any FAILOVER_TIMEOUT. */
+function resolveScriptTimeout({ SCRIPT_TIMEOUT: ms = 500, FAILOVER_TIMEOUT: failoverMs }: Parsed) {
+  const problem = `SCRIPT_TIMEOUT="${formatDuration(ms)}" is not allowed`;
+  if (ms < 1) throw new SettingError(`${problem}: no script could run; use at least 1ms.`);
+  if (failoverMs === undefined || ms <= failoverMs / 2) return ms;
+  throw new SettingError(
+    `${problem}: a slow script would cause an election; use at most ` +
+      `${formatDuration(failoverMs / 2)}, which is half of FAILOVER_TIMEOUT.`,
+  );
 }
 
 /** A minimum alone means a constant delay. A maximum alone means a delay from 0 up to it. */

@@ -67,6 +67,8 @@ export interface ReplicaSettings {
   readonly maxMemoryBytes: number;
   readonly eviction: "none" | "expiring";
   readonly slowlogThresholdMs: number;
+  readonly scriptTimeoutMs: number;
+  readonly scriptMemoryBytes: number;
   readonly warmUpMs?: number | undefined;
   /** Undefined if the Redis protocol is disabled. */
   readonly redisPort?: number | undefined;

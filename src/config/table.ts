@@ -57,6 +57,9 @@ export interface Setting<T> {
   readonly secret?: boolean;
 }
 
+/** Half of the silence after which nodes close a link. */
+const SCRIPT_MS_MAX = 1_500;
+
 /** Builds a row, inferring T and defaulting to no aliases. */
 function setting<T>(row: Omit<Setting<T>, "aliases"> & Partial<Setting<T>>): Setting<T> {
   return { aliases: [], ...row };
@@ -463,6 +466,24 @@ export const SETTINGS = {
       "A bare number is milliseconds.",
     roles: REPLICA_ROLES,
     parse: parseDelay(3_600_000),
+  }),
+  SCRIPT_TIMEOUT: setting({
+    placeholder: "duration",
+    defaultText: "500ms",
+    meaning:
+      "How long a Lua script may run before it is stopped and its writes are discarded. It can " +
+      "be at most half of FAILOVER_TIMEOUT, and at most 1500ms. A bare number is milliseconds.",
+    roles: REPLICA_ROLES,
+    parse: parseDelay(SCRIPT_MS_MAX),
+  }),
+  SCRIPT_MEMORY: setting({
+    placeholder: "size",
+    defaultText: "64MiB",
+    meaning:
+      "How much memory a Lua script may use, and how much it may write, before it is stopped " +
+      "and its writes are discarded.",
+    roles: REPLICA_ROLES,
+    parse: parseSize(4 * MIB, 1_024 * MIB),
   }),
   WARM_UP: setting({
     placeholder: "duration",

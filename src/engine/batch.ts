@@ -12,10 +12,11 @@ import { KvError, refusal } from "../base/errors.ts";
 import type { Write } from "../entries/entry.ts";
 import type { ByKey } from "./by-key.ts";
 import { checkFirstDatabase } from "./first-database.ts";
+import type { KeyQueues } from "./key-queues.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 import type { KeyTest, Outcome, Request } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
-import { View } from "./view.ts";
+import { type Interpreter, View } from "./view.ts";
 
 /** A batch takes no further request after this much work, so that its frame stays small. */
 const BYTES_MAX = 1024 * 1024;
@@ -31,10 +32,17 @@ interface Member {
   readonly error: KvError | undefined;
 }
 
+export interface BatchParts {
+  readonly leader: Proposer;
+  readonly clock: StoredClock;
+  readonly guard: MemoryGuard;
+  readonly queues: KeyQueues;
+  readonly interpreter: Interpreter;
+}
+
 export class Batch implements Waiter, KeyTest {
+  readonly #parts: BatchParts;
   readonly #leader: Proposer;
-  readonly #clock: StoredClock;
-  readonly #guard: MemoryGuard;
   readonly #members: Member[] = [];
   /** Undefined until a request has written something. */
   #writes: ByKey<Write> | undefined;
@@ -47,10 +55,9 @@ export class Batch implements Waiter, KeyTest {
   #evictBytes = 0;
   #sequence = 0;
 
-  constructor(leader: Proposer, clock: StoredClock, guard: MemoryGuard) {
-    this.#leader = leader;
-    this.#clock = clock;
-    this.#guard = guard;
+  constructor(parts: BatchParts) {
+    this.#parts = parts;
+    this.#leader = parts.leader;
   }
 
   /**
@@ -74,9 +81,12 @@ export class Batch implements Waiter, KeyTest {
     return this.#leader.isCommitted(this.#leader.replica.sequenceOf(key));
   }
 
-  /** Evaluates a request whose reads all pass. Throws if writes are being refused. */
-  add(request: Request): void {
-    const view = new View(this.#leader, this.#writes);
+  /**
+   * Evaluates a request whose reads all pass. Throws if writes are being refused. Returns false if
+   * it turned out to need other keys, for which it must wait. That evaluation has no effect.
+   */
+  add(request: Request): boolean {
+    const view = new View(this.#leader, this.#parts.interpreter, this.#writes);
     let error: KvError | undefined;
     try {
       request.evaluate(view, this.#leader);
@@ -84,9 +94,14 @@ export class Batch implements Waiter, KeyTest {
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
       error = thrown;
     }
+    if (view.discovered !== undefined && error === undefined) {
+      const awaited = this.#awaited(view.discovered, request);
+      request.readsAlso?.(awaited);
+      if (awaited.length > 0) return false;
+    }
     const wrote = error === undefined && view.writes.items.length > 0;
     if (INJECTED_BUG === "round-split" && wrote) {
-      const earlier = new Batch(this.#leader, this.#clock, this.#guard);
+      const earlier = new Batch(this.#parts);
       for (const member of this.#members.splice(0)) earlier.#members.push(member);
       [earlier.#writes, earlier.#needsClock] = [this.#writes, this.#needsClock];
       earlier.propose();
@@ -96,24 +111,25 @@ export class Batch implements Waiter, KeyTest {
       this.#take(request, view);
     } else if (this.#writes === undefined || INJECTED_BUG === "answered-in-batch") {
       void this.#answerUnwritten(request, error);
-      return;
+      return true;
     }
     request.timing?.startQuorum(this.#leader);
     this.#members.push({ request, wrote, error });
     const bytes = view.touchedBytes + KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
     this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
+    return true;
   }
 
   /** Replicates the writes, if there are any. Nothing may be added afterwards. */
   propose(): void {
     const writes = this.#writes;
     if (writes === undefined) return;
-    if (this.#needsClock) writes.set(this.#clock.store());
+    if (this.#needsClock) writes.set(this.#parts.clock.store());
     this.#sequence = this.#leader.propose(writes.items, this);
     // A batch lives until it commits, but its values are in the replica now.
     this.#writes = undefined;
-    if (this.#evictBytes > 0) this.#guard.charge(this.#evictBytes);
+    if (this.#evictBytes > 0) this.#parts.guard.charge(this.#evictBytes);
   }
 
   committed(acks: number, required: number): void {
@@ -131,18 +147,30 @@ export class Batch implements Waiter, KeyTest {
     }
   }
 
+  /** The keys that are uncommitted, or that other requests have been waiting for. */
+  #awaited(discovered: ReadonlySet<string>, request: Request): string[] {
+    if (INJECTED_BUG === "undeclared-unchecked") return [];
+    let own: ReadonlySet<string> | undefined;
+    return [...discovered].filter((key) => {
+      if (!this.passes(key)) return true;
+      if (this.#writes?.get(key) !== undefined || !this.#parts.queues.has(key)) return false;
+      own ??= new Set(request.keys());
+      return !own.has(key);
+    });
+  }
+
   #take(request: Request, view: View): void {
     const leader = this.#leader;
     const evictBytes = leader.memory.tight
-      ? this.#guard.admit(request, view.writes.items, this.#writes)
+      ? this.#parts.guard.admit(request, view.writes.items, this.#writes)
       : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
     if (!leader.upgraded) checkFirstDatabase(view.writes.items);
     if (!request.isPlain()) {
-      leader.checkUpgraded(this.#clock.exists);
+      leader.checkUpgraded(this.#parts.clock.exists);
       this.#isPlain = false;
-      this.#needsClock ||= !this.#clock.isCommitted(view.clockMs);
+      this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
     }
     this.#evictBytes += evictBytes;
     if (this.#writes === undefined) {

@@ -25,26 +25,30 @@ export function checkConditions(
 /** A key counts as changed if a relevant tombstone may have been dropped. */
 function checkUnchanged(conditions: readonly Condition[], replica: Replica): void {
   let removed: ReadonlyMap<string, number> | undefined;
+  const removedAt = (key: string) => {
+    if (INJECTED_BUG === "removal-unseen") return 0;
+    removed ??= removalsFor(conditions, replica);
+    return removed.get(key) ?? replica.forgotten;
+  };
   for (const { key, unchangedSince } of conditions) {
     if (unchangedSince === undefined) {
       continue;
     }
-    if (removed === undefined) {
-      const { newest } = replica;
-      const after = conditions.reduce(
-        (least, each) => Math.min(least, each.unchangedSince ?? least),
-        newest,
-      );
-      removed = new Map(replica.removed(after, newest).map((each) => [each.key, each.sequence]));
-    }
-    const removedAt =
-      INJECTED_BUG === "removal-unseen" ? 0 : (removed.get(key) ?? replica.forgotten);
-    if ((replica.sequenceOf(key) || removedAt) > unchangedSince) {
+    if ((replica.sequenceOf(key) || removedAt(key)) > unchangedSince) {
       throw refusal("condition_failed", "The key may have changed; read it and try again.", {
         key,
       });
     }
   }
+}
+
+/** The recent deletes, by key. A condition on a version fails without them. */
+function removalsFor(conditions: readonly Condition[], replica: Replica): Map<string, number> {
+  const { newest } = replica;
+  const after = conditions
+    .filter(({ version }) => version === undefined)
+    .reduce((least, each) => Math.min(least, each.unchangedSince ?? least), newest);
+  return new Map(replica.removed(after, newest).map((each) => [each.key, each.sequence]));
 }
 
 function holds(condition: Condition, item: Item | undefined): boolean {

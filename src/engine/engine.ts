@@ -18,7 +18,7 @@ import { type KvError, refusal } from "../base/errors.ts";
 import { InvariantError } from "../base/invariant.ts";
 import type { Entry } from "../entries/entry.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";
-import { Batch } from "./batch.ts";
+import { Batch, type BatchParts } from "./batch.ts";
 import { Eviction } from "./eviction.ts";
 import { Expiry } from "./expiry.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
@@ -27,11 +27,19 @@ import type { Request } from "./request.ts";
 import { SettleRequest } from "./settle-request.ts";
 import { StoredClock } from "./stored-clock.ts";
 import { TransactionRequest } from "./transaction-request.ts";
-import { isHidden } from "./view.ts";
+import { type Interpreter, isHidden } from "./view.ts";
 
-export function createEngine(leader: Proposer): Engine {
-  return new LeaderEngine(leader);
+/** Without an interpreter, the engine refuses `call` operations. */
+export function createEngine(leader: Proposer, interpreter = NO_INTERPRETER): Engine {
+  return new LeaderEngine(leader, interpreter);
 }
+
+const NO_INTERPRETER: Interpreter = {
+  admitsScript: () => true,
+  run() {
+    throw refusal("invalid_request", "This node does not run Redis commands.");
+  },
+};
 
 class LeaderEngine implements Engine {
   readonly evictor: Eviction;
@@ -40,17 +48,20 @@ class LeaderEngine implements Engine {
   readonly #clock: StoredClock;
   readonly #expiry: Expiry;
   readonly #queues = new KeyQueues();
-  /** The tickets that are first in all their queues, and wait for a write to commit. */
+  readonly #parts: BatchParts;
+  /** The tickets that are first in all their queues, and wait for a commit or a pause to end. */
   #blocked: Ticket[] = [];
   /** Deadlines up to this time have passed. */
   #expiredMs = Number.NEGATIVE_INFINITY;
 
-  constructor(leader: Proposer) {
+  constructor(leader: Proposer, interpreter: Interpreter) {
     this.#leader = leader;
     this.#clock = new StoredClock(leader);
     this.#expiry = new Expiry({ leader, clock: this.#clock, queues: this.#queues });
     this.evictor = new Eviction(leader, this.#queues);
     this.#guard = new MemoryGuard(leader, this.evictor);
+    const [clock, guard, queues] = [this.#clock, this.#guard, this.#queues];
+    this.#parts = { leader, clock, guard, queues, interpreter };
   }
 
   get busy(): boolean {
@@ -113,62 +124,83 @@ class LeaderEngine implements Engine {
 
   #submit(request: Request): void {
     const queues = this.#queues;
-    const batch = new Batch(this.#leader, this.#clock, this.#guard);
+    const batch = new Batch(this.#parts);
     const isFirst = queues.empty || !request.keys().some((key) => queues.has(key));
     const overtakes =
       INJECTED_BUG === "blind-overtakes" && request.readsOnly({ passes: () => false });
-    if ((isFirst || overtakes) && request.readsOnly(batch)) {
-      batch.add(request);
+    if ((isFirst || overtakes) && this.#isReady(request, batch) && batch.add(request)) {
       batch.propose();
       return;
     }
     // Without a quorum, the wait would only delay the reason why the write cannot succeed.
     const refused = this.#leader.refusal;
     if (refused !== undefined && request.isPlain()) throw refused;
-    const ticket = queues.add(request, this.#leader.deadlineMs());
-    request.timing?.start("queue", this.#leader.monotonicMs());
-    if (isFirst) this.#blocked.push(ticket);
+    this.#enqueue(request, this.#leader.deadlineMs());
   }
 
-  #advance(): void {
+  #isReady(request: Request, batch: Batch): boolean {
+    if (!request.readsOnly(batch)) return false;
+    return !request.runsScript || this.#parts.interpreter.admitsScript(this.#advance);
+  }
+
+  /** A request that is first in all its queues is one that can't run yet. */
+  #enqueue(request: Request, deadlineMs: number): void {
+    const ticket = this.#queues.add(request, deadlineMs);
+    request.timing?.start("queue", this.#leader.monotonicMs());
+    if (ticket.behind === 0) this.#blocked.push(ticket);
+  }
+
+  readonly #advance = (): void => {
     const blocked = this.#blocked;
     this.#blocked = [];
     for (const ticket of blocked) this.#run(ticket);
-  }
+  };
 
   /** Runs a ticket if it is ready, and then those that were waiting behind it. */
   #run(head: Ticket): void {
-    let batch = new Batch(this.#leader, this.#clock, this.#guard);
+    let batch = new Batch(this.#parts);
     // The list grows during the loop.
     const first = [head];
     for (const ticket of first) {
       const { request, deadlineMs } = ticket;
       if (!batch.accepts(request)) {
         batch.propose();
-        batch = new Batch(this.#leader, this.#clock, this.#guard);
+        batch = new Batch(this.#parts);
       }
-      if (request.readsOnly(batch)) {
-        request.timing?.stop(this.#leader.monotonicMs());
-        addOrReject(batch, request);
-      } else if (deadlineMs <= this.#expiredMs) {
-        request.reject(undecided());
-      } else {
+      const isLate = deadlineMs <= this.#expiredMs;
+      const isReady = this.#isReady(request, batch);
+      if (!isReady && !isLate) {
         this.#blocked.push(ticket);
         continue;
       }
+      request.timing?.stop(this.#leader.monotonicMs());
+      const isDone = isReady && addOrReject(batch, request);
       this.#queues.remove(ticket, first);
+      if (isDone) continue;
+      if (isLate) request.reject(request.readsOnly(batch) ? scriptsBusy() : undecided());
+      // Moving to the end of all its queues keeps two requests from waiting for each other.
+      else this.#enqueue(request, deadlineMs);
     }
     batch.propose();
   }
 }
 
-function addOrReject(batch: Batch, request: Request): void {
+/** Returns false if the request must wait for further keys. */
+function addOrReject(batch: Batch, request: Request): boolean {
   try {
-    batch.add(request);
+    return batch.add(request);
   } catch (error) {
     if (error instanceof InvariantError) throw error;
     request.reject(error);
+    return true;
   }
+}
+
+function scriptsBusy(): KvError {
+  return refusal(
+    "overloaded",
+    "The leader is busy with slow scripts, so this one did not run; try again, and see SLOWLOG.",
+  );
 }
 
 function undecided(): KvError {

@@ -18,6 +18,10 @@ export interface Request {
   readonly timing: Timing | undefined;
   /** The keys that it reads or writes. They may repeat. */
   keys(): readonly string[];
+  /** Whether it may take long, so that it must wait while the node recovers from another such. */
+  readonly runsScript?: boolean;
+  /** Adds keys that its scripts used without declaring them to those that it reads. */
+  readsAlso?(keys: readonly string[]): void;
   /** Whether every key that it reads passes the test. */
   readsOnly(test: KeyTest): boolean;
   /** Whether it may be evaluated against the uncommitted writes of its own batch. */

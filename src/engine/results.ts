@@ -19,6 +19,8 @@ export function absent(key: string): DraftResult {
     existed: undefined,
     tombstone: undefined,
     failed: undefined,
+    written: undefined,
+    messages: undefined,
   };
 }
 
@@ -49,5 +51,6 @@ export function assignVersion(results: readonly DraftResult[], version: Version 
   for (const result of results) {
     if (result.version === OWN_VERSION) result.version = version;
     if (result.tombstone === OWN_VERSION) result.tombstone = version ?? undefined;
+    if (result.written === OWN_VERSION) result.written = version ?? undefined;
   }
 }

@@ -5,20 +5,21 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Timing } from "../api/timing.ts";
 import {
-  BATCH_TOUCHED_BYTES_MAX,
+  keysIn,
+  runsScript,
   type Transaction,
   type TransactionAnswer,
-  touchesTooMuch,
 } from "../api/transaction.ts";
 import { isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { type Earlier, findEarlier, recordKeysOf, remember } from "./idempotency.ts";
 import type { KeyTest, Outcome, Request } from "./request.ts";
-import { assignVersion, type DraftResult, failed } from "./results.ts";
-import { commandOf, readsKey } from "./types/operations.ts";
+import { assignVersion, type DraftResult } from "./results.ts";
+import { readsKey, runOperations } from "./types/operations.ts";
 import type { View } from "./view.ts";
 
 const NO_RESULTS: readonly DraftResult[] = [];
+const NO_KEYS: readonly string[] = [];
 
 export class TransactionRequest implements Request {
   readonly timing: Timing | undefined;
@@ -28,6 +29,8 @@ export class TransactionRequest implements Request {
   readonly #answer = Promise.withResolvers<TransactionAnswer>();
   /** The commit watermark on arrival. The request sees every write up to it. */
   readonly #from: number;
+  /** The undeclared keys that an earlier run of its scripts had to wait for. */
+  #discovered = NO_KEYS;
   #results = NO_RESULTS;
   /** Whether it wrote a key that clients can see. */
   #wrote = false;
@@ -52,10 +55,20 @@ export class TransactionRequest implements Request {
   }
 
   keys(): readonly string[] {
-    const { conditions, operations, once } = this.#transaction;
-    const named = conditions.length === 0 ? operations : [...conditions, ...operations];
-    const keys = named.map(({ key }) => key);
+    const { once } = this.#transaction;
+    const keys = keysIn(this.#transaction);
+    for (const key of this.#discovered) keys.push(key);
+    // Every waiting request is in some queue. No client can use the empty key.
+    if (keys.length === 0) keys.push("");
     return once === undefined ? keys : [...keys, ...recordKeysOf(once)];
+  }
+
+  get runsScript(): boolean {
+    return runsScript(this.#transaction.operations);
+  }
+
+  readsAlso(keys: readonly string[]): void {
+    this.#discovered = [...new Set([...this.#discovered, ...keys])];
   }
 
   readsOnly(test: KeyTest): boolean {
@@ -67,7 +80,12 @@ export class TransactionRequest implements Request {
     }
     if (INJECTED_BUG === "read-in-batch") return true;
     for (const operation of operations) {
-      if (readsKey(operation) && !test.passes(operation.key)) return false;
+      if (operation.do !== "call") {
+        if (readsKey(operation) && !test.passes(operation.key)) return false;
+      } else if (!operation.keys.every((key) => test.passes(key))) return false;
+    }
+    for (const key of this.#discovered) {
+      if (!test.passes(key)) return false;
     }
     return true;
   }
@@ -96,14 +114,15 @@ export class TransactionRequest implements Request {
   }
 
   evaluate(view: View, leader: Proposer): void {
-    const { conditions, once } = this.#transaction;
+    const { conditions, operations, once, bytesMax } = this.#transaction;
     this.#earlier = once && findEarlier(once, leader.replica);
     if (this.#earlier !== undefined) {
       this.#results = this.#earlier.results;
       return;
     }
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
-    const results = runOperations(this.#transaction, view);
+    if (bytesMax !== undefined) view.touchedBytesMax = bytesMax;
+    const results = runOperations(operations, view);
     this.#results = results;
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);
@@ -142,19 +161,4 @@ export class TransactionRequest implements Request {
       span: { from: this.#from, to: { epoch: leader.epoch, sequence: leader.sequence } },
     };
   }
-}
-
-function runOperations(transaction: Transaction, view: View): DraftResult[] {
-  const { operations, bytesMax = BATCH_TOUCHED_BYTES_MAX } = transaction;
-  const results: DraftResult[] = [];
-  for (const operation of operations) {
-    if (view.skipped > 0) {
-      view.skipped -= 1;
-      results.push(failed(operation.key, "skipped"));
-      continue;
-    }
-    results.push(commandOf(operation.do).run(operation, view));
-    if (view.touchedBytes > bytesMax) throw touchesTooMuch(bytesMax);
-  }
-  return results;
 }

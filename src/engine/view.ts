@@ -3,9 +3,14 @@
  * batch, over the replica. Commands are synchronous functions over this view. Nothing that they
  * write takes effect until the whole request has succeeded.
  */
+import type { Call } from "../api/call.ts";
 import type { Proposer } from "../api/proposer.ts";
+import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
 import { utf8Length } from "../base/utf8.ts";
 import { type Entry, versionOf, type Write } from "../entries/entry.ts";
+import { covers } from "../entries/internal-keys.ts";
+import { compareKeys } from "../entries/key-order.ts";
+import type { KeyRange } from "../entries/replica.ts";
 import type { PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
@@ -18,9 +23,31 @@ export interface Item extends Write {
   readonly value: string;
 }
 
-export type Source = Pick<Proposer, "replica" | "partitioned" | "clockMs" | "downtime">;
+export type Source = Pick<
+  Proposer,
+  "replica" | "partition" | "clockMs" | "downtime" | "isCommitted"
+>;
+
+/** Runs the Redis commands of `call` operations. */
+export interface Interpreter {
+  /** Throws a refusal to abort the whole transaction. */
+  run(call: Call, view: View): Interpreted;
+  /** Whether a script may start now. If not, `retry` is called once when it may. */
+  admitsScript(retry: () => void): boolean;
+}
+
+export interface Interpreted {
+  /** The encoded reply, as a byte string. */
+  readonly reply: string;
+  /** See Result. */
+  readonly messages: readonly string[] | undefined;
+}
+
+/** What an entry counts for besides its key and value. */
+const ENTRY_BYTES = 64;
 
 export class View {
+  readonly interpreter: Interpreter;
   readonly #source: Source;
   readonly #earlier: ByKey<Write> | undefined;
   readonly #writes = new ByKey<Write>();
@@ -29,20 +56,33 @@ export class View {
   #clockMs: number | undefined;
   /** The bytes of the values that were read or written, which is a measure of the work done. */
   touchedBytes = 0;
+  touchedBytesMax = BATCH_TOUCHED_BYTES_MAX;
+  /** The size of the keys and values that were written, however often they were replaced. */
+  writtenBytes = 0;
+  /** How long its scripts have run. */
+  scriptMs = 0;
+  /** The keys that its scripts used without declaring them. They may be uncommitted. */
+  discovered: Set<string> | undefined;
   /** How many digits of decimal numbers were added. */
   addedDigits = 0;
   /** How many of the following operations are skipped. */
   skipped = 0;
 
   /** `earlier` holds the writes of the earlier requests in the batch. */
-  constructor(source: Source, earlier?: ByKey<Write>) {
+  constructor(source: Source, interpreter: Interpreter, earlier?: ByKey<Write>) {
     this.#source = source;
+    this.interpreter = interpreter;
     this.#earlier = earlier;
   }
 
   /** The last write to each key. */
   get writes(): ByKey<Write> {
     return this.#writes;
+  }
+
+  /** Undefined in a group. */
+  get partition(): number | undefined {
+    return this.#source.partition;
   }
 
   /** The group clock, which stands still during a request. */
@@ -54,6 +94,38 @@ export class View {
   /** Returns undefined if the key does not exist or has expired. */
   get(key: string): Item | undefined {
     return this.live(this.#written(key) ?? this.#committed(key));
+  }
+
+  has(key: string): boolean {
+    return this.live(this.outline(key)) !== undefined;
+  }
+
+  /** Must be called before a key is used that the request did not declare. */
+  discover(key: string): void {
+    this.discovered ??= new Set();
+    this.discovered.add(key);
+  }
+
+  /**
+   * Yields the keys of a range in order, with whether they match and exist. Deleted keys are among
+   * them, because their tombstones may be uncommitted, and so that each step is short.
+   */
+  *walk({ prefix, after }: KeyRange, matches: (key: string) => boolean) {
+    const isInRange = (key: string) =>
+      covers(prefix, key) && (after === null || compareKeys(key, after) > 0);
+    const written = [...this.#writes.items, ...(this.#earlier?.items ?? [])].map(({ key }) => key);
+    // In descending order, so that the next one is last.
+    const ahead = [...new Set(written.filter(isInRange))].sort((a, b) => compareKeys(b, a));
+    const step = (key: string) => ({ key, exists: matches(key) && this.has(key) });
+    for (const { key, sequence } of this.#source.replica.walk({ prefix, after, values: false })) {
+      while (ahead.length > 0 && compareKeys(ahead.at(-1) as string, key) <= 0) {
+        const next = ahead.pop() as string;
+        if (next !== key) yield step(next);
+      }
+      if (!this.#source.isCommitted(sequence) && matches(key)) this.discover(key);
+      yield step(key);
+    }
+    for (const key of ahead.reverse()) yield step(key);
   }
 
   /**
@@ -81,6 +153,7 @@ export class View {
     const item = { key, value, type, expiresAtMs, clientVersion };
     this.#writes.set(item);
     this.touch(item);
+    this.writtenBytes += ENTRY_BYTES + key.length + value.length;
     return item;
   }
 
@@ -90,8 +163,14 @@ export class View {
     this.touchedBytes += isMeasured ? utf8Length(value) : value.length;
   }
 
+  /** Throws `too_large` if the request has read and written too much. */
+  checkTouched(): void {
+    if (this.touchedBytes > this.touchedBytesMax) throw touchesTooMuch(this.touchedBytesMax);
+  }
+
   delete(key: string): void {
     this.#writes.set({ key, value: undefined });
+    this.writtenBytes += ENTRY_BYTES + key.length;
   }
 
   /** The expiry time for this TTL; undefined for none. */
@@ -122,6 +201,6 @@ export class View {
 }
 
 /** An entry that was injected into one replica of a partition is not part of the cluster's data. */
-export function isHidden({ epoch }: Entry, { partitioned }: Source): boolean {
-  return partitioned && epoch === 0;
+export function isHidden({ epoch }: Entry, { partition }: Source): boolean {
+  return partition !== undefined && epoch === 0;
 }

@@ -2,6 +2,7 @@
 import { FAILURES, type Result } from "../api/result.ts";
 import type { Condition, Once, Span, Transaction, TransactionAnswer } from "../api/transaction.ts";
 import {
+  BYTE_STRING,
   COUNT,
   type Codec,
   EPOCH,
@@ -94,14 +95,18 @@ const VERSION: Codec<Version> = {
 };
 
 const OPTIONAL_VERSION = optional(VERSION);
+const MESSAGES = list(BYTE_STRING, 4);
 const FAILURE = oneOf(FAILURES);
 
 /** The bits that say which fields a result has. */
-const HAS = { value: 1, version: 2, ttlMs: 4, existed: 8, tombstone: 16, failed: 32 } as const;
+const HAS = {
+  ...{ value: 1, version: 2, ttlMs: 4, existed: 8 },
+  ...{ tombstone: 16, failed: 32, written: 64, messages: 128 },
+} as const;
 
 const RESULTS = list<Result>(
   {
-    write(to, { key, value, type, version, ttlMs, existed, tombstone, failed }) {
+    write(to, { key, value, type, version, ttlMs, existed, tombstone, failed, written, messages }) {
       to.text(key);
       to.byte(
         (value === undefined ? 0 : HAS.value) |
@@ -109,7 +114,9 @@ const RESULTS = list<Result>(
           (ttlMs === undefined ? 0 : HAS.ttlMs) |
           (existed === undefined ? 0 : HAS.existed) |
           (tombstone === undefined ? 0 : HAS.tombstone) |
-          (failed === undefined ? 0 : HAS.failed),
+          (failed === undefined ? 0 : HAS.failed) |
+          (written === undefined ? 0 : HAS.written) |
+          (messages === undefined ? 0 : HAS.messages),
       );
       if (value !== undefined) VALUE.write(to, { value, type });
       if (version !== null) VERSION.write(to, version);
@@ -117,6 +124,8 @@ const RESULTS = list<Result>(
       if (existed !== undefined) to.flag(existed);
       if (tombstone !== undefined) VERSION.write(to, tombstone);
       if (failed !== undefined) FAILURE.write(to, failed);
+      if (written !== undefined) VERSION.write(to, written);
+      if (messages !== undefined) MESSAGES.write(to, messages);
     },
     read(from) {
       const result = absent(from.text());
@@ -127,6 +136,8 @@ const RESULTS = list<Result>(
       if (has & HAS.existed) result.existed = from.flag();
       if (has & HAS.tombstone) result.tombstone = VERSION.read(from);
       if (has & HAS.failed) result.failed = FAILURE.read(from);
+      if (has & HAS.written) result.written = VERSION.read(from);
+      if (has & HAS.messages) result.messages = MESSAGES.read(from);
       return result;
     },
   },

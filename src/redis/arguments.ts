@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { checkKey } from "../api/keys.ts";
 import { TTL_MS_MAX } from "../api/transaction.ts";
-import { storedKey } from "../entries/databases.ts";
+import { DATABASES, storedKey } from "../entries/databases.ts";
 import { fits } from "../entries/value.ts";
 import { ReplyError } from "./reply.ts";
 import type { Session } from "./session.ts";
@@ -17,11 +17,17 @@ export function toKey(arg: string | undefined, { database }: Session): string {
   return storedKey(database, toClientKey(arg));
 }
 
-function toClientKey(arg = ""): string {
+export function toClientKey(arg = ""): string {
   if (!NOT_ASCII.test(arg)) return checkKey(arg);
   const bytes = Buffer.from(arg, "latin1");
   if (isUtf8(bytes)) return checkKey(bytes.toString());
   throw new ReplyError("ERR The key is not UTF-8; encode binary keys as hex or base64.");
+}
+
+export function toDatabase(arg: string | undefined): number {
+  const database = toInteger(arg);
+  if (database >= 0 && database < DATABASES) return database;
+  throw new ReplyError("ERR DB index is out of range");
 }
 
 /** An argument is stored as it is. */

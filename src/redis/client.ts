@@ -2,6 +2,7 @@
 
 import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
 import type { Operation } from "../engine/types/operations.ts";
+import type { View } from "../engine/view.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";
@@ -73,6 +74,14 @@ export interface Command {
   /** Throws if the client may not run it with these arguments. MULTI then does not queue it. */
   readonly check?: (args: Args, client: Client) => void;
   readonly plan?: (args: Args, session: Session) => Plan;
+  /** Set if the plan is one `call`. It runs at the leader, and throws only before it writes. */
+  readonly evaluate?: (args: Args, session: Session, view: View) => Reply;
+  /** The keys that `evaluate` uses, if `keys` can't describe them. */
+  readonly keysUsed?: (args: Args, session: Session) => readonly string[];
+  /** Returns a promise if the plan needs something that other nodes have. */
+  readonly prepare?: (args: Args, client: Client) => Promise<void> | undefined;
+  /** A script may not call it, although it has a plan. */
+  readonly noScript?: true;
   /** Returns the same reply as the plan, if there is a faster way to produce it. */
   readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
   readonly run?: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;

@@ -2,7 +2,7 @@
 import { timedKeys } from "../api/slow-log.ts";
 import { toKey } from "./arguments.ts";
 import type { Client, NamedCommand, Plan } from "./client.ts";
-import { keysOf } from "./commands/table.ts";
+import { keysOf } from "./commands/shapes.ts";
 import type { Args } from "./parser.ts";
 import { Pipeline } from "./pipeline.ts";
 import type { Reply } from "./reply.ts";

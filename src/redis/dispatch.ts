@@ -8,7 +8,8 @@ import { toKey } from "./arguments.ts";
 import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
 import { checkWhileSubscribed } from "./commands/pubsub.ts";
-import { commandOf, keysOf } from "./commands/table.ts";
+import { keysOf } from "./commands/shapes.ts";
+import { commandOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
 import { Pipeline } from "./pipeline.ts";
@@ -52,6 +53,9 @@ export function dispatch(
       client.server.counts.commands -= 1;
       return undefined;
     }
+    const prepared = command.prepare?.(args, client);
+    if (prepared !== undefined)
+      return runAfter(prepared, () => command.plan?.(args, client), client);
     const quick = command.fastPath?.(args, client);
     if (quick !== undefined) return quick;
     const plan = command.plan(args, client);
@@ -112,6 +116,16 @@ function planOf(args: Args, client: Client): Plan | undefined {
   } catch {
     // The command fails again when its turn comes, and gets its error reply then.
     return undefined;
+  }
+}
+
+async function runAfter(prepared: Promise<void>, planOf: () => Plan | undefined, client: Client) {
+  try {
+    await prepared;
+    const plan = planOf() as Plan;
+    return plan.reply(await client.keyspace.run(plan.operations), client);
+  } catch (error) {
+    return errorReply(error);
   }
 }
 

@@ -9,6 +9,7 @@ import type { KeyService, ListPage } from "../api/service.ts";
 import { Timing } from "../api/timing.ts";
 import {
   type Condition,
+  runsScript,
   TOUCHED_BYTES_MAX,
   type Transaction,
   type TransactionAnswer,
@@ -23,6 +24,7 @@ import type { ListOptions } from "../entries/replica.ts";
 import { formatVersion } from "../entries/version.ts";
 import type { FreshReads, Position } from "./fresh-reads.ts";
 import type { RedisParts } from "./parts.ts";
+import { amended } from "./scripts/amended.ts";
 
 /** The result of an operation, from which a reply is built. */
 export type Found = Partial<Result>;
@@ -143,15 +145,18 @@ export class Keyspace {
   }
 
   async #watchTogether(keys: readonly string[]): Promise<Condition[]> {
-    const operations = keys.map((key) => ({ do: "get", key }) as const);
+    const operations = keys.map((key) => ({ do: "watch", key }) as const);
     const watching = { ...transactionOf(operations), unversioned: false };
     const { results, span, node } = await this.#inParallel((timing) =>
       this.#readAtLeader(watching, timing),
     );
     if (span && node !== undefined) this.#reads.expect({ key: keys[0] ?? "", ...span.to });
     const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
-    return results.map(({ key, version }) =>
-      version ? { key, version: formatVersion(version) } : { key, ...absent },
+    // A change of the TTL keeps the version, but not the sequence number.
+    return results.map(({ key, version, written }) =>
+      version
+        ? { key, version: formatVersion(version), unchangedSince: written?.sequence }
+        : { key, ...absent },
     );
   }
 
@@ -234,9 +239,15 @@ export class Keyspace {
     );
   }
 
-  #execute(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> {
+  #execute(
+    transaction: Transaction,
+    timing: Timing | undefined,
+    service = this.service,
+  ): Promise<TransactionAnswer> {
     try {
-      return this.service.execute(transaction, timing);
+      const answer = service.execute(transaction, timing);
+      if (!runsScript(transaction.operations)) return answer;
+      return answer.catch((error) => this.#execute(amended(transaction, error), timing, service));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -244,7 +255,7 @@ export class Keyspace {
 
   #changed(answer: TransactionAnswer, beganAtMs: number): TransactionAnswer {
     const { version, acks, node, results, span } = answer;
-    const key = results[0]?.key ?? "";
+    const key = results[0]?.key || (results.find((result) => result.key !== "")?.key ?? "");
     this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
     if (version !== null) {
       this.#wrote({ key, epoch: version.epoch, sequence: version.sequence }, acks, node);
@@ -259,7 +270,7 @@ export class Keyspace {
     service = this.service,
   ): Promise<TransactionAnswer> {
     try {
-      const answer = await service.execute(transaction, timing);
+      const answer = await this.#execute(transaction, timing, service);
       if (answer.node === undefined) this.#reads.expect(undefined);
       else this.#reads.forwarded();
       return answer;

@@ -5,7 +5,7 @@ import type { Excerpt, RedisClient } from "../api/activity.ts";
 import type { RedisCounts } from "../api/service.ts";
 import { Listeners, PortError } from "../base/listeners.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
-import { Counts, type Server } from "./client.ts";
+import type { Counts, Server } from "./client.ts";
 import { listClients } from "./client-list.ts";
 import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
@@ -21,6 +21,7 @@ type Data = Connection | undefined;
 
 export interface RedisListenerOptions extends RedisParts {
   readonly host: string;
+  readonly counts: Counts;
   readonly certificates: Certificates;
   /** How long a connection may stay open without a required TLS handshake or token. */
   readonly idleTimeoutMs: number;
@@ -37,9 +38,8 @@ export class RedisListener {
   /** Starts listening. Throws PortError on failure. */
   constructor(options: RedisListenerOptions) {
     const { certificates } = options;
-    const counts = new Counts();
     this.#options = options;
-    this.#server = { ...options, counts, cursors: new Cursors(), clients: new Set() };
+    this.#server = { ...options, cursors: new Cursors(), clients: new Set() };
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
     certificates.onRenewal((tls) => {
       this.#listeners.replace((shared) => this.#listen(tls, shared), DRAIN_MS);

@@ -7,11 +7,13 @@ import type { ReadStalls } from "../api/stalls.ts";
 import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
 import type { Channels } from "./pubsub/channels.ts";
+import type { Scripts } from "./scripts/scripts.ts";
 
 export interface RedisParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
   readonly service: KvService;
   readonly peers: Peers;
+  readonly scripts: Scripts;
   readonly channels: Channels;
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;

@@ -9,7 +9,7 @@ import type { Client, Plan } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
 import type { Args } from "./parser.ts";
-import { bytesOf, repliesTo } from "./plans.ts";
+import { bytesOf, replyOrError, sharesOf } from "./plans.ts";
 import { joined, type Reply } from "./reply.ts";
 
 const COMMANDS_MAX = 1_000;
@@ -32,6 +32,8 @@ export class Pipeline implements Plan {
   add(plan: Plan, args: Args): boolean {
     const { keyspace, server } = this.#client;
     for (const operation of plan.operations) {
+      // The partition of a script without declared keys is not known yet.
+      if (operation.key === "" && server.service.partitioned !== undefined) return false;
       const partition = keyspace.partitionOf(operation.key);
       this.#partition ??= partition;
       if (partition !== this.#partition) return false;
@@ -47,7 +49,10 @@ export class Pipeline implements Plan {
   }
 
   reply(results: readonly Found[]): Reply {
-    return joined(repliesTo(this.#plans, results, this.#client));
+    const shares = sharesOf(this.#plans, results);
+    return joined(
+      this.#plans.map((plan, at) => replyOrError(plan, shares[at] ?? [], this.#client)),
+    );
   }
 
   async replyToError(error: unknown): Promise<Reply> {

@@ -7,22 +7,22 @@ import type { Found } from "./keyspace.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "./parser.ts";
 import { joinedInSlices, type Reply } from "./reply.ts";
 
-/** Builds one reply per plan from the results of all their operations. */
-export function repliesTo(
-  plans: readonly Plan[],
-  results: readonly Found[],
-  client: Client,
-): Reply[] {
+/** Splits the results of a transaction into those of each of its plans. */
+export function sharesOf(plans: readonly Pick<Plan, "operations">[], results: readonly Found[]) {
   let end = 0;
-  return plans.map(({ operations, reply }) => {
-    const start = end;
+  return plans.map(({ operations }) => {
     end += operations.length;
-    try {
-      return reply(results.slice(start, end), client);
-    } catch (error) {
-      return errorReply(error);
-    }
+    return results.slice(end - operations.length, end);
   });
+}
+
+/** Builds a plan's reply from its share of the results. */
+export function replyOrError(plan: Plan, share: readonly Found[], client: Client): Reply {
+  try {
+    return plan.reply(share, client);
+  } catch (error) {
+    return errorReply(error);
+  }
 }
 
 /** Estimates a command's memory use. */

@@ -6,7 +6,9 @@
  * A branch weighs as much as its keys, up to a page, so a lone key beside a million is rarely
  * picked. The number of seeks depends on the alphabet and the depth, not on the size of a branch.
  */
+
 import { PAST_ALL_KEYS } from "../api/keys.ts";
+import { pushAll } from "../base/arrays.ts";
 import { type Random, randomBelow } from "../base/random.ts";
 
 /** Lists up to `limit` keys in order. A shorter result means that there are no more. */
@@ -45,7 +47,7 @@ async function sampleBranches(seek: Seek, prefix: string) {
     const last = branchOf(page.at(-1) as string, prefix);
     // The last branch may be cut off, so it starts the next page, unless it fills this one.
     const before = page.filter((key) => !key.startsWith(last));
-    keys.push(...(before.length > 0 ? before : page));
+    pushAll(keys, before.length > 0 ? before : page);
     after = before.at(-1) ?? last + PAST_ALL_KEYS;
   }
   return { keys, isComplete: false };

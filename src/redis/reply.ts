@@ -2,7 +2,7 @@
 
 import { systemClock } from "../base/clock.ts";
 import { TimeSlice } from "../base/time-slice.ts";
-import { isAscii } from "../base/utf8.ts";
+import { isAscii, toByteString } from "../base/utf8.ts";
 
 /** An encoded reply. A string is sent as UTF-8, so most replies need no buffer. */
 export type Reply = string | Buffer;
@@ -84,4 +84,14 @@ export async function joinedInSlices(replies: readonly Reply[]): Promise<Reply> 
     }
   }
   return whole;
+}
+
+/** An encoded reply as a byte string. */
+export function toBytes(reply: Reply): string {
+  return typeof reply === "string" ? toByteString(reply) : reply.toString("latin1");
+}
+
+/** The opposite of `toBytes`. */
+export function fromBytes(bytes: string): Reply {
+  return isAscii(bytes) ? bytes : Buffer.from(bytes, "latin1");
 }

@@ -4,6 +4,7 @@
  * possible, the transaction tests the keys of each later command before and after it runs.
  */
 
+import { keysIn } from "../api/transaction.ts";
 import type { Operation } from "../engine/types/operations.ts";
 import { mayWrite } from "../engine/types/operations.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
@@ -18,8 +19,7 @@ export interface Change {
 
 /** Surrounds a command's operations with existence tests, and separates the results again. */
 export function tested(own: readonly Operation[]) {
-  const writes = own.filter(mayWrite);
-  const keys = [...new Set(writes.map(({ key }) => key))];
+  const keys = [...new Set(keysIn({ conditions: [], operations: own.filter(mayWrite) }))];
   const tests = keys.map((key): Operation => ({ do: "test", key, is: "present", guards: 0 }));
   const ownEnd = tests.length + own.length;
   return {
@@ -51,7 +51,7 @@ export class Rewind {
 
   /** The keys of a database that the later commands create and delete, by their client names. */
   changesIn(database: number): { made: Set<string>; gone: Set<string> } {
-    return { made: keysIn(database, this.#made), gone: keysIn(database, this.#removed) };
+    return { made: namesIn(database, this.#made), gone: namesIn(database, this.#removed) };
   }
 
   /** How many keys the later commands add to a database. */
@@ -91,7 +91,7 @@ export class Rewind {
 }
 
 /** Returns the client names of those stored keys that are in the database. */
-function keysIn(database: number, stored: ReadonlySet<string>): Set<string> {
+function namesIn(database: number, stored: ReadonlySet<string>): Set<string> {
   return new Set(
     stored
       .values()

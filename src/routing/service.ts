@@ -11,6 +11,7 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../api/transaction.ts";
+import { keysIn } from "../api/transaction.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import type { ReadEntry, ReadScope } from "../entries/reading.ts";
@@ -181,11 +182,14 @@ export class Service {
   }
 
   /** Throws `many_partitions` unless all keys of the transaction are in one partition. */
-  #partitionOfAll({ conditions, operations }: Transaction): number {
-    const first = (conditions[0] ?? operations[0])?.key ?? "";
+  #partitionOfAll(transaction: Transaction): number {
+    const only = transaction.operations.length === 1 ? transaction.operations[0] : undefined;
+    if (only !== undefined && only.do !== "call" && transaction.conditions.length === 0) {
+      return this.#topology.partitionToWrite(only.key);
+    }
+    const [first = "", ...others] = keysIn(transaction);
     const partition = this.#topology.partitionToWrite(first);
-    if (conditions.length + operations.length === 1) return partition;
-    for (const { key } of conditions.length === 0 ? operations : [...conditions, ...operations]) {
+    for (const key of others) {
       if (this.#topology.partitionOf(key) !== partition) throw manyPartitions(first, key);
     }
     return partition;

@@ -5,9 +5,11 @@
  */
 
 import { hash } from "node:crypto";
+import type { Grant } from "../api/call.ts";
 import type { RequestId } from "../api/idempotency-key.ts";
 import { commonPrefixOf, type Grouping, prefixEntry } from "../api/prefixes.ts";
 import type { KeyService, Writes } from "../api/service.ts";
+import { keysIn } from "../api/transaction.ts";
 import type { Watch } from "../api/watch.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
@@ -16,7 +18,7 @@ import type { Token } from "./tokens.ts";
 import { includesRole, type TokenRole } from "./tokens-file.ts";
 
 /** Throws `forbidden` unless the token has this role or a higher one. */
-export function checkRole({ name, role }: Token, needed: TokenRole): void {
+export function checkRole({ name, role }: Grant, needed: TokenRole): void {
   if (includesRole(role, needed)) return;
   throw refusal(
     "forbidden",
@@ -34,7 +36,7 @@ export function checkScope(token: Token, key: string): string {
 }
 
 /** The error for a request outside the token's prefix. */
-export function beyondPrefix({ name, prefix }: Token): KvError {
+export function beyondPrefix({ name, prefix }: Grant): KvError {
   return refusal(
     "forbidden",
     `The token ${name} is limited to keys that start with ${JSON.stringify(prefix)}; use ` +
@@ -46,8 +48,8 @@ export function beyondPrefix({ name, prefix }: Token): KvError {
 export function scopeWrites(writes: Writes, token: Token): Writes {
   return {
     execute(transaction, timing) {
-      const { conditions, operations, once } = transaction;
-      for (const { key } of [...conditions, ...operations]) checkScope(token, key);
+      const { once } = transaction;
+      for (const key of keysIn(transaction)) checkScope(token, key);
       const owned = once ? { ...transaction, once: ownedBy(token, once) } : transaction;
       return writes.execute(owned, timing);
     },

@@ -3,7 +3,6 @@
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
-import { createEngine } from "../engine/engine.ts";
 import { MembershipCheck } from "../replication/follower/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { createForwardingService, createRedirectingService } from "../routing/group/service.ts";
@@ -30,7 +29,6 @@ export function serveGroupNode(
     create: (parts) => {
       const node = new Node({
         ...parts,
-        createEngine,
         clock: systemClock,
         random: systemRandom,
         logger,

@@ -1,6 +1,7 @@
 /** Serves a node that holds replicas and has links to other nodes: a group member or a worker. */
 
 import { version } from "../../package.json";
+import type { CreateEngine } from "../api/engine.ts";
 import type { OnLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
 import { SlowLog } from "../api/slow-log.ts";
@@ -14,12 +15,12 @@ import {
 } from "../base/young-garbage.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
+import { createEngine } from "../engine/engine.ts";
 import { answerWhileLoading } from "../http/admin/loading.ts";
 import { createApp } from "../http/app.ts";
 import { createMetrics } from "../http/metrics/metrics.ts";
 import { measureStorage } from "../http/metrics/storage-metrics.ts";
 import { RedisListener } from "../redis/listener.ts";
-import { Channels } from "../redis/pubsub/channels.ts";
 import type { Network } from "../replication/links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Callee } from "../routing/calls/callee.ts";
@@ -31,6 +32,7 @@ import {
   createWebSocketNetwork,
   type LinkMeter,
 } from "../transport/web-socket-network.ts";
+import { createCommands } from "./commands.ts";
 import { injectFaults } from "./faults.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
@@ -66,6 +68,7 @@ export interface ServeOptions<S> extends ServeInput<S> {
     readonly network: Network;
     readonly storage: Storage;
     readonly createFile: CreateFile;
+    readonly createEngine: CreateEngine;
   }): Served;
 }
 
@@ -80,8 +83,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   let progress = "";
   const metrics = createMetrics({ ...configured, events: logger.counts });
   const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
-  const garbage = new YoungGarbage(systemClock);
-  garbage.limit = new ResidentLimit({ limitBytes: configured.maxMemoryBytes, clock: systemClock });
+  const garbage = createGarbage(configured.maxMemoryBytes);
   const meter = collecting(garbage, metrics.links);
   const faults = injectFaults(onLinkRules);
   const sockets = createPeerSockets((link) => (served as Served).node.accept(link), meter, faults);
@@ -103,15 +105,18 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const storage = await loading.catch(failStartup);
       closeLast(storage);
       const settings = withListeningPort(configured, port);
-      const measured = measureStorage(storage, metrics.storage);
       const network = createWebSocketNetwork(meter, faults);
-      const createFile = filesIn(configured.dataDirectory);
-      served = startupStep(() => create({ settings, network, storage: measured, createFile }));
+      // The interpreter needs the node, which needs an engine only once it has started.
+      const engine: CreateEngine = (leader) => createEngine(leader, interpreter);
+      const parts = { settings, network, createFile: filesIn(directory), createEngine: engine };
+      served = startupStep(() =>
+        create({ ...parts, storage: measureStorage(storage, metrics.storage) }),
+      );
       const { node, here, anyKey, end } = served;
       const peers = new Mesh({ ...served, network, clock: systemClock, logger });
       closeLast(peers);
       const shared = { ...settings, logger, stalls, slowLog, version };
-      const channels = new Channels({ ...shared, peers });
+      const { server, interpreter } = createCommands({ settings, service: anyKey, peers, logger });
       const callee = new Callee({ ...shared, service: here, node, clock: systemClock });
       connections.callLinks = () => callee.links + peers.links;
       const app = createApp({
@@ -127,12 +132,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       });
       const openRedis = (port: number) =>
         new RedisListener({
-          ...{ ...shared, ...security, port, peers, channels },
-          ...{
-            service: anyKey,
-            meter: metrics,
-            durable: configured.dataDirectory !== undefined,
-          },
+          ...{ ...shared, ...security, ...server, port },
+          ...{ meter: metrics, durable: directory !== undefined },
           received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
       const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
@@ -154,6 +155,12 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       };
     },
   });
+}
+
+function createGarbage(limitBytes: number): YoungGarbage {
+  const garbage = new YoungGarbage(systemClock);
+  garbage.limit = new ResidentLimit({ limitBytes, clock: systemClock });
+  return garbage;
 }
 
 /** Wraps a meter to report each message to `garbage`, as every message soon becomes garbage. */

@@ -31,7 +31,7 @@ export function serveWorker(
     ...options,
     // A request first waits for a primary, and then for its response.
     requestMsMax: 2 * replicationTimeoutMs + FORWARD_MARGIN_MS,
-    create: ({ settings, network, storage, createFile }) => {
+    create: ({ settings, network, storage, createFile, createEngine }) => {
       const controller = new ControllerList({
         controllers: controllers.map((address) => {
           return createHttpController({ address, timeoutMs: answerMs });
@@ -50,6 +50,7 @@ export function serveWorker(
         ...{ clock: systemClock, random: systemRandom, network, storage, createFile, logger },
         residentBytes: process.memoryUsage.rss,
         controller,
+        createEngine,
         forward: (node) => createForward(node, network),
       });
       return {

@@ -5,6 +5,7 @@
  */
 
 import { type Assignment, type ClusterIdentity, replicasOf } from "../api/assignment.ts";
+import type { CreateEngine } from "../api/engine.ts";
 import type { ForwardPort } from "../api/forward-port.ts";
 import {
   type ControllerPort,
@@ -67,6 +68,8 @@ export interface WorkerParts {
   /** See NodeParts. */
   readonly residentBytes?: () => number;
   readonly createFile?: CreateFile | undefined;
+  /** By default, the engines run no scripts. */
+  readonly createEngine?: CreateEngine;
   /** Creates the port through which this node forwards requests. */
   forward(node: Node): ForwardPort;
 }
@@ -92,7 +95,7 @@ export class Worker {
     this.#instance = randomId(random);
     this.node = new Node({
       ...parts,
-      createEngine,
+      createEngine: parts.createEngine ?? createEngine,
       settings: { ...settings, role: "worker", followers: [] },
     });
     this.#forward = parts.forward(this.node);

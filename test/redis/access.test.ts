@@ -12,8 +12,10 @@ const { nodes, directory } = redisNodes();
 const { credentials } = nodes;
 const { tokens } = credentials;
 const ca = credentials.authority.cert;
-const WRITES =
-  /^(publish|p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire|persist|flush)/;
+const WRITES = new RegExp(
+  "^(p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire(at)? |persist|flush|" +
+    "publish|rename|copy|move|script (flush|kill))",
+);
 const LINES = Object.entries(COMMANDS)
   .filter(([name]) => !["auth", "quit", "reset", "subscribe", "psubscribe"].includes(name))
   .map(([name, { arity }]) => times(Math.abs(arity), (at) => name.split("|")[at] ?? "1").join(" "));
@@ -43,8 +45,8 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
   const forbidden = LINES.filter((line) => {
     if (/^slowlog (get|len|reset)/.test(line)) return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
-    if (/^(getrange|substr|touch|memory usage) /.test(line)) return true;
-    if (line.startsWith("flush")) return false;
+    if (/^(getrange|substr|touch|memory usage|p?expiretime) /.test(line)) return true;
+    if (/^(flush|script)/.test(line)) return false;
     return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
   });
   expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);

@@ -1,7 +1,10 @@
 /** The commands that are sent to both Redis and kvnode. All keys are in one partition. */
+import { hash } from "node:crypto";
 import fc from "fast-check";
 
-/** `@a` is a placeholder for a key. Two spaces enclose an empty argument. */
+const SHA = hash("sha1", "return(2)", "hex");
+
+/** `@a` stands for a key, and `@@` for SHA. Two spaces enclose an empty argument. */
 const SCRIPT = `
 PING|PING a|PING a b|ECHO \xff\x00|ECHO|pInG|NOSUCH|NOSUCH a \xfe|SELECT 0|SELECT 99|SELECT x
 CLIENT|CLIENT NOSUCH|CLIENT GETNAME|CLIENT SETNAME \x01|CLIENT SETNAME me|CLIENT GETNAME|CONFIG
@@ -42,6 +45,23 @@ GET @a|WATCH @a|SELECT 1|SET @a two|MULTI|GET @a|EXEC|WATCH @a|SET @a 3|MULTI|SE
 MULTI|SELECT 15|DISCARD|GET @a|FLUSHDB x|FLUSHDB SYNC ASYNC|FLUSHALL x|FLUSHDB async|DBSIZE|GET @a
 SELECT 15|GET @a|FLUSHDB|KEYS *|SELECT 0|GET @a
 MULTI|DBSIZE|KEYS @c|SET @c 1|KEYS @c|DBSIZE|SCAN 0 MATCH @e COUNT 999|DEL @c @e|DBSIZE|INCR @c|EXEC
+SET @a v EX 5000|RENAME @a @b|TTL @b|RENAME @a @b|RENAME @b @b|RENAMENX @b @b|RENAMENX @b @a|GET @a
+COPY @a @a|COPY @a @b|COPY @a @b|COPY @a @b REPLACE|COPY @x @b|COPY @a @b x|COPY @a @b DB 99|TTL @b
+COPY @a @a DB 1|MOVE @a 1|MOVE @a 0|MOVE @b 1|MOVE @b x|SELECT 1|DEL @a @b|SELECT 0
+SETRANGE @b 0 |GET @b
+SETRANGE @b 3 \xff|SETRANGE @b 1 xy|GET @b|SETRANGE @b -1 x|SETRANGE @a 0 w|TTL @a|EXPIRETIME @b
+PEXPIRETIME @x|WATCH @a|PERSIST @a|MULTI|EXEC|WATCH @a|PERSIST @a|MULTI|EXEC|WATCH @a|EXPIRE @a 5000
+MULTI|EXEC|WATCH @a|MULTI|RENAME @x @a|RENAME @a @b|GET @b|EXEC
+EVAL return(1) 0|EVAL return(1) -1|EVAL return(1) 1|EVAL return(1) x|EVAL ( 0|EVALSHA nosuch 0
+EVAL return{KEYS[1],ARGV[1],1.5,true,false} 1 @a \xff|EVAL return(redis.call('get',KEYS[1])) 1 @x
+EVAL redis.call('set',KEYS[1],'x')redis.call('incr',KEYS[1]) 1 @a|GET @a|EVAL redis.call('nosuch') 0
+EVAL return(redis.pcall('incr',KEYS[1])) 1 @a|EVAL redis.call('get') 0|EVAL redis.call('multi') 0
+EVAL_RO redis.call('del',KEYS[1]) 1 @a|EVAL redis.call('eval','return',0) 0|EVAL redis.call() 0
+EVAL redis.call('select',1)return(redis.call('get',KEYS[1])) 1 @a|EVAL return(#redis.call('time')) 0
+EVAL redis.setresp(3)return(redis.call('get',ARGV[1])==nil) 0 @x|EVAL return(redis.call('ping')) 0
+SCRIPT FLUSH|SCRIPT FLUSH x|SCRIPT LOAD return(2)|SCRIPT LOAD (|SCRIPT KILL|SCRIPT NOSUCH|SCRIPT
+SCRIPT EXISTS @@ a|EVALSHA @@ 0|SCRIPT FLUSH SYNC|EVALSHA_RO @@ 0|EVAL return(2) 0|EVALSHA @@ 0
+SCRIPT FLUSH|MULTI|SCRIPT LOAD return(2)|EVALSHA @@ 0|EVAL error('no') 1 @a|SET @a 1|EXEC
 WATCH @a|DEL @a|UNWATCH|MULTI|EXEC|MULTI|RESET|EXEC|CLIENT GETNAME
 SELECT 2|SET @a 2|RESET|GET @a|SET @a 0|FLUSHALL|DBSIZE|SELECT 2|GET @a|SELECT 0`;
 
@@ -75,6 +95,9 @@ export function randomLines(seed: number, count: number): string[] {
     of("SELECT 0|SELECT 1|SELECT 12"),
     line(of("MGET|DEL|EXISTS"), some(key)),
     line(of("GETRANGE"), key, of("0|1|-1|-3|99|-99"), of("0|2|-1|-2|99|-98")),
+    line(of("RENAME|RENAMENX|COPY"), key, key),
+    line(of("SETRANGE"), key, of("0|2|9|-1"), value),
+    line(of("EVAL return(redis.pcall(unpack(ARGV))) 0"), of("INCRBY|APPEND|GETSET"), key, value),
     line(of("MSET|MSETNX"), some(line(key, value))),
     line(of("EXPIRE"), key, of("6000|0|x"), some(of("NX|XX|LT"))),
     line(
@@ -113,5 +136,5 @@ export function transcript(lines: readonly string[], replies: readonly string[])
 }
 
 function withKeys(lines: readonly string[]): string[] {
-  return lines.map((line) => line.replaceAll(" @", " {k}"));
+  return lines.map((line) => line.replaceAll("@@", SHA).replaceAll(" @", " {k}"));
 }

@@ -27,13 +27,13 @@ describe("on a lagging follower", () => {
     expect(await wire.oneByOne(["DEL own", "EXISTS own"])).toEqual([":1\r\n", ":0\r\n"]);
   });
 
-  test("a connection reads what it has watched, and WATCH does not notice EXPIRE", async () => {
+  test("a connection reads what it has watched, and WATCH notices EXPIRE", async () => {
     using wire = dial(follower);
     using other = dial(leader);
     await other.ask("SET watched 1");
     expect(await wire.oneByOne(["WATCH watched", "GET watched"])).toEqual([OK, bulk("1")]);
     await other.ask("EXPIRE watched 100");
-    expect((await wire.pipelined(["MULTI", "INCR watched", "EXEC"])).pop()).toBe("*1\r\n:2\r\n");
+    expect((await wire.pipelined(["MULTI", "INCR watched", "EXEC"])).pop()).toBe("*-1\r\n");
   });
 
   test("KEYS shows what a connection has watched", async () => {

@@ -1,6 +1,7 @@
 /** Operations on a key of any type. */
 import { COUNT, constant, fields, NUMBER, oneOf, optional } from "../../base/codec.ts";
 import { refusal } from "../../base/errors.ts";
+import type { Version } from "../../entries/version.ts";
 import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
 import { absent, described, failed, OWN_VERSION, shown } from "../results.ts";
 import type { Item } from "../view.ts";
@@ -17,6 +18,8 @@ export interface KeyTest {
 
 export type KeyOperation =
   | { readonly do: "delete"; readonly key: string }
+  /** Reads the versions from which a precondition can tell that the key has changed. */
+  | { readonly do: "watch"; readonly key: string }
   /** Sets the TTL, and keeps the value and version. Aborts the transaction if the key is absent. */
   | { readonly do: "renew"; readonly key: string; readonly ttlMs: TimeToLive }
   /** If the test fails, it and the next `guards` operations are skipped. */
@@ -34,6 +37,19 @@ export const KEY_COMMANDS: Commands<KeyOperation> = {
       return result;
     },
     codec: fields({ do: constant("delete"), key: KEY }),
+  },
+  watch: {
+    readOnly: true,
+    run({ key }, view) {
+      const item: (Item & Partial<Version>) | undefined = view.live(view.outline(key));
+      if (item === undefined) return absent(key);
+      const result = described(item, view);
+      const { epoch, sequence } = item;
+      const isInBatch = epoch === undefined || sequence === undefined;
+      result.written = isInBatch ? OWN_VERSION : { epoch, sequence };
+      return result;
+    },
+    codec: fields({ do: constant("watch"), key: KEY }),
   },
   renew: {
     run({ key, ttlMs }, view) {

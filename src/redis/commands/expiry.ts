@@ -1,10 +1,10 @@
 /** Commands that read or change a key's TTL. */
 import type { KeyTest } from "../../engine/types/keys.ts";
-import { type TimeUnit, toInteger, toTtlMs } from "../arguments.ts";
+import { type TimeUnit, toInteger, toKey, toTtlMs } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
 import { integer, ReplyError } from "../reply.ts";
-import { guarded, reading, renewal, whetherDone, writing } from "./shapes.ts";
+import { atLeader, counted, guarded, reading, renewal, whetherDone, writing } from "./shapes.ts";
 
 /** The test that each option applies to the key's current TTL. */
 const TESTS = new Map<string, KeyTest["is"]>([
@@ -17,6 +17,8 @@ const TESTS = new Map<string, KeyTest["is"]>([
 export const EXPIRY: Commands = {
   ttl: timeLeft(1_000),
   pttl: timeLeft(1),
+  expiretime: expiryTime(1_000),
+  pexpiretime: expiryTime(1),
   expire: expire("expire", "EX"),
   pexpire: expire("pexpire", "PX"),
   expireat: expire("expireat", "EXAT"),
@@ -34,6 +36,19 @@ function timeLeft(unitMs: number): Command {
   });
   // A follower's clock lags, so it would report too long a TTL, even longer than the one set.
   return { ...command, local: false };
+}
+
+/** The leader converts the group clock to its own wall clock, so no network delay is added. */
+function expiryTime(unitMs: number): Command {
+  return atLeader({
+    ...{ arity: 2, needs: "read", keys: [1, 1, 1] },
+    evaluate([, key], session, view) {
+      const { value, expiresAtMs } = view.live(view.outline(toKey(key, session))) ?? {};
+      counted({ value }, session);
+      if (expiresAtMs === undefined) return integer(value === undefined ? -2 : -1);
+      return integer(Math.round((Date.now() + Math.floor(expiresAtMs - view.clockMs)) / unitMs));
+    },
+  });
 }
 
 function expire(name: string, unit: TimeUnit): Command {

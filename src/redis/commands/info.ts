@@ -47,7 +47,7 @@ function config(args: Args, { server, protocol }: Client): Reply {
   return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
 }
 
-function time(): Reply {
+export function time(): Reply {
   const nowMs = Date.now();
   return array([Math.floor(nowMs / 1_000), (nowMs % 1_000) * 1_000].map(String).map(bulk));
 }

@@ -8,9 +8,9 @@ import { toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
 import { errorReply } from "../errors.ts";
 import { type Args, COMMAND_ARGS_MAX, tooManyArgs } from "../parser.ts";
-import { bytesOf, repliesTo } from "../plans.ts";
+import { bytesOf, replyOrError, sharesOf } from "../plans.ts";
 import { joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
-import { type Change, Rewind, tested } from "../rewind.ts";
+import { Rewind, tested } from "../rewind.ts";
 
 const IMMEDIATE = { arity: 1, needs: "read", immediate: true } as const;
 
@@ -81,40 +81,36 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   if (queue.aborted) {
     throw new ReplyError("EXECABORT Transaction discarded because of previous errors.");
   }
+  for (const { command, args } of queue.commands) {
+    const prepared = command.prepare?.(args, client);
+    if (prepared !== undefined) await prepared;
+  }
   const firstList = queue.commands.findIndex(({ command }) => command.lists);
-  const changes = queue.commands.map((): Change[] => []);
   const { database } = client;
-  const plans = queue.commands.map((queued, index) => {
+  const steps = queue.commands.map((queued, index) => {
     const plan = planOf(queued, client);
-    return firstList >= 0 && index > firstList ? noting(plan, changes[index] as Change[]) : plan;
+    const tests = firstList >= 0 && index > firstList ? tested(plan.operations) : undefined;
+    return { ...queued, plan, tests, operations: (tests ?? plan).operations };
   });
   // A SELECT takes effect when it runs below, and so only if the transaction is applied.
   client.database = database;
-  const results = await transact(plans, conditions, client);
+  const results = await transact(steps, conditions, client);
   if (results === undefined) return nil(client.protocol, "*");
-  const replies = repliesTo(plans, results, client);
+  const shares = sharesOf(steps, results);
+  const changes = steps.map(({ tests }, index) => tests?.changesIn(shares[index] ?? []) ?? []);
   const rewind = new Rewind(changes.flat());
   const slice = new TimeSlice(systemClock);
-  for (const [index, { command, args }] of queue.commands.entries()) {
+  const replies: Reply[] = [`*${steps.length}\r\n`];
+  // In order, because both a script's reply and PUBLISH send messages.
+  for (const [index, { command, args, plan, tests }] of steps.entries()) {
     rewind.pass(changes[index] ?? []);
+    const share = shares[index] ?? [];
     const run = command.runInMulti ?? command.run;
-    if (run === undefined) continue;
-    replies[index] = await Promise.try(run, args, client, rewind).catch(afterwards);
+    if (run === undefined) replies.push(replyOrError(plan, tests?.ownOf(share) ?? share, client));
+    else replies.push(await Promise.try(run, args, client, rewind).catch(afterwards));
     if (slice.over) await slice.next();
   }
-  return joinedInSlices([`*${replies.length}\r\n`, ...replies]);
-}
-
-/** Wraps a plan so that its `reply` also records the keys it created and deleted in `changes`. */
-function noting(plan: Plan, changes: Change[]): Plan {
-  const { operations, ownOf, changesIn } = tested(plan.operations);
-  return {
-    operations,
-    reply(results, client) {
-      for (const change of changesIn(results)) changes.push(change);
-      return plan.reply(ownOf(results), client);
-    },
-  };
+  return joinedInSlices(replies);
 }
 
 /** The transaction has already committed, so a later error must not make the client retry it. */
@@ -133,7 +129,11 @@ function planOf({ command, args }: Queue["commands"][number], client: Client): P
 }
 
 /** Returns undefined if a watched key has changed. */
-async function transact(plans: readonly Plan[], conditions: readonly Condition[], client: Client) {
+async function transact(
+  plans: readonly Pick<Plan, "operations">[],
+  conditions: readonly Condition[],
+  client: Client,
+) {
   const operations = plans.flatMap((plan) => plan.operations);
   if (operations.length + conditions.length === 0) return [];
   try {

@@ -29,11 +29,8 @@ export const SCANS: Commands = {
   dbsize: { arity: 1, needs: "read", lists: true, run: count },
 };
 
-async function scan(
-  [, cursor = "", ...options]: Args,
-  client: Client,
-  rewind?: Rewind,
-): Promise<Reply> {
+/** Parses the arguments of SCAN. */
+export function scanOptionsOf([, cursor = "", ...options]: Args) {
   if (!/^\d{1,20}$/.test(cursor)) throw new ReplyError("ERR invalid cursor");
   let [pattern, limit, type] = ["*", 10, "string"];
   for (let at = 0; at < options.length; at += 2) {
@@ -44,8 +41,13 @@ async function scan(
     else if (option === "COUNT" && toInteger(arg) > 0) limit = toInteger(arg);
     else throw syntaxError();
   }
+  return { cursor: Number(cursor), pattern, limit, type };
+}
+
+async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+  const { cursor, pattern, limit, type } = scanOptionsOf(args);
   const { cursors } = client.server;
-  const after = cursors.keyOf(Number(cursor));
+  const after = cursors.keyOf(cursor);
   const found = new KeyArray();
   const next = await walk(client, { pattern, after, limit, rewind }, (page) => {
     if (type === "string") found.add(page);

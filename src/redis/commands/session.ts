@@ -1,7 +1,6 @@
 /** Connection commands, including those that client libraries send when they connect. */
 
-import { DATABASES } from "../../entries/databases.ts";
-import { toInteger } from "../arguments.ts";
+import { toDatabase, toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
@@ -32,7 +31,7 @@ export const SESSION: Commands = {
   auth: { arity: -2, needs: "nothing", slowOnPurpose: true, run: auth },
   quit: { arity: -1, needs: "nothing", immediate: true, run: quit },
   reset: { arity: 1, needs: "nothing", immediate: true, run: reset },
-  ping: { arity: -1, needs, run: ping },
+  ping: { arity: -1, needs, run: pingFrom },
   echo: { arity: 2, needs, run: ([, arg = ""]) => echoed(arg) },
   select: { arity: 2, needs, selects: true, run: select },
   readonly: { arity: 1, needs, run: (_, client) => allowStaleReads(client, true) },
@@ -121,16 +120,18 @@ function allowStaleReads(client: Client, allowed: boolean): Reply {
   return OK;
 }
 
-function ping(args: Args, client: Client): Reply {
+function pingFrom(args: Args, client: Client): Reply {
+  const reply = ping(args);
+  return client.onlyListens ? array([bulk("pong"), echoed(args[1] ?? "")]) : reply;
+}
+
+export function ping(args: Args): Reply {
   if (args.length > 2) throw wrongArity("ping");
-  if (client.onlyListens) return array([bulk("pong"), echoed(args[1] ?? "")]);
   return args[1] === undefined ? "+PONG\r\n" : echoed(args[1]);
 }
 
 function select([, index]: Args, client: Client): Reply {
-  const database = toInteger(index);
-  if (database < 0 || database >= DATABASES) throw new ReplyError("ERR DB index is out of range");
-  client.database = database;
+  client.database = toDatabase(index);
   return OK;
 }
 

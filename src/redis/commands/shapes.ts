@@ -1,4 +1,6 @@
 /** Building blocks for key commands. */
+
+import type { Call } from "../../api/call.ts";
 import type { KeyTest } from "../../engine/types/keys.ts";
 import type { Operation } from "../../engine/types/operations.ts";
 import { bytesOf } from "../../entries/value.ts";
@@ -6,7 +8,7 @@ import { toKey } from "../arguments.ts";
 import type { Command, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
-import { echoed, integer, nil, type Reply } from "../reply.ts";
+import { echoed, fromBytes, integer, nil, type Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
@@ -39,6 +41,41 @@ export function writing(
     keys: ONE_KEY,
     plan: (args, session) => plan(toKey(args[1], session), args, session),
   };
+}
+
+/** A command that runs at the leader as a function of its keys. */
+export function atLeader(command: Command & Required<Pick<Command, "evaluate">>): Command {
+  const writes = command.needs === "write";
+  function plan(args: Args, session: Session): Plan {
+    const { protocol, database } = session;
+    const keys = keysUsedBy(command, args, session);
+    const call: Call = {
+      ...{ do: "call", key: keys[0] ?? "", keys, args, writes },
+      ...{ protocol, database, script: undefined, grant: undefined },
+    };
+    return { operations: [call], reply: evaluated };
+  }
+  return { ...command, plan };
+}
+
+function evaluated([found]: readonly Found[]): Reply {
+  return fromBytes(found?.value ?? "");
+}
+
+/** The stored names of the keys that a command with `evaluate` uses. */
+export function keysUsedBy(command: Command, args: Args, session: Session): readonly string[] {
+  return (
+    command.keysUsed?.(args, session) ?? keysOf(command, args).map((arg) => toKey(arg, session))
+  );
+}
+
+/** Returns the arguments that are keys. */
+export function keysOf({ keys }: Command, args: Args): Args {
+  if (keys === undefined) return [];
+  const [first, last, step] = keys;
+  const end = (last < 0 ? args.length + last : last) + 1;
+  const named = args.slice(first, end);
+  return step === 1 ? named : named.filter((_, at) => at % step === 0);
 }
 
 /** A command that applies the same operation to each of its keys. */

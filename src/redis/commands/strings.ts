@@ -2,6 +2,7 @@
 
 import type { Operation } from "../../engine/types/operations.ts";
 import type { Put } from "../../engine/types/strings.ts";
+import type { View } from "../../engine/view.ts";
 import { bytesOf } from "../../entries/value.ts";
 import {
   invalidExpiry,
@@ -16,11 +17,12 @@ import type { Client, Command, Commands, Plan } from "../client.ts";
 import { wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
-import { array, echoed, integer, nil, OK, type Reply } from "../reply.ts";
+import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { storedBulk } from "../stored-reply.ts";
 import { readOptions } from "./set-options.ts";
 import {
+  atLeader,
   counted,
   firstValue,
   forEachKey,
@@ -62,6 +64,7 @@ export const STRINGS: Commands = {
   getdel: writing(2, (key) => getAnd(key, [{ do: "delete", key }])),
   getex: writing(-2, getAndRenew),
   append: writing(3, append),
+  setrange: atLeader({ arity: 4, needs: "write", keys: [1, 1, 1], evaluate: setRange }),
   del: remove,
   unlink: remove,
 };
@@ -168,6 +171,21 @@ function append(key: string, args: Args, session: Session): Plan {
       return integer(Number(found.value));
     },
   };
+}
+
+function setRange([, name, at, patch = ""]: Args, session: Session, view: View): Reply {
+  const { maxValueBytes } = session.server;
+  const offset = toInteger(at);
+  if (offset < 0) throw new ReplyError("ERR offset is out of range");
+  const key = toKey(name, session);
+  const item = view.get(key);
+  const old = bytesOf(item ?? {});
+  if (patch === "") return integer(old.length);
+  if (offset + patch.length > maxValueBytes) throw valueTooLarge(maxValueBytes);
+  const patched =
+    old.slice(0, offset).padEnd(offset, "\0") + patch + old.slice(offset + patch.length);
+  view.put(key, { value: toValue(patched, maxValueBytes), type: "string" }, item?.expiresAtMs);
+  return integer(patched.length);
 }
 
 function lengthOf(found: Found): Reply {

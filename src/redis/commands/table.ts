@@ -9,11 +9,13 @@ import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
 import { FLUSHES } from "./flush.ts";
 import { INFO } from "./info.ts";
+import { KEYS } from "./keys.ts";
 import { MEMORY } from "./memory.ts";
 import { TRANSACTIONS } from "./multi.ts";
 import { PUBSUB } from "./pubsub.ts";
 import { RANDOM_KEY } from "./random-key.ts";
 import { SCANS } from "./scan.ts";
+import { SCRIPTS } from "./scripts.ts";
 import { SESSION } from "./session.ts";
 import { SLOWLOG } from "./slowlog.ts";
 import { STRINGS } from "./strings.ts";
@@ -29,6 +31,7 @@ export const COMMANDS: Commands = {
   ...{ ...RANDOM_KEY, ...MEMORY, "memory|help": HELP },
   ...{ ...SESSION, ...INFO, ...SLOWLOG, ...FLUSHES },
   ...{ ...PUBSUB, "pubsub|help": HELP },
+  ...{ ...KEYS, ...SCRIPTS, "script|help": HELP },
   ...commandsAbout(() => COMMANDS),
   ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP, "slowlog|help": HELP },
 };
@@ -51,19 +54,24 @@ const AS_WRITTEN = new Map(
 /** Looks up a command. Throws if it is unknown or has the wrong number of arguments. */
 export function commandOf(args: Args): NamedCommand {
   const command = AS_WRITTEN.get(args[0] ?? "") ?? BY_NAME.get(nameOf(args));
-  if (command !== undefined) {
-    const { arity } = command;
-    if (arity < 0 ? args.length >= -arity : args.length === arity) return command;
-  }
+  if (command !== undefined && fitsArity(command, args)) return command;
   throw wrongArity(nameOf(args));
 }
 
-/** Returns the arguments that are keys. */
-export function keysOf({ keys }: Command, args: Args): Args {
-  if (keys === undefined) return [];
-  const [first, last, step] = keys;
-  const end = (last < 0 ? args.length + last : last) + 1;
-  return args.slice(first, end).filter((_, at) => at % step === 0);
+/** Like `commandOf`, but returns what is wrong instead of throwing. */
+export function findCommand(args: Args): NamedCommand | "unknown" | "arity" {
+  const [first = "", second = ""] = args;
+  const name = () => first.toLowerCase();
+  const command =
+    AS_WRITTEN.get(first) ??
+    BY_NAME.get(`${name()}|${second.toLowerCase()}`) ??
+    BY_NAME.get(name());
+  if (command === undefined) return "unknown";
+  return fitsArity(command, args) ? command : "arity";
+}
+
+function fitsArity({ arity }: Command, { length }: Args): boolean {
+  return arity < 0 ? length >= -arity : length === arity;
 }
 
 /** Renders the table in docs/redis.md. */

@@ -35,7 +35,7 @@ const SWEEP_EVERY_MS = 20;
 export class Clients implements Proposer {
   readonly replica: Replica;
   readonly epoch: number;
-  readonly partitioned: boolean;
+  readonly partition: number | undefined;
   readonly downtime: Downtime;
   readonly reads: Reads;
   readonly memory: GroupMemory;
@@ -53,7 +53,7 @@ export class Clients implements Proposer {
     const { leader, clock, leadership } = parts;
     this.replica = leadership.replica;
     this.epoch = leader.epoch;
-    this.partitioned = leader.assigned;
+    this.partition = leader.assigned ? parts.group : undefined;
     this.downtime = parts.leaderClock;
     this.reads = new Reads(parts);
     this.#quorumChange = new QuorumChange(parts);

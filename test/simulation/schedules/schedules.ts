@@ -150,6 +150,11 @@ export const SCHEDULES = {
     needs: { ...WITH_TRANSACTIONS, ...SLOW_REPLICATION },
     play: transactions.readTooEarly,
   },
+  "script-too-early": {
+    finds: "undeclared-unchecked",
+    needs: { ...WITH_TRANSACTIONS, ...SLOW_REPLICATION },
+    play: transactions.scriptTooEarly,
+  },
   "half-a-batch": {
     finds: "shown-half-way",
     needs: { ...WITH_TRANSACTIONS, clients: LARGE_VALUES },

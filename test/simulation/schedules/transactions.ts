@@ -23,6 +23,11 @@ export function readTooEarly(stage: Stage): void {
   readUnreplicated(stage, { operations: [{ do: "get", key: PLAIN }] });
 }
 
+/** A script does the same, with a key that it did not declare. */
+export function scriptTooEarly(stage: Stage): void {
+  readUnreplicated(stage, { operations: [{ do: "get", key: PLAIN }], isScript: true });
+}
+
 /** Replication of a write is delayed, and node 0 crashes before any follower receives it. */
 function readUnreplicated(stage: Stage, spec: RequestSpec): void {
   stage.transact(0, { operations: [put(PLAIN, '"first"')], isPlain: true });

@@ -29,7 +29,9 @@ const STALE = [
 ];
 /** The story about half a batch stands for this one. */
 const PARTIAL = ["half-inherited"];
-const UNTOLD = [...DISTURBING, ...TIMED, ...SIMILAR, ...STALE, ...PARTIAL];
+/** The story about a batch that reads too early stands for a script that does. */
+const SCRIPTED = ["undeclared-unchecked"];
+const UNTOLD = [...SCRIPTED, ...DISTURBING, ...TIMED, ...SIMILAR, ...STALE, ...PARTIAL];
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;

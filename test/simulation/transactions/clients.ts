@@ -8,6 +8,7 @@
 
 import type { Condition, Settled } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
+import type { Operation } from "../../../src/engine/types/operations.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { between, chance, createStream, untilNextMs } from "../draw.ts";
@@ -18,6 +19,7 @@ import { ExpiringKeys } from "./expiring-keys.ts";
 import { Locks } from "./locks.ts";
 import { RequestLog } from "./request-log.ts";
 import { PAIR, type Request } from "./requests.ts";
+import { asScript, valuesOfScript } from "./scripts.ts";
 import { Watcher } from "./watcher.ts";
 import { drawRequest, type Known, MIXED, READ_ALL, type RequestSpec, SUM } from "./workload.ts";
 
@@ -42,6 +44,7 @@ interface Submission {
   readonly idempotencyKey: string | undefined;
   /** A plain write, delete or read instead of a batch. */
   readonly isPlain: boolean;
+  readonly isScript: boolean;
   tries: number;
   /** An earlier attempt may have been applied. */
   inDoubt: boolean;
@@ -169,13 +172,17 @@ export class TransactionClients {
     if (isPlain && first !== undefined) {
       return { results: [(await service.readLinearizable(first.key))?.value], version: null };
     }
+    if (submission.isScript) {
+      const script = { conditions, operations: [asScript(operations)], unversioned: true };
+      const results = valuesOfScript(await service.execute(script));
+      return { results: withPutValues(results, operations), version: null };
+    }
     const once = idempotencyKey && { idempotencyKey, fingerprint: String(request.id) };
     const answer = await service.execute({ conditions, operations, ...(once && { once }) });
-    // The result of a put has only the version, so take the value from the request.
-    const values = answer.results.map(({ value }, index) => {
-      const operation = operations[index];
-      return operation?.do === "put" ? operation.value : value;
-    });
+    const values = withPutValues(
+      answer.results.map(({ value }) => value),
+      operations,
+    );
     for (const [index, { key, version }] of answer.results.entries()) {
       const value = values[index];
       this.log.told(key, value, version);
@@ -282,12 +289,12 @@ export class TransactionClients {
 
   #submission(
     client: number,
-    { operations, condition, asked, isPlain = false }: RequestSpec,
+    { operations, condition, asked, isPlain = false, isScript = false }: RequestSpec,
   ): Submission {
     const request = this.log.invoked({ client, condition, operations });
-    const isKeyed = !isPlain && operations !== READ_ALL && chance(this.#random, 0.8);
+    const isKeyed = !isPlain && !isScript && operations !== READ_ALL && chance(this.#random, 0.8);
     return {
-      ...{ request, isPlain, conditions: asked === undefined ? [] : [asked] },
+      ...{ request, isPlain, isScript, conditions: asked === undefined ? [] : [asked] },
       idempotencyKey: isKeyed ? `request-${request.id}` : undefined,
       ...{ tries: 0, inDoubt: false },
     };
@@ -363,4 +370,9 @@ export class TransactionClients {
       this.#leaderGuesses[client] = between(this.#random, 0, this.#world.members.length - 1);
     }
   }
+}
+
+/** The result of a put has only the version, so this takes its value from the request. */
+function withPutValues(values: readonly (string | undefined)[], operations: readonly Operation[]) {
+  return operations.map((each, index) => (each.do === "put" ? each.value : values[index]));
 }

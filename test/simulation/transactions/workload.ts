@@ -28,6 +28,8 @@ export interface RequestSpec {
   /** The same precondition as it is sent to the node. */
   readonly asked?: Condition;
   readonly isPlain?: boolean;
+  /** Sends the operations as a script that does not declare their keys. */
+  readonly isScript?: boolean;
 }
 
 /** Draws a request. `value` is unique; `known` is the client's last result for `ta`. */
@@ -66,5 +68,5 @@ export function drawRequest(
     const { key, version } = known;
     return { operations, condition: { key, value: known.value }, asked: { key, version } };
   }
-  return { operations };
+  return { operations, isScript: share > 0.88 };
 }

@@ -3,6 +3,7 @@
  * process is the real node with simulated dependencies, so the node's code is unaware of the
  * simulation. `slot` numbers the machine, and differs from the node's slot once members change.
  */
+
 import { createEngine } from "../../../src/engine/engine.ts";
 import { MembershipCheck } from "../../../src/replication/follower/membership-check.ts";
 import { Node, type NodeSettings } from "../../../src/replication/node.ts";
@@ -14,6 +15,7 @@ import type { Candidates } from "../invariants/candidates.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Trace } from "../trace.ts";
+import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
 import { Disk, openStorage } from "./disk.ts";
 import type { Host } from "./faulty-link.ts";
 import type { FaultyNetwork } from "./faulty-network.ts";
@@ -122,7 +124,7 @@ export class Member {
     const node = new Node({
       createEngine(leader) {
         world.proposals.observe(leader);
-        return createEngine(leader);
+        return createEngine(leader, SCRIPT_INTERPRETER);
       },
       settings: settingsOf(world, this),
       ...{ clock, random, network, logger },

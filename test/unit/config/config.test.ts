@@ -199,6 +199,8 @@ describe("the settings", () => {
       tombstoneMaxAgeMs: 3_600_000,
       tombstoneMaxBytes: undefined,
       slowlogThresholdMs: 10,
+      scriptTimeoutMs: 500,
+      scriptMemoryBytes: 64 * 1024 * 1024,
       linkQueueBytes: 16_777_216,
       pendingBytes: 67_108_864,
       maxConnections: 4_096,

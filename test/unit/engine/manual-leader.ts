@@ -6,6 +6,7 @@ import type { Transaction, TransactionAnswer } from "../../../src/api/transactio
 import { KvError, refusal } from "../../../src/base/errors.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
 import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
@@ -17,7 +18,7 @@ export class ManualLeader implements Proposer {
   readonly replica: Replica;
   readonly epoch = 2;
   readonly writeQuorum = 1;
-  readonly partitioned = false;
+  readonly partition = undefined;
   readonly downtime = { totalMs: 0, checkExpiry() {}, fix: () => ({}) };
   readonly engine: Engine;
   /** The entries of each proposal, in order. */
@@ -34,13 +35,13 @@ export class ManualLeader implements Proposer {
   readonly #leader: Leader<Waiter>;
 
   /** Everything in the replica counts as committed by an earlier leader. */
-  constructor(replica = new Replica()) {
+  constructor(replica = new Replica(), interpreter?: Interpreter) {
     this.replica = replica;
     const start = { epoch: this.epoch, replica, sequence: replica.newest, inherited: 0 };
     const quorum = stableQuorum(1);
     this.#leader = new Leader({ ...start, quorum, followerCount: 1, pageBudget: 1_000 });
     this.#leader.joined(0, { usable: true, synced: true, watermark: replica.newest, pagedTo: 0 });
-    this.engine = createEngine(this);
+    this.engine = createEngine(this, interpreter);
   }
 
   get sequence(): number {

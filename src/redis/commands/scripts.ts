@@ -1,0 +1,152 @@
+/** EVAL and SCRIPT. A script runs at the leader (scripts/run.ts). */
+import type { CalledScript } from "../../api/call.ts";
+import type { Script } from "../../lua/lua.ts";
+import { shebangOf } from "../../lua/shebang.ts";
+import { toInteger, toKey } from "../arguments.ts";
+import type { Client, Command, Commands, Plan } from "../client.ts";
+import type { Found } from "../keyspace.ts";
+import type { Args } from "../parser.ts";
+import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
+import { isCompileError, scriptOf } from "../scripts/cache.ts";
+import type { Session } from "../session.ts";
+
+const SHA_LENGTH = 40;
+
+export const SCRIPTS: Commands = {
+  eval: { ...scripted(), plan: (args, session) => bySource(args, session, true) },
+  eval_ro: { ...scripted(), plan: (args, session) => bySource(args, session, false) },
+  evalsha: { ...scripted(), prepare, plan: (args, session) => bySha(args, session, true) },
+  evalsha_ro: { ...scripted(), prepare, plan: (args, session) => bySha(args, session, false) },
+  "script|load": { arity: 3, needs: "read", prepare: loadEarly, run: load },
+  "script|exists": { arity: -3, needs: "read", run: exists },
+  "script|flush": { arity: -2, needs: "write", run: flush },
+  "script|kill": { arity: 2, needs: "write", run: kill },
+};
+
+/** The token's role applies to each command of the script instead. */
+function scripted(): Command {
+  return { arity: -3, needs: "read", noScript: true };
+}
+
+function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
+  const { cache } = session.server.scripts;
+  const script = scriptOf(args[1] ?? "");
+  const isNew = cache.get(script.sha) === undefined;
+  const plan = planOf({ ...script, sendsSource: isNew }, args, session, mayWrite);
+  if (!isNew) return plan;
+  // An EVALSHA in the same pipeline or MULTI is planned before this one has run.
+  cache.add(script, "eval");
+  function reply(results: readonly Found[], session: Session): Reply {
+    if (isCompileError(results[0]?.value ?? "")) cache.forget(script.sha);
+    else cache.announce(script);
+    return plan.reply(results, session);
+  }
+  return { operations: plan.operations, reply };
+}
+
+function bySha(args: Args, session: Session, mayWrite: boolean): Plan {
+  const script = find(args[1] ?? "", session);
+  if (script === undefined) throw new ReplyError("NOSCRIPT No matching script. Please use EVAL.");
+  return planOf(
+    { sha: script.sha, source: script.source, sendsSource: false },
+    args,
+    session,
+    mayWrite,
+  );
+}
+
+function find(sha: string, { server }: Session): Script | undefined {
+  const { cache } = server.scripts;
+  return cache.get(sha) ?? (sha.length === SHA_LENGTH ? cache.get(sha.toLowerCase()) : undefined);
+}
+
+function prepare([, sha = ""]: Args, client: Client): Promise<void> | undefined {
+  if (sha.length !== SHA_LENGTH || find(sha, client) !== undefined) return undefined;
+  return client.server.scripts.cache.fetch(sha.toLowerCase());
+}
+
+function planOf(
+  script: CalledScript & Script,
+  args: Args,
+  session: Session,
+  mayWrite: boolean,
+): Plan {
+  const { protocol, database, token: grant } = session;
+  const keys = declaredKeys(args, session);
+  const writes = mayWrite && grant?.role !== "read" && !promisesNoWrites(script);
+  const call = {
+    do: "call",
+    key: keys[0] ?? "",
+    keys,
+    args: args.slice(2),
+    writes,
+    protocol,
+    database,
+    script,
+    grant,
+  } as const;
+  return { operations: [call], reply: publishAndReply };
+}
+
+function promisesNoWrites({ source }: Script): boolean {
+  const shebang = shebangOf(source);
+  return shebang !== undefined && "flags" in shebang && shebang.flags.includes("no-writes");
+}
+
+function declaredKeys(args: Args, session: Session): string[] {
+  const count = toInteger(args[2]);
+  if (count > args.length - 3) {
+    throw new ReplyError("ERR Number of keys can't be greater than number of args");
+  }
+  if (count < 0) throw new ReplyError("ERR Number of keys can't be negative");
+  const keys: string[] = [];
+  for (let at = 3; at < 3 + count; at++) {
+    // Libraries pass an empty string for a key that the script will not use.
+    if (args[at] !== "") keys.push(toKey(args[at], session));
+  }
+  return keys;
+}
+
+function publishAndReply([found = {}]: readonly Found[], { server }: Session): Reply {
+  const { value = "", messages } = found;
+  for (let at = 0; messages !== undefined && at < messages.length; at += 2) {
+    server.channels.publish(messages[at] ?? "", messages[at + 1] ?? "");
+  }
+  return fromBytes(value);
+}
+
+async function load([, , source = ""]: Args, { server: { scripts } }: Client): Promise<Reply> {
+  const script = scriptOf(source);
+  await scripts.pacer.turn();
+  const error = scripts.compile(script);
+  if (error !== undefined) return fromBytes(error);
+  await scripts.cache.load(script);
+  return bulk(script.sha);
+}
+
+/** In a MULTI, an EVALSHA runs before the SCRIPT LOAD that precedes it. That one reports errors. */
+async function loadEarly(args: Args, client: Client): Promise<void> {
+  await load(args, client).catch(() => {});
+}
+
+async function exists(args: Args, client: Client): Promise<Reply> {
+  const replies: Reply[] = [];
+  for (const sha of args.slice(2)) {
+    await prepare(["", sha], client);
+    replies.push(integer(find(sha, client) !== undefined));
+  }
+  return array(replies);
+}
+
+async function flush([, , ...options]: Args, { server }: Client): Promise<Reply> {
+  if (!/^(a?sync)?$/i.test(options.join(" "))) {
+    throw new ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  }
+  await server.scripts.cache.flush();
+  return OK;
+}
+
+/** A node answers no command while a script runs, and stops the script by itself. */
+function kill(): Reply {
+  throw new ReplyError("NOTBUSY No scripts in execution right now.");
+}

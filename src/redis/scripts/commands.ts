@@ -1,0 +1,88 @@
+/** The commands that a script may call besides those on keys. */
+
+import { toByteString } from "../../base/utf8.ts";
+import type { View } from "../../engine/view.ts";
+import { clientKey } from "../../entries/databases.ts";
+import { storedPrefix } from "../../entries/internal-keys.ts";
+import { beyondPrefix } from "../../security/scope.ts";
+import { toDatabase } from "../arguments.ts";
+import { time } from "../commands/info.ts";
+import { scanOptionsOf } from "../commands/scan.ts";
+import { ping } from "../commands/session.ts";
+import { Cursors } from "../cursors.ts";
+import { compileGlob, prefixOfGlob } from "../glob.ts";
+import type { Args } from "../parser.ts";
+import { array, bulk, echoed, integer, OK, type Reply, ReplyError } from "../reply.ts";
+import type { Session } from "../session.ts";
+
+export interface InScript extends Session {
+  database: number;
+  readonly view: View;
+  /** Publishes the message after the commit, and returns the number of local subscribers. */
+  publish(channel: string, message: string): number;
+  /** Stops the script if its time is up. */
+  checkTime(): void;
+}
+
+export const SCRIPT_COMMANDS = new Map<string, (args: Args, script: InScript) => Reply>([
+  ["PING", ping],
+  ["ECHO", ([, arg = ""]) => echoed(arg)],
+  ["TIME", time],
+  ["SELECT", select],
+  ["PUBLISH", publish],
+  ["KEYS", ([, pattern = ""], script) => array(walk(script, { pattern }).keys.map(bulk))],
+  ["DBSIZE", (_, script) => integer(walk(script, { pattern: "*" }).keys.length)],
+  ["SCAN", scan],
+]);
+
+/** The database changes only for the rest of the script. */
+function select([, arg]: Args, script: InScript): Reply {
+  script.database = toDatabase(arg);
+  return OK;
+}
+
+function publish([, channel = "", message = ""]: Args, script: InScript): Reply {
+  const { token } = script;
+  if (token && !channel.startsWith(toByteString(token.prefix))) throw beyondPrefix(token);
+  script.server.channels.check([channel]);
+  return integer(script.publish(channel, message));
+}
+
+const cursors = new Cursors();
+
+function scan(args: Args, script: InScript): Reply {
+  const { cursor, pattern, limit, type } = scanOptionsOf(args);
+  const { keys, next } = walk(script, { pattern, limit, after: cursors.keyOf(cursor) });
+  const found = type === "string" ? keys : [];
+  return array([bulk(String(next === null ? 0 : cursors.after(next))), array(found.map(bulk))]);
+}
+
+interface Range {
+  readonly pattern: string;
+  readonly after?: string | null;
+  readonly limit?: number;
+}
+
+/** Returns the matches among the next `limit` keys, and the key after which to continue. */
+function walk(script: InScript, { pattern, after = null, limit = Infinity }: Range) {
+  const { view, database, token } = script;
+  if (view.partition !== undefined) {
+    throw new ReplyError(
+      "ERR A script can't list the keys of a partitioned cluster; pass them to it as KEYS.",
+    );
+  }
+  const [wanted, allowed] = [prefixOfGlob(pattern), token?.prefix ?? ""];
+  const prefix = allowed.startsWith(wanted) ? allowed : wanted;
+  if (token && !prefix.startsWith(allowed)) throw beyondPrefix(token);
+  const glob = compileGlob(pattern);
+  const matches = (key: string) => glob(toByteString(clientKey(key)));
+  const keys: string[] = [];
+  let left = limit;
+  const range = { prefix: storedPrefix(database, prefix), after };
+  for (const { key, exists } of view.walk(range, matches)) {
+    script.checkTime();
+    if (exists) keys.push(clientKey(key));
+    if (--left === 0) return { keys, next: key };
+  }
+  return { keys, next: null };
+}

@@ -1,0 +1,59 @@
+/** A node's scripts and its Lua state, which all its connections and partitions share. */
+import type { Peers } from "../../api/peers.ts";
+import { formatBytes } from "../../base/bytes.ts";
+import type { Clock } from "../../base/clock.ts";
+import { formatDuration } from "../../base/duration.ts";
+import { type KvError, refusal } from "../../base/errors.ts";
+import type { Logger } from "../../base/log.ts";
+import { BudgetExceeded, Lua, type Script } from "../../lua/lua.ts";
+import { ScriptCache } from "./cache.ts";
+import { Pacer } from "./pacer.ts";
+
+export interface ScriptsParts {
+  readonly scriptTimeoutMs: number;
+  readonly scriptMemoryBytes: number;
+  readonly peers: Peers;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class Scripts {
+  readonly parts: ScriptsParts;
+  readonly lua: Lua;
+  readonly cache: ScriptCache;
+  readonly pacer: Pacer;
+
+  constructor(parts: ScriptsParts) {
+    this.parts = parts;
+    this.lua = new Lua({ memoryBytes: parts.scriptMemoryBytes });
+    this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
+    this.pacer = new Pacer(parts.clock);
+  }
+
+  /** Returns the error reply if the script does not compile. */
+  compile(script: Script): string | undefined {
+    const startedAtMs = performance.now();
+    try {
+      return this.lua.compile(script, startedAtMs + this.parts.scriptTimeoutMs);
+    } catch (error) {
+      throw error instanceof BudgetExceeded ? this.stopped(script, error.budget) : error;
+    } finally {
+      this.pacer.spent(performance.now() - startedAtMs);
+    }
+  }
+
+  /** Logs that a script exceeded its budget, and returns the error for its client. */
+  stopped({ sha }: Script, budget: BudgetExceeded["budget"]): KvError {
+    const { scriptTimeoutMs, scriptMemoryBytes, logger } = this.parts;
+    logger.warn("script.stopped", { sha, budget });
+    const [limit, setting] =
+      budget === "time"
+        ? [`took more than ${formatDuration(scriptTimeoutMs)}`, "SCRIPT_TIMEOUT"]
+        : [`needed more than ${formatBytes(scriptMemoryBytes)}`, "SCRIPT_MEMORY"];
+    return refusal(
+      "too_large",
+      `The script ${limit} and was stopped, so nothing was changed; do less in one script, or ` +
+        `raise ${setting}.`,
+    );
+  }
+}

@@ -1,0 +1,163 @@
+/** What a running script can do: its `redis.call`s, with its caller's permissions. */
+import type { Call, Grant } from "../../api/call.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import { runOperations } from "../../engine/types/operations.ts";
+import type { View } from "../../engine/view.ts";
+import { clientKey } from "../../entries/databases.ts";
+import { BudgetExceeded, type Script, type ScriptHost } from "../../lua/lua.ts";
+import { beyondPrefix, checkRole } from "../../security/scope.ts";
+import type { NamedCommand } from "../client.ts";
+import { keysUsedBy } from "../commands/shapes.ts";
+import { findCommand } from "../commands/table.ts";
+import { errorReply } from "../errors.ts";
+import type { Args } from "../parser.ts";
+import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
+import type { Session } from "../session.ts";
+import { type InScript, SCRIPT_COMMANDS } from "./commands.ts";
+
+/** What applying and replicating a script's writes will cost. It counts toward the time budget. */
+const MS_PER_WRITE = 0.005;
+const MS_PER_BYTE = 2 / 1024 ** 2;
+/** Searching the declared keys saves a lookup in the store only if they are few. */
+const SEARCHED_MAX = 16;
+/** A script may log this many lines, of this many bytes each. */
+const LOGGED = { lines: 16, bytes: 1_024 };
+
+export interface ScriptParts {
+  readonly server: Session["server"];
+  partitionOf(key: string): number;
+}
+
+interface ScriptRun {
+  readonly call: Call;
+  readonly view: View;
+  readonly script: Script;
+  readonly deadlineMs: number;
+}
+
+export class ScriptSession implements InScript, ScriptHost {
+  readonly server: Session["server"];
+  readonly token: Grant | undefined;
+  readonly view: View;
+  protocol: Protocol = 2;
+  database: number;
+  /** Channels and messages in turn, to be published after the commit. */
+  messages: string[] | undefined;
+  readonly #run: ScriptRun;
+  readonly #parts: ScriptParts;
+  #loggedLines = 0;
+
+  constructor(run: ScriptRun, parts: ScriptParts) {
+    this.#run = run;
+    this.#parts = parts;
+    this.server = parts.server;
+    this.view = run.view;
+    this.token = run.call.grant;
+    this.database = run.call.database;
+  }
+
+  call(args: string[], protocol: Protocol): string {
+    this.protocol = protocol;
+    let reply: Reply;
+    try {
+      reply = this.#execute(this.#admit(args), args);
+    } catch (error) {
+      if (!failsOneCommand(error)) throw error;
+      reply = errorReply(error);
+    }
+    if (this.view.writtenBytes > SMALL_BYTES) this.checkBudget();
+    return toBytes(reply);
+  }
+
+  log(level: number, message: string): void {
+    if (++this.#loggedLines > LOGGED.lines) return;
+    const { logger } = this.server.scripts.parts;
+    const text = Buffer.from(message.slice(0, LOGGED.bytes), "latin1").toString();
+    const fields = { sha: this.#run.script.sha, text };
+    // Redis's default level is `notice`, which is 2.
+    if (level < 2) logger.debug("script.log", fields);
+    else logger.info("script.log", fields);
+  }
+
+  publish(channel: string, message: string): number {
+    this.messages ??= [];
+    this.messages.push(channel, message);
+    this.view.writtenBytes += channel.length + message.length + MESSAGE_BYTES;
+    return this.server.channels.countSubscribers(channel);
+  }
+
+  checkBudget(): void {
+    const { writes, writtenBytes } = this.view;
+    if (writtenBytes > this.server.scripts.parts.scriptMemoryBytes) {
+      throw new BudgetExceeded("memory");
+    }
+    const effects = writes.items.length + (this.messages?.length ?? 0);
+    const applyMs = effects * MS_PER_WRITE + writtenBytes * MS_PER_BYTE;
+    // A stalled process must not fail a script that has already finished and has little to apply.
+    if (applyMs > 1) this.checkTime(applyMs);
+  }
+
+  checkTime(reservedMs = 0): void {
+    if (performance.now() + reservedMs > this.#run.deadlineMs) throw new BudgetExceeded("time");
+  }
+
+  #admit(args: Args): NamedCommand {
+    if (args.length === 0) {
+      throw new ReplyError("ERR Please specify at least one argument for this redis lib call");
+    }
+    const command = findCommand(args);
+    if (command === "unknown") throw new ReplyError("ERR Unknown Redis command called from script");
+    if (command === "arity") {
+      throw new ReplyError("ERR Wrong number of args calling Redis command from script");
+    }
+    if (command.noScript || (command.plan === undefined && !SCRIPT_COMMANDS.has(command.typed))) {
+      throw new ReplyError("ERR This Redis command is not allowed from script");
+    }
+    if (this.token && command.needs !== "nothing") checkRole(this.token, command.needs);
+    if (command.needs === "write" && !this.#run.call.writes) {
+      throw new ReplyError("ERR Write commands are not allowed from read-only scripts.");
+    }
+    return command;
+  }
+
+  #execute(command: NamedCommand, args: Args): Reply {
+    if (command.evaluate !== undefined) {
+      for (const key of keysUsedBy(command, args, this)) this.#use(key);
+      return command.evaluate(args, this, this.view);
+    }
+    const plan = command.plan?.(args, this);
+    if (plan === undefined) return SCRIPT_COMMANDS.get(command.typed)?.(args, this) ?? "";
+    for (const { key } of plan.operations) this.#use(key);
+    return plan.reply(runOperations(plan.operations, this.view), this);
+  }
+
+  /** Throws unless the script may use this key. */
+  #use(key: string): void {
+    const { token, view } = this;
+    const { keys } = this.#run.call;
+    if (token && !clientKey(key).startsWith(token.prefix)) throw beyondPrefix(token);
+    if (keys.length <= SEARCHED_MAX && keys.includes(key)) return;
+    if (view.partition !== undefined && this.#parts.partitionOf(key) !== view.partition) {
+      if (keys.length === 0 && view.discovered === undefined) throw elsewhere(key);
+      throw new ReplyError(
+        "CROSSSLOT The script used keys in different partitions; give them the same hash tag.",
+      );
+    }
+    view.discover(key);
+  }
+}
+
+/** Below this size, writes can exceed neither budget. */
+const SMALL_BYTES = 4 * 1024;
+const MESSAGE_BYTES = 64;
+
+/** Other errors refuse the whole transaction, and the script can't catch them. */
+function failsOneCommand(error: unknown): boolean {
+  if (!(error instanceof KvError)) return error instanceof ReplyError;
+  return error.code === "invalid_request" || error.code === "forbidden";
+}
+
+/** A script that declares no key belongs to the partition of the first key that it uses. */
+function elsewhere(key: string): KvError {
+  return refusal("many_partitions", "The script's keys are in another partition.", { anchor: key });
+}

@@ -1,0 +1,32 @@
+/**
+ * Sends operations as a script that declares none of their keys. The simulator tests what the
+ * engine does with such a request, so its scripts are lists of operations instead of Lua.
+ */
+import type { Call } from "../../../src/api/call.ts";
+import type { TransactionAnswer } from "../../../src/api/transaction.ts";
+import { type Operation, runOperations } from "../../../src/engine/types/operations.ts";
+import type { Interpreter } from "../../../src/engine/view.ts";
+
+export function asScript(operations: readonly Operation[]): Call {
+  return {
+    ...{ do: "call", key: "", keys: [], args: [JSON.stringify(operations)], writes: true },
+    ...{ protocol: 2, database: 0, grant: undefined },
+    script: { sha: "", source: "", sendsSource: false },
+  };
+}
+
+export const SCRIPT_INTERPRETER: Interpreter = {
+  admitsScript: () => true,
+  run({ args: [text = ""] }, view) {
+    const operations = JSON.parse(text) as Operation[];
+    for (const { key } of operations) view.discover(key);
+    const values = runOperations(operations, view).map(({ value }) => value);
+    return { reply: JSON.stringify(values), messages: undefined };
+  },
+};
+
+/** The value that each operation of the script returned. */
+export function valuesOfScript({ results }: TransactionAnswer): (string | undefined)[] {
+  const values = JSON.parse(results[0]?.value ?? "") as (string | null)[];
+  return values.map((value) => value ?? undefined);
+}
