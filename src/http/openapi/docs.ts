@@ -27,6 +27,8 @@ const OFFLINE_PAGE = {
   hideClientButton: true,
   showDeveloperTools: "never",
   proxyUrl: "",
+  // Rendering every operation of the first tag would block the page for seconds.
+  defaultOpenFirstTag: false,
 };
 
 /** Makes the browser block all requests to other hosts, whatever the script attempts. */
