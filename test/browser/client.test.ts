@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
-import { hasBrowser, openPage, startBrowser } from "../support/browser.ts";
+import { hasBrowser, newWindow, openPage, startBrowser } from "../support/browser.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
 
@@ -68,13 +68,13 @@ describe.skipIf(!hasBrowser)("the client in a browser", () => {
     const proxy = await startLosingProxy(group.leader.url, (call, before) =>
       call === "POST /batch" && before === 0 ? "lose-answer" : undefined,
     );
-    const page = await browser.newPage();
+    const page = await newWindow(browser);
     await page.goto(`${proxy.url}/health`);
     // Browsers provide this function only over HTTPS or on localhost.
     await page.evaluate("delete Crypto.prototype.randomUUID");
     await page.evaluate(await clientScript());
     const added = await page.evaluate(`connect().add("resent", 1, { idempotencyKey: null })`);
-    await page.close();
+    await page.context().close();
     await proxy.stop();
     expect(added).toMatchObject({ value: 1 });
   });

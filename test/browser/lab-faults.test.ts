@@ -82,7 +82,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await button(page, "0").click();
     await answerDialog(page, "Cancel");
     await button(page, "Try every quorum").click();
-    await page.getByRole("row", { name: "2 no delay 40" }).waitFor({ timeout: 0 });
+    await page.getByRole("row", { name: "2 no delay 40" }).waitFor();
     await button(page, "Clear").waitFor();
     expect(await page.locator("tbody th").allTextContents()).toEqual(["1", "2"]);
     expect(await config()).toEqual({ writeQuorum: 1, minDelay: "0ms", maxDelay: "0ms" });

@@ -73,7 +73,7 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
   test("measures and traces writes under a custom delay, which it renews", async () => {
     const page = await open(1);
     await confirm(page, "Write 40 times", "overwrites the key lab/latency", "Write");
-    await page.getByRole("row", { name: "1 no delay 40" }).waitFor({ timeout: 0 });
+    await page.getByRole("row", { name: "1 no delay 40" }).waitFor();
     await page.clock.install();
     await page.getByText("Custom delay").click();
     await page.getByLabel("From").fill("soon");
@@ -112,7 +112,7 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
         init.method === "PUT" && ++writes > 40 ? new Promise(() => {}) : send(url, init);
     } undefined`);
     await confirm(page, "Try every quorum", "from 1 to 2", "Try every quorum");
-    await page.getByText("Temporary: a write quorum of 2.").waitFor({ timeout: 0 });
+    await page.getByText("Temporary: a write quorum of 2.").waitFor();
     return page;
   }
 

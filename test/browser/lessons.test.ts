@@ -1,7 +1,7 @@
 /** The lessons in the console, played on a real local cluster. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import type { Page } from "playwright-core";
+import type { BrowserContextOptions, Page } from "playwright-core";
 import { hasBrowser } from "../support/browser.ts";
 import { cardOf, consoleOpener, expectAccessible, pressByKeyboard } from "../support/console.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
@@ -24,7 +24,9 @@ function partsOf(page: Page) {
 }
 
 describe.skipIf(!hasBrowser)("lessons", () => {
-  const open = consoleOpener();
+  const openConsole = consoleOpener();
+  const open = (url: string, options: BrowserContextOptions = {}) =>
+    openConsole(url, { reducedMotion: "no-preference", ...options });
   let lab: LabCluster;
   const urlOf = (lesson: string) => `${lab.url}/#/lab?part=lessons&lesson=${lesson}`;
 

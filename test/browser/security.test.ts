@@ -1,7 +1,7 @@
 /** The console over TLS, with different tokens and against a page from another origin. */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
-import { hasBrowser, startBrowser } from "../support/browser.ts";
+import { hasBrowser, newWindow, startBrowser } from "../support/browser.ts";
 import { answerDialog, cardOf, createKey } from "../support/console.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
@@ -20,8 +20,7 @@ let workers: GroupNode[];
 
 /** Opens a page with the token in the browser's credential cache, as if the user had typed it. */
 async function open({ url }: GroupNode, holder: Holder, query = ""): Promise<Page> {
-  const page = await browser.newPage({ ignoreHTTPSErrors: true });
-  page.setDefaultTimeout(15_000);
+  const page = await newWindow(browser, { ignoreHTTPSErrors: true });
   await page.goto(`${url.replace("//", `//me:${credentials.tokens[holder]}@`)}/#/keys?${query}`);
   return page;
 }
@@ -119,7 +118,7 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
   test("a revoked token is not reported as an unresponsive node", async () => {
     // Playwright answers the password dialog once, and then cancels it.
     const httpCredentials = { username: "me", password: credentials.tokens.write };
-    const page = await browser.newPage({ ignoreHTTPSErrors: true, httpCredentials });
+    const page = await newWindow(browser, { ignoreHTTPSErrors: true, httpCredentials });
     await page.goto(`${leader.url}/#/keys`);
     await says(page, "Writes appear here");
     credentials.admit(HOLDER_NAMES.filter((name) => name !== "write"));

@@ -25,11 +25,36 @@ if (executablePath === undefined) {
 /** Whether there is a browser to test with. */
 export const hasBrowser = executablePath !== undefined;
 
+const DISABLED_FEATURES = [
+  // Even without a display, each window would render the address bar's popups as web pages, and
+  // start a spare process. That takes more CPU than the page under test.
+  ...["WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "WebUIOmniboxFullPopup"],
+  "SpareRendererForSitePerProcess",
+  // This list replaces Playwright's, so it repeats those that affect navigation or go online.
+  ...["AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose", "PaintHolding"],
+  ...["HttpsUpgrades", "HttpsFirstBalancedModeAutoEnable", "ThirdPartyStoragePartitioning"],
+  ...["AvoidCorsURLLoaderRestartOnRedirect", "NetworkTimeServiceQuerying", "OptimizationHints"],
+  ...["AimEnabled", "LensOverlay", "MediaRouter", "PreconnectToSearch", "Translate"],
+];
+
 /** Starts one; the caller closes it. */
 export function startBrowser(): Promise<Browser> {
   // The sandbox needs privileges that root in a container lacks. Only our own pages are opened.
   const args = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
+  // Drawing directly is cheaper than emulating a GPU.
+  args.push("--disable-gpu", "--disable-software-rasterizer");
+  args.push(`--disable-features=${DISABLED_FEATURES.join(",")}`);
   return chromium.launch({ executablePath: executablePath ?? "", args });
+}
+
+/**
+ * Opens an empty window with its own storage. Its actions have no time limit but the test's.
+ * Animations are off unless a test asks for them, because an endless one repaints all the time.
+ */
+export async function newWindow(browser: Browser, options: BrowserContextOptions = {}) {
+  const context = await browser.newContext({ reducedMotion: "reduce", ...options });
+  context.setDefaultTimeout(0);
+  return context.newPage();
 }
 
 export interface WatchedPage {
@@ -48,9 +73,7 @@ export async function openPage(
   url: string,
   options: BrowserContextOptions = {},
 ): Promise<WatchedPage> {
-  const context = await browser.newContext({ viewport: { width: 1280, height: 900 }, ...options });
-  const page = await context.newPage();
-  page.setDefaultTimeout(15_000);
+  const page = await newWindow(browser, { viewport: { width: 1280, height: 900 }, ...options });
   const faults: string[] = [];
   const { origin } = new URL(url);
   page.on("console", (message) => {
@@ -67,7 +90,7 @@ export async function openPage(
   });
   await page.goto(url);
   await page.getByRole("main").waitFor();
-  return { page, faults, close: () => context.close() };
+  return { page, faults, close: () => page.context().close() };
 }
 
 export const PHONE: BrowserContextOptions = {

@@ -57,15 +57,21 @@ export async function answerDialog(page: Page, name: string | RegExp): Promise<v
   await dialog.waitFor({ state: "detached" });
 }
 
-const SERIOUS_FINDINGS = `
-  axe.run({ resultTypes: ["violations"] }).then(({ violations }) =>
+/** The color scheme changes only colors, so the other rules need to run in just one scheme. */
+const AXE_OPTIONS = {
+  light: "{}",
+  dark: '{ runOnly: ["color-contrast", "link-in-text-block"] }',
+};
+
+const seriousFindings = (options: string) => `
+  axe.run({ resultTypes: ["violations"], ...${options} }).then(({ violations }) =>
     violations
       .filter(({ impact }) => impact === "serious" || impact === "critical")
       .flatMap(({ id, nodes }) => nodes.map(({ html }) => id + ": " + html.slice(0, 160))))`;
 
 /** Checks the page as it is with axe-core and for sideways scrolling, wide, narrow, light, dark. */
 export async function expectAccessible(page: Page): Promise<void> {
-  await page.evaluate(axe.source);
+  if (await page.evaluate("window.axe === undefined")) await page.evaluate(axe.source);
   for (const [width, colorScheme] of [
     [390, "dark"],
     [390, "light"],
@@ -74,7 +80,7 @@ export async function expectAccessible(page: Page): Promise<void> {
   ] as const) {
     await page.setViewportSize({ width, height: 800 });
     await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
-    const findings = await page.evaluate<string[]>(SERIOUS_FINDINGS);
+    const findings = await page.evaluate<string[]>(seriousFindings(AXE_OPTIONS[colorScheme]));
     const scroll = await sidewaysScroll(page);
     const place = { width, colorScheme };
     expect({ ...place, findings, scroll }).toEqual({ ...place, findings: [], scroll: 0 });
