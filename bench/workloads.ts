@@ -32,6 +32,12 @@ export const WORKLOADS = {
   "follower-writes": { atFollower: true },
   "follower-reads": { atFollower: true, readShare: 1 },
   "large-writes": { prefix: "large", valueBytes: 65_536, keys: 1_000 },
+  limiter: { prefix: "limiter", script: "limiter" },
+  "hot-limiter": { prefix: "hot-limiter", script: "limiter", keys: 1 },
+  "long-limiter": { prefix: "lengthy", script: "long-limiter" },
+  lock: { prefix: "lock", script: "lock" },
+  "hot-lock": { prefix: "hot-lock", script: "lock", keys: 1 },
+  publish: { subscribers: 100, pipeline: 16 },
   list: { readShare: 1, readPath: "/kv?limit=100&after={key}" },
   status: { readShare: 1, readPath: "/status" },
 } as const satisfies Record<string, WorkloadRow>;

@@ -23,6 +23,9 @@ export type ProtocolSpec =
 /** A request goes to its key's primary, to all workers in turn, or to any but the primary. */
 export type Route = "direct" | "any" | "forwarded";
 
+/** The long limiter does the same as the limiter, in a script of 40 KB. */
+export type ScriptName = "limiter" | "long-limiter" | "lock";
+
 export interface WorkloadSpec {
   /** The number of distinct keys. The requests for all of them are encoded in advance. */
   readonly keys: number;
@@ -36,6 +39,10 @@ export interface WorkloadSpec {
   readonly ttlSeconds?: number;
   /** Writes increment a counter instead of setting a value. */
   readonly increment?: boolean;
+  /** Writes call a library's Lua scripts. Only for the Redis protocol. */
+  readonly script?: ScriptName;
+  /** One client publishes to this many others; a delivery is an operation. Also only for Redis. */
+  readonly subscribers?: number;
   /** Operations per request: a pipeline over RESP, `POST /batch` over HTTP. Default 1. */
   readonly pipeline?: number;
   /** The share of requests that read, from 0 (the default) to 1. */

@@ -1,9 +1,13 @@
 /** Runs a load in this process. */
+import { runFanOut } from "./fan-out.ts";
 import type { LoadOptions } from "./load.ts";
-import type { LoadResult, LoadSpec } from "./load-spec.ts";
+import type { LoadResult, LoadSpec, ScriptName } from "./load-spec.ts";
+import type { Protocol } from "./protocol.ts";
 import { protocolFor } from "./protocols/protocol-for.ts";
+import { redis, toCommand } from "./protocols/redis.ts";
+import { redisScripts } from "./protocols/redis-scripts.ts";
 import type { LoadRecord } from "./record.ts";
-import { runRoutedLoop } from "./routed-loop.ts";
+import { runClosedLoop, runRoutedLoop } from "./routed-loop.ts";
 import { summarize } from "./statistics.ts";
 import { Workload } from "./workload.ts";
 
@@ -12,35 +16,60 @@ export type LoadWatch = Pick<LoadOptions, "onProgress" | "signal">;
 const OK = 200;
 
 export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<LoadResult> {
-  const protocol = protocolFor(spec.protocol, spec.workload.pipeline);
   const { workload: wanted, targets } = spec;
-  const workload = new Workload(wanted, { protocol, targets: targets.length });
-  const spread = wanted.reads === "spread" || wanted.routing !== undefined;
-  const all = spec.requests ?? Number.MAX_SAFE_INTEGER;
-  const record = await runRoutedLoop({
-    targets: spread ? targets : targets.slice(0, 1),
-    clients: spec.clients,
-    requests: wanted.fill ? Math.ceil(wanted.keys / (wanted.pipeline ?? 1)) : all,
-    ...(wanted.fill ? {} : { seconds: spec.seconds }),
+  const { script, subscribers, pipeline = 1 } = wanted;
+  const common = {
+    requests: spec.requests ?? Number.MAX_SAFE_INTEGER,
     ...(spec.timeoutMs === undefined ? {} : { timeoutMs: spec.timeoutMs }),
     ...watch,
     ca: spec.ca,
     followLeader: false,
+  };
+  if (subscribers !== undefined) {
+    const { target } = redisServerOf(spec);
+    const shape = { subscribers, pipeline, valueBytes: wanted.valueBytes, seconds: spec.seconds };
+    return toResult(await runFanOut({ ...common, ...target, ...shape }), subscribers * pipeline);
+  }
+  const protocol = script ? await loadScripts(script, spec) : protocolFor(spec.protocol, pipeline);
+  const workload = new Workload(wanted, { protocol, targets: targets.length });
+  const spread = wanted.reads === "spread" || wanted.routing !== undefined;
+  const record = await runRoutedLoop({
+    ...common,
+    targets: spread ? targets : targets.slice(0, 1),
+    clients: spec.clients,
+    ...(wanted.fill ? { requests: Math.ceil(wanted.keys / pipeline) } : { seconds: spec.seconds }),
     codec: () => protocol.codec(),
     request: (index) => workload.request(index),
     ...(spread ? { route: (index: number) => workload.target(index) } : {}),
   });
-  return toResult(record, workload, wanted.pipeline);
+  return toResult(record, pipeline, workload);
 }
 
-function toResult(record: LoadRecord, workload: Workload, pipeline = 1): LoadResult {
+function redisServerOf({ protocol, targets: [target] }: LoadSpec) {
+  if (protocol.name === "redis" && target) return { options: protocol, target };
+  throw new Error("scripts and pub/sub need the Redis protocol");
+}
+
+/** A script that fails to load shows up as NOSCRIPT in the load that follows. */
+async function loadScripts(name: ScriptName, spec: LoadSpec): Promise<Protocol> {
+  const { options, target } = redisServerOf(spec);
+  const protocol = await redisScripts(name, options);
+  await runClosedLoop({
+    ...{ ...target, ca: spec.ca, clients: 1, requests: protocol.scripts.length },
+    codec: redis({ replicas: 0 }).codec,
+    request: (index) => Buffer.from(toCommand("SCRIPT", "LOAD", protocol.scripts[index] ?? "")),
+  });
+  return protocol;
+}
+
+function toResult(record: LoadRecord, operationsPerRow: number, workload?: Workload): LoadResult {
   const latencies: { reads: number[]; writes: number[] } = { reads: [], writes: [] };
   for (let row = 0; row < record.requests; row++) {
     if (record.status[row] !== OK) continue;
-    const kind = workload.reads(row) ? "reads" : "writes";
+    const kind = workload?.reads(row) ? "reads" : "writes";
     latencies[kind].push(record.latencyMs[row] ?? 0);
   }
-  const served = pipeline * (latencies.reads.length + latencies.writes.length);
+  const served = operationsPerRow * (latencies.reads.length + latencies.writes.length);
   return {
     served,
     servedPerSecond: served === 0 ? 0 : (served * 1000) / record.durationMs,

@@ -3,11 +3,9 @@ import { EQUAL_WITHIN } from "../guard/ratio.ts";
 import { type Figure, inPart, isMet } from "../runner/figures.ts";
 import { type Analysis, failuresOf, ratioFigure, tablesOf } from "../runner/report.ts";
 import { type Series, spreadOf, toRows } from "../runner/samples.ts";
-import { ROWS } from "./plan.ts";
+import { ROWS, TWINS } from "./plan.ts";
 import { ratioPlot } from "./plot.ts";
 
-/** The system that runs plain SET right beside SET … EX, on the same nodes. */
-export const PLAIN_SET = "kvnode-resp, plain SET";
 /** The share of a core from which the driver, not the system, may limit the rate. */
 const DRIVER_BUSY = 0.85;
 
@@ -61,7 +59,9 @@ export function analyze(series: readonly Series[]): Analysis {
     tables: [{ title, head, rows: columns.length > 0 ? rows : [] }, ...tablesOf(series)],
     figures: [
       ...ownFigure("SET", "kvnode-previous", "SET / previous build", 1 - EQUAL_WITHIN),
-      ...ownFigure("SET … EX", PLAIN_SET, "SET … EX / SET", 0.9),
+      ...TWINS.flatMap(({ row, twin, system, atLeast }) => {
+        return ownFigure(row, system, `${row} / ${twin}`, atLeast);
+      }),
       ...targets.filter((each) => each !== undefined),
       ...cold.flatMap((each) => ratioFigure(each, "perSecond", { atLeast: 0.8 })),
     ],

@@ -10,8 +10,8 @@ import type { Case, Session } from "../runner/session.ts";
 import type { KvnodeOptions } from "../systems/kvnode.ts";
 import { installLines, isInstalled, SYSTEMS, type SystemName } from "../systems/systems.ts";
 import { resolvePoint } from "../workloads.ts";
-import { analyze, PLAIN_SET } from "./analysis.ts";
-import { OPTIONS, type PeersOptions, pointsOf, runsPart, warmUpSecondsOf } from "./plan.ts";
+import { analyze } from "./analysis.ts";
+import { OPTIONS, type PeersOptions, pointsOf, runsPart, TWINS, warmUpSecondsOf } from "./plan.ts";
 import { profile } from "./profile.ts";
 
 const IN_MEMORY: readonly SystemName[] = ["kvnode-resp", "kvnode-memory", "redis"];
@@ -21,7 +21,7 @@ export const peers = defineSuite({
   command: "bench:peers",
   about:
     "Compares three kvnode nodes with Redis, two replicas and WAIT 1: in memory, on disk and " +
-    "over HTTP, in alternating rounds. Takes about ten minutes; use --only, --systems or --loads " +
+    "over HTTP, in alternating rounds. Takes about 13 minutes; use --only, --systems or --loads " +
     "for less, and --systems for etcd.",
   options: OPTIONS,
   check({ memoryKeys, ...builds }) {
@@ -106,9 +106,11 @@ async function measureWarm(session: Session, options: PeersOptions, onDisk: bool
     const points = pointsOf(options).filter(({ point }) => supports(resolvePoint(point)));
     cases.push(...points.map((each) => ({ ...each, system, deployment, baseline })));
   }
-  const set = cases.find(({ system, label }) => system === "kvnode-resp" && label === "SET");
-  if (set && options.loads.includes("ttl-writes")) {
-    cases.push({ ...set, system: PLAIN_SET, label: "SET … EX", baseline: undefined });
+  const ours = (title: string) =>
+    cases.find(({ system, label }) => system === "kvnode-resp" && label === title);
+  for (const { row, twin, system } of TWINS) {
+    const simpler = ours(twin);
+    if (simpler && ours(row)) cases.push({ ...simpler, system, label: row, baseline: undefined });
   }
   const byPoint = [...Map.groupBy(cases, ({ label }) => label).values()].flat();
   const rounds = onDisk ? options.axisRounds : options.rounds;

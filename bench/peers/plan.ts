@@ -38,7 +38,24 @@ export const ROWS: Partial<Record<WorkloadName, { title: string; atLeast?: numbe
   "follower-writes": { title: "SET at a follower", atLeast: 0.6 },
   "follower-reads": { title: "fresh GET at a follower", atLeast: 0.6 },
   "large-writes": { title: "SET, 64 KiB", atLeast: 0.6 },
+  limiter: { title: "rate limiter", atLeast: 0.6 },
+  "hot-limiter": { title: "rate limiter on one key", atLeast: 0.6 },
+  "long-limiter": { title: "rate limiter, 40 KB script", atLeast: 0.6 },
+  lock: { title: "lock and unlock", atLeast: 0.6 },
+  "hot-lock": { title: "lock and unlock one key", atLeast: 0.6 },
+  publish: { title: "publish to 100 subscribers", atLeast: 0.6 },
 };
+
+/** Rows that should cost about as much as a simpler one, run beside them on the same nodes. */
+export const TWINS = [
+  { row: "SET … EX", twin: "SET", system: "kvnode-resp, plain SET", atLeast: 0.9 },
+  {
+    row: "rate limiter, 40 KB script",
+    twin: "rate limiter",
+    system: "kvnode-resp, short script",
+    atLeast: 0.9,
+  },
+] as const;
 
 const CONNECTIONS = 50;
 const VALUE_BYTES = 16;

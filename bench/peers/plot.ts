@@ -4,7 +4,7 @@ import type { Plot } from "../plot/render.ts";
 import { frame, INK } from "../plot/style.ts";
 import type { Figure } from "../runner/figures.ts";
 
-const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 190, 100, 28, 34];
+const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 210, 100, 28, 30];
 const REDIS_LINE = { symbol: "none", label: { show: false }, lineStyle: { color: INK } };
 const BAR_COLOR = "#9ccdec";
 

@@ -68,6 +68,10 @@ export async function startKvnode(
         writeQuorum = quorum;
         await new Lab(group.leader, []).configure({ writeQuorum, minDelayMs: 0, maxDelayMs: 0 });
       }
+      if (point.script || point.subscribers) {
+        const isUpgraded = async () => (await group.statusOf(0))?.upgraded !== false;
+        await group.until("the group to enable scripts and pub/sub", isUpgraded);
+      }
       const http = { name: "kvnode", conditional, readPath, token: security?.token } as const;
       return {
         protocol: resp ? { name: "redis", replicas: quorum, valueBytes } : http,

@@ -21,14 +21,19 @@ export interface System {
 export const PACKAGES = { "redis-server": "redis-server", etcd: "etcd-server" } as const;
 
 const overResp = (point: ResolvedPoint) => !point.conditional && !point.readPath;
-const atLeader = (point: ResolvedPoint) => !point.atFollower && !point.quorum;
-const exceptFreshReads = (point: ResolvedPoint) =>
-  overResp(point) && point.workload !== "follower-reads";
+const isPlain = (point: ResolvedPoint) => !point.script && !point.subscribers;
+const atLeader = (point: ResolvedPoint) => isPlain(point) && !point.atFollower && !point.quorum;
+/** Earlier builds have no scripts, no pub/sub and no fresh reads at a follower. */
+const inEarlierBuilds = (point: ResolvedPoint) =>
+  overResp(point) && isPlain(point) && point.workload !== "follower-reads";
+/** Published messages never reach a disk. */
+const overRespWith = (onDisk: boolean) => (point: ResolvedPoint) =>
+  overResp(point) && !(onDisk && point.subscribers);
 
 const etcd = (members: number): System => ({
   start: (options) => startEtcd(members, options),
-  supports: ({ quorum, ttlSeconds, increment, pipeline, atFollower, readPath }) =>
-    [quorum, ttlSeconds, increment, pipeline, atFollower, readPath].every((each) => !each),
+  supports: (point) =>
+    atLeader(point) && !(point.ttlSeconds || point.increment || point.pipeline || point.readPath),
   program: "etcd",
   onDisk: true,
 });
@@ -38,20 +43,24 @@ const relay = (protocol: "RESP" | "HTTP"): System => ({
   supports: (point) =>
     protocol === "HTTP"
       ? point.workload === "writes" && !point.quorum
-      : overResp(point) && !point.quorum && !point.reads && (point.readShare ?? 1) === 1,
+      : overResp(point) &&
+        isPlain(point) &&
+        !point.quorum &&
+        !point.reads &&
+        (point.readShare ?? 1) === 1,
   baselines: ["redis"],
 });
 
 const kvnode = (own: KvnodeOptions & Partial<DeployOptions>, ...baselines: string[]): System => ({
   start: (options) => startKvnode({ ...options, ...own, failover: own.followers !== 0 }),
-  supports: (point) => !own.resp || overResp(point),
+  supports: own.resp ? overRespWith(own.onDisk ?? false) : isPlain,
   onDisk: own.onDisk ?? false,
   baselines,
 });
 
 const redis = (onDisk: boolean): System => ({
   start: (options) => startRedis(options, onDisk),
-  supports: overResp,
+  supports: overRespWith(onDisk),
   program: "redis-server",
   onDisk,
 });
@@ -59,8 +68,7 @@ const redis = (onDisk: boolean): System => ({
 /** kvnode has one group per protocol, so that one protocol does not warm up the other's code. */
 const TABLE = {
   "kvnode-resp": kvnode({ resp: true }, "redis", "relay-resp"),
-  // Earlier builds have no fresh reads at a follower.
-  "kvnode-previous": { ...kvnode({ resp: true }, "redis"), supports: exceptFreshReads },
+  "kvnode-previous": { ...kvnode({ resp: true }, "redis"), supports: inEarlierBuilds },
   "kvnode-memory": kvnode({}, "redis", "relay-http"),
   "kvnode-single": { ...kvnode({ followers: 0, quorum: 0 }, "relay-http"), supports: atLeader },
   "kvnode-resp-disk": kvnode({ resp: true, onDisk: true }, "redis-disk"),

@@ -13,6 +13,7 @@ import {
 } from "../../bench/load/protocols/http2-frames.ts";
 import { kvnode } from "../../bench/load/protocols/kvnode.ts";
 import { redis } from "../../bench/load/protocols/redis.ts";
+import { redisScripts } from "../../bench/load/protocols/redis-scripts.ts";
 
 const PUT = { kind: "put", key: "key-1", value: "abc" } as const;
 const GET = { kind: "get", key: "key-1" } as const;
@@ -37,6 +38,36 @@ const text = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
 const failed = (failure: Answer["failure"], body: string): Answer => {
   return { status: 0, body, last: false, failure };
 };
+
+describe("Redis scripts", () => {
+  const answerTo = (codec: Codec, reply: string) => codec.feed(Buffer.from(reply));
+
+  test("a rate limiter's reply needs a count, a TTL and enough replicas", async () => {
+    const { codec, scripts } = await redisScripts("long-limiter", { replicas: 1 });
+    expect(scripts[0]?.length).toBeWithin(40_000, 40_100);
+    expectAnswer(codec, Buffer.from("*2\r\n:7\r\n:3599000\r\n:2\r\n"), SERVED);
+    expect(answerTo(codec(), "*2\r\n:7\r\n:3599000\r\n:0\r\n")?.failure).toBe("short");
+    for (const reply of ["*2\r\n:7\r\n:-1\r\n", "*1\r\n:7\r\n", "-NOSCRIPT\r\n"]) {
+      expect(answerTo(codec(), `${reply}:1\r\n`)?.failure).toBe("wrong");
+    }
+  });
+
+  test("a lock is requested until it is granted, and its release must succeed", async () => {
+    const protocol = await redisScripts("lock", { replicas: 1 });
+    const [acquire, release] = protocol.scripts.map((script) => Bun.SHA1.hash(script, "hex"));
+    const [codec, request] = [protocol.codec(), protocol.encode(PUT)];
+    const sentAfter = (reply: number) => {
+      expect(answerTo(codec, `:${reply}\r\n:1\r\n`)).toBeUndefined();
+      return text(codec.takeOutgoing?.() ?? new Uint8Array()).split("\r\n")[4];
+    };
+    for (const released of [1, 0]) {
+      codec.prepare?.(request);
+      expect([sentAfter(0), sentAfter(1)]).toEqual([acquire, release]);
+      const answer = answerTo(codec, `:${released}\r\n:1\r\n`);
+      expect(answer).toMatchObject({ failure: released ? undefined : "wrong" });
+    }
+  });
+});
 
 describe("Redis", () => {
   const protocol = redis({ replicas: 3, waitMs: 4000 });

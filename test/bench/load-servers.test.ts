@@ -94,6 +94,18 @@ describe.skipIf(!hasRedis)(`Redis${missing("redis-server", hasRedis)}`, () => {
     TIMEOUT_MS,
   );
 
+  test("counts each delivered message, and stops when the server refuses to publish", async () => {
+    const port = await startRedis();
+    const spec = load({ name: "redis", replicas: 0 }, port, { subscribers: 3, pipeline: 2 });
+    const delivered = await runLoad({ ...spec, requests: 5 });
+    expect(delivered).toMatchObject({ served: 30, failures: NO_FAILURES });
+    expect(await sendCommand(port, "INFO commandstats")).toContain("publish:calls=10,");
+    await sendCommand(port, "ACL SETUSER default -publish");
+    const refused = await runLoad(spec);
+    expect(refused).toMatchObject({ served: 0, failures: { ...NO_FAILURES, wrong: 1 } });
+    expect(refused.errorText).toContain("NOPERM");
+  });
+
   test(
     "a write whose WAIT reports too few replicas does not count as served",
     async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
 import { batchesOf, growth, plotsOf } from "../../bench/growth/growth.ts";
-import { analyze, PLAIN_SET } from "../../bench/peers/analysis.ts";
+import { analyze } from "../../bench/peers/analysis.ts";
 import { peers } from "../../bench/peers/peers.ts";
-import { pointsOf, runsPart } from "../../bench/peers/plan.ts";
+import { pointsOf, runsPart, TWINS } from "../../bench/peers/plan.ts";
 import { isMet } from "../../bench/runner/figures.ts";
 import { bytesPerKey } from "../../bench/runner/memory.ts";
 import { emptyResults, toReport } from "../../bench/runner/report.ts";
@@ -106,8 +106,9 @@ describe("bench:peers", () => {
 
   test("uses 50 connections, 1,000 keys and 16 bytes, unless a row has its own", () => {
     const all = points().map(({ point }) => resolvePoint(point));
-    expect(all.map(({ connections }) => connections)).toEqual(Array(11).fill(50));
-    expect(all.filter(({ keys }) => keys !== 1_000)).toMatchObject([{ workload: "hot-incr" }]);
+    expect(all.map(({ connections }) => connections)).toEqual(Array(17).fill(50));
+    const hot = all.filter(({ keys }) => keys !== 1_000).map(({ workload }) => workload);
+    expect(hot).toEqual(["hot-incr", "hot-limiter", "hot-lock"]);
     expect(all.map(({ valueBytes }) => valueBytes).filter((bytes) => bytes !== 16)).toEqual([
       1024, 1024, 65_536,
     ]);
@@ -134,7 +135,12 @@ describe("bench:peers", () => {
   test("judges each row against Redis, and SET against the previous build and SET … EX", () => {
     const samples = [
       ...at("SET", { "kvnode-resp": 150, "kvnode-previous": 200, redis: 100 }),
-      ...at("SET … EX", { "kvnode-resp": 120, [PLAIN_SET]: 125, redis: 100, "relay-resp": 240 }),
+      ...at("SET … EX", {
+        "kvnode-resp": 120,
+        [TWINS[0].system]: 125,
+        redis: 100,
+        "relay-resp": 240,
+      }),
     ];
     const { figures = [], tables = [] } = analyze(toSeries(samples));
     expect(figures.map((each) => [each.name, each.value, isMet(each)])).toEqual([

@@ -40,14 +40,15 @@ describe.each(["kvnode-resp", "kvnode-memory"] as const)("%s", (system) => {
         requests: REQUESTS,
       };
       if (point.readShare) await runLoad({ ...load, workload: { ...point, fill: true } });
-      const served = REQUESTS * (point.pipeline ?? 1);
+      const served = REQUESTS * (point.pipeline ?? 1) * (point.subscribers ?? 1);
       expect(await runLoad({ ...load, workload: point })).toMatchObject({
         served,
         failures: NO_FAILURES,
       });
       const stored = () => read(keyOf(0, point.prefix));
-      if (point.increment)
+      if (point.increment || point.script?.endsWith("limiter"))
         expect(String(((await stored()) as { value: unknown }).value)).toBe(`${served}`);
+      if (point.script === "lock") expect(await stored()).toHaveProperty("error", "not_found");
       if (point.ttlSeconds) expect(await stored()).toHaveProperty("ttl");
     });
   }

@@ -34,8 +34,7 @@ const COMMAND_AT = 8;
 const LETTER_G = 71;
 
 export function redis(options: RedisOptions): Protocol {
-  const { replicas, waitMs = WAIT_MS_DEFAULT } = options;
-  const wait = replicas === 0 ? "" : toCommand("WAIT", `${replicas}`, `${waitMs}`);
+  const wait = waitCommand(options);
   return {
     encode(...operations) {
       const commands = operations.map((operation) => toCommand(...wordsOf(operation))).join("");
@@ -45,13 +44,18 @@ export function redis(options: RedisOptions): Protocol {
   };
 }
 
+/** What follows a write; empty if it needs no replica. */
+export function waitCommand({ replicas, waitMs = WAIT_MS_DEFAULT }: RedisOptions): string {
+  return replicas === 0 ? "" : toCommand("WAIT", `${replicas}`, `${waitMs}`);
+}
+
 function wordsOf(operation: Operation): string[] {
   if (operation.kind !== "put") return [operation.kind === "get" ? "GET" : "INCR", operation.key];
   const { key, value, ttlSeconds } = operation;
   return ["SET", key, value, ...(ttlSeconds === undefined ? [] : ["EX", `${ttlSeconds}`])];
 }
 
-function toCommand(...words: string[]): string {
+export function toCommand(...words: string[]): string {
   const bulks = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
   return `*${words.length}\r\n${bulks.join("")}`;
 }
