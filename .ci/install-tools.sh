@@ -1,9 +1,10 @@
 # Installs the programs that some tests run against. Sourced by .ci/run, because it extends PATH.
-# Tests skip what cannot be installed: without apt-get, or without micromamba for Kubernetes.
+# Tests skip what cannot be installed: without apt-get, or without micromamba for the others.
 
 debian_packages=(
-  curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl prometheus
-  prometheus-redis-exporter python3-redis redis-server systemd zip zsh zstd
+  curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl php-cli php-redis
+  prometheus prometheus-redis-exporter python3-redis redis-server ruby-activesupport ruby-redis
+  systemd zip zsh zstd
 )
 # Ubuntu's chromium package is a snap, and hosted runners already have Chrome.
 command -v google-chrome >/dev/null || debian_packages+=(chromium)
@@ -30,5 +31,18 @@ install_kubernetes() {
   PATH="$PATH:$prefix/bin"
 }
 
+# The Django of Debian 12 has no Redis backend.
+install_django() {
+  local prefix="${XDG_CACHE_HOME:-$HOME/.cache}/kvnode/django"
+  if [ ! -x "$prefix/bin/django-admin" ]; then
+    echo "Installing Django"
+    micromamba create -y -q -p "$prefix" -c conda-forge django=6.0 redis-py=7.4
+  fi
+  export DJANGO_PYTHON="$prefix/bin/python"
+}
+
 if command -v apt-get >/dev/null; then install_debian_packages; fi
-if command -v micromamba >/dev/null; then install_kubernetes; fi
+if command -v micromamba >/dev/null; then
+  install_kubernetes
+  install_django
+fi

@@ -20,6 +20,8 @@ export const SLOW_FILES = [
   // A group, a cluster, and several commands between them.
   "test/redis/databases.test.ts",
   "test/process/runaway-scripts.test.ts",
+  // Redis libraries in other languages, and through a failover.
+  "test/libraries/{failover,programs}.test.ts",
   // Searches over many states of a group.
   "test/unit/cli/status-recovery.test.ts",
   "test/unit/replication/stale-members.test.ts",

@@ -1,0 +1,14 @@
+/** Unmodified libraries from npm. docs/redis-software.md lists them. */
+import { connectRedis } from "./npm/connect-redis.ts";
+import { rateLimiterFlexible, rateLimitRedis } from "./npm/rate-limiters.ts";
+import { redlock } from "./npm/redlock.ts";
+import { socketIo } from "./npm/socket-io.ts";
+import { atEveryPlace } from "./places.ts";
+
+const check = atEveryPlace();
+
+check("connect-redis", connectRedis);
+check("redlock", redlock);
+check("rate-limiter-flexible", rateLimiterFlexible);
+check("rate-limit-redis", rateLimitRedis);
+check("the Socket.IO adapter", socketIo);

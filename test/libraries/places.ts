@@ -1,0 +1,67 @@
+/** Runs a library's scenario at each kind of node, and at a real Redis if one is installed. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { lacks, portOf, redisNodes } from "../redis/nodes.ts";
+import { freePort } from "../support/free-port.ts";
+import { type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+export const HOST = "127.0.0.1";
+
+export interface Place {
+  /** Scenarios put it into their keys, because the leader and the follower share their data. */
+  readonly name: string;
+  readonly port: number;
+  /** Another node with the same data, for a second instance of the application. */
+  readonly otherPort: number;
+}
+
+export interface Scenario {
+  /** Uses the library, and returns what it observed. */
+  run(place: Place): Promise<unknown>;
+  readonly expected: unknown;
+}
+
+/** A stall of the machine must cause no election, failed write or stopped script. */
+const PATIENT = { REPLICATION_TIMEOUT: "20s", SCRIPT_TIMEOUT: "1500ms" };
+
+/** Starts the servers of a test file. Returns a function that declares a scenario's tests. */
+export function atEveryPlace() {
+  const { nodes, directory } = redisNodes();
+  const hasRedis = !lacks("redis-server");
+  const redisPort = freePort();
+  let redis: KvnodeProcess | undefined;
+  let ports: Record<"Redis" | "leader" | "follower" | "worker", [number, number]>;
+
+  beforeAll(async () => {
+    const words = ["--bind", HOST, "--port", String(redisPort), "--save", ""];
+    if (hasRedis) redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
+    const [[leader, first, second], { workers }] = await Promise.all([
+      nodes.group({ ...PATIENT, FAILOVER_TIMEOUT: "60s" }),
+      nodes.cluster(directory(), { ...PATIENT, HEARTBEAT_TIMEOUT: "60s" }),
+      hasRedis && waitUntil(() => redis?.stdout().includes("Ready to accept"), { what: "Redis" }),
+    ]);
+    // Scripts, databases and pub/sub are refused until a node knows that all others support them.
+    for (const node of [leader, first, second, ...workers]) {
+      const isUpgraded = async () => (await nodes.ask(node, "GET /status")).body.upgraded;
+      await waitUntil(isUpgraded, { what: "the upgrade marker" });
+    }
+    ports = {
+      Redis: [redisPort, redisPort],
+      leader: [portOf(leader), portOf(first)],
+      follower: [portOf(first), portOf(second)],
+      worker: [portOf(workers[0]), portOf(workers[1])],
+    };
+  });
+  afterAll(() => redis?.kill("SIGKILL"));
+
+  return (title: string, { run, expected }: Scenario, { skip = false } = {}) =>
+    describe.skipIf(skip)(title, () => {
+      for (const name of ["Redis", "leader", "follower", "worker"] as const) {
+        const where = name === "Redis" ? "on Redis" : `at a ${name}`;
+        test.skipIf(name === "Redis" && !hasRedis)(`works ${where}`, async () => {
+          const [port, otherPort] = ports[name];
+          expect(await run({ name, port, otherPort })).toEqual(expected);
+        });
+      }
+    });
+}
