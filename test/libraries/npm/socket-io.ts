@@ -9,10 +9,14 @@ import { Connections } from "./connections.ts";
 
 const TIMEOUT_MS = 60_000;
 
+interface Client {
+  ping(): Promise<unknown>;
+}
+
 export const socketIo: Scenario = {
   async run({ name, port, otherPort }) {
     using open = new Connections();
-    const serve = async (pubClient: object, subClient: { ping(): Promise<unknown> }) => {
+    const serve = async (pubClient: Client, subClient: Client) => {
       const http = createServer();
       const options = { key: name, requestsTimeout: TIMEOUT_MS };
       const io = new Server(http, { adapter: createAdapter(pubClient, subClient, options) });
@@ -22,7 +26,7 @@ export const socketIo: Scenario = {
       });
       // The adapter does not wait for its subscriptions. This reply follows their confirmations.
       await subClient.ping();
-      return { io, url: await open.listen(http) };
+      return { io, pubClient, url: await open.listen(http) };
     };
     const subscriber = open.ioredis(port);
     await subscriber.ping();
@@ -52,6 +56,8 @@ export const socketIo: Scenario = {
     first.io.except("red").emit("news", Buffer.from([0, 255]));
     // Messages arrive in order, so each client answers after it has received the news.
     const answers: string[] = await first.io.timeout(TIMEOUT_MS).emitWithAck("name");
+    // Nor does the adapter wait for PUBLISH, which would be rejected if its client closed first.
+    await Promise.all([first.pubClient.ping(), second.pubClient.ping()]);
     return { everyone, inRed, received, answers: answers.sort() };
   },
   expected: {
