@@ -15,21 +15,6 @@ export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 /** The maximum size of a batch's body. */
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
-/**
- * Limits the values that a Redis command or MULTI reads and writes. It is above the largest value
- * and below the frame limit.
- */
-export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
-
-/** The same limit for every other transaction, which blocks the node while it is evaluated. */
-export const BATCH_TOUCHED_BYTES_MAX = 128 * 1024 * 1024;
-
-/** The error for exceeding one of these limits. */
-export function touchesTooMuch(bytesMax = TOUCHED_BYTES_MAX): KvError {
-  const limit = `${bytesMax / 1024 ** 2} MiB`;
-  return refusal("too_large", `These values exceed ${limit} in total; request fewer at once.`);
-}
-
 /** The error for exceeding MAX_VALUE_BYTES. */
 export function valueTooLarge(maxValueBytes: number): KvError {
   return refusal(

@@ -4,7 +4,8 @@
  * base64, and INCR is an `add` that does not abort its transaction.
  */
 import type { Result } from "../api/result.ts";
-import { TOUCHED_BYTES_MAX, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
+import { TOUCHED_BYTES_MAX } from "../api/touched-bytes.ts";
+import type { Transaction, TransactionAnswer } from "../api/transaction.ts";
 import type { JsonValue } from "../base/value-bytes.ts";
 import type { Operation } from "../engine/types/operations.ts";
 import { fromJson, toJson } from "../entries/value.ts";

@@ -5,7 +5,7 @@
  */
 import type { Call } from "../api/call.ts";
 import type { Proposer } from "../api/proposer.ts";
-import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
+import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/touched-bytes.ts";
 import { utf8Length } from "../base/utf8.ts";
 import { type Entry, versionOf, type Write } from "../entries/entry.ts";
 import { covers } from "../entries/internal-keys.ts";

@@ -7,13 +7,12 @@ import { databaseService } from "../api/database-service.ts";
 import type { Result } from "../api/result.ts";
 import type { KeyService, ListPage } from "../api/service.ts";
 import { Timing } from "../api/timing.ts";
+import { TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/touched-bytes.ts";
 import {
   type Condition,
   runsScript,
-  TOUCHED_BYTES_MAX,
   type Transaction,
   type TransactionAnswer,
-  touchesTooMuch,
 } from "../api/transaction.ts";
 import { minOf } from "../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";

@@ -2,7 +2,7 @@
  * Merges consecutive pipelined commands on the same partition into one transaction, which saves a
  * replication round trip for each.
  */
-import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { TOUCHED_BYTES_MAX } from "../api/touched-bytes.ts";
 import { KvError } from "../base/errors.ts";
 import type { Operation } from "../engine/types/operations.ts";
 import type { Client, Plan } from "./client.ts";
