@@ -4,6 +4,7 @@ import { runLoad } from "../../bench/load/run-load.ts";
 import { peers } from "../../bench/peers/peers.ts";
 import { pointsOf } from "../../bench/peers/plan.ts";
 import { startRelay } from "../../bench/systems/relay/start.ts";
+import { SYSTEMS } from "../../bench/systems/systems.ts";
 import { resolvePoint } from "../../bench/workloads.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
@@ -30,11 +31,15 @@ test.each([
   30_000,
 );
 
-test("the relay serves every default workload of bench:peers", async () => {
+test("the relay serves every row of bench:peers but scripts and pub/sub", async () => {
   const directory = makeDirectory();
   const options = { directory, logDirectory: directory, followers: 2, quorum: 1 };
   await using relay = await startRelay("RESP", options);
-  for (const { label, point } of pointsOf(peers.read([])!)) {
+  const points = pointsOf(peers.read([])!).filter(({ point }) =>
+    SYSTEMS["relay-resp"].supports?.(resolvePoint(point)),
+  );
+  expect(points).toHaveLength(11);
+  for (const { label, point } of points) {
     const workload = resolvePoint({ ...point, keys: 10 });
     const load = { ...(await relay.connect(workload)), clients: 4, seconds: 20, requests: 40 };
     const { served } = await runLoad({ ...load, workload });
