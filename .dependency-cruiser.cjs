@@ -201,11 +201,21 @@ module.exports = {
       comment: "src/redis must use the services of src/api, not their implementations",
       from: { path: inside("redis") },
       to: [
-        inside("redis", "engine/types", "lua", "security", "api", "entries", "base"),
+        inside(
+          "redis",
+          "engine/types",
+          "engine/collections",
+          "lua",
+          "security",
+          "api",
+          "entries",
+          "base",
+        ),
+
+        // Scripts and the commands on collections are functions over the view.
+        "^src/engine/view\\.ts$",
         ...OUTSIDE,
       ],
-      // Scripts and some commands are functions over the engine's view.
-      toTypes: ["^src/engine/view\\.ts$"],
     }),
     ...only({
       name: "http-knows-the-service",

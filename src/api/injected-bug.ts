@@ -87,6 +87,12 @@ const ENGINE_BUGS = {
   "added-in-doubles": "a 64-bit counter is added in floating point",
 } as const;
 
+/** Bugs in collections. */
+const COLLECTION_BUGS = {
+  "collection-id-reused": "a new collection gets the ID of a deleted one, and with it its members",
+  "cleaned-early": "the members of a collection are deleted before its deletion is committed",
+} as const;
+
 /** Bugs in how the group clock counts the time for which the whole group was down. */
 const DOWNTIME_BUGS = {
   "one-report": "the group clock advances after a restart although only one node reports the time",
@@ -121,6 +127,7 @@ export const INJECTED_BUGS = {
   ...TRANSACTION_BUGS,
   ...BARRIER_BUGS,
   ...ENGINE_BUGS,
+  ...COLLECTION_BUGS,
   ...DOWNTIME_BUGS,
   ...ROLLBACK_BUGS,
   ...CLUSTER_BUGS,

@@ -73,3 +73,8 @@ export interface Proposer {
   deadlineMs(): number;
   after(delayMs: number, run: () => void): Cancel;
 }
+
+/** What reading keys takes. A follower can provide it too. */
+export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "isCommitted"> & {
+  readonly downtime: Pick<Downtime, "checkExpiry">;
+};

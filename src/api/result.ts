@@ -3,7 +3,7 @@ import type { Value } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 
 /** Why an operation had no effect. The rest of its transaction still applies. */
-export const FAILURES = ["skipped", "no number", "overflow", "too large"] as const;
+export const FAILURES = ["skipped", "no number", "overflow", "too large", "wrong type"] as const;
 
 export type Failure = (typeof FAILURES)[number];
 

@@ -23,6 +23,7 @@ import type {
   UsagePage,
   UsageStep,
 } from "./prefixes.ts";
+import type { ReadSource } from "./proposer.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
 import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
@@ -140,6 +141,11 @@ export interface KvService {
   /** Returns the stored bytes of the value. If undefined, call `readLocal` instead. */
   peekLocal?(key: string): BodyBytes | undefined;
   /**
+   * Returns the local replica of these keys' partition, for reading collections within this turn.
+   * Undefined if there is none, or if it has gaps: each command changes what the last one left.
+   */
+  readSource?(keys: readonly string[]): ReadSource | undefined;
+  /**
    * Finds out whether local reads are as fresh as reads at the leader. If that takes a round
    * trip, it returns undefined and calls `reader` later. Workers do not implement it.
    */
@@ -228,6 +234,7 @@ export type KeyService = Writes &
     KvService,
     | "readLocal"
     | "peekLocal"
+    | "readSource"
     | "readLinearizable"
     | "holds"
     | "list"

@@ -29,6 +29,7 @@ export const ERROR_STATUS = {
   not_empty: 409,
   upgrade_first: 409,
   settled_void: 409,
+  wrong_type: 409,
   condition_failed: 412,
   too_large: 413,
   key_reused: 422,

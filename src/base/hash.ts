@@ -9,6 +9,11 @@ export function sha256Prefix(text: string): number {
   return hash("sha256", text, "buffer").readUIntBE(0, BYTES);
 }
 
+/** The SHA-256 of the UTF-8 string, as 43 characters of base64url. */
+export function sha256Text(text: string): string {
+  return hash("sha256", text, "base64url");
+}
+
 /**
  * The 32-bit seed and multiplier of this process's hash tables. An attacker who knew them could
  * craft colliding keys, so they are random per process, and nothing visible outside a table, such

@@ -35,6 +35,7 @@ export function toOldOperation(operation: Operation): OldOperation {
     }
     case "append":
       return { do: "append", key, ...toJson(operation), bytesMax: operation.bytesMax };
+    case "get":
     case "watch":
       return { do: "get", key };
     case "increment":

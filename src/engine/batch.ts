@@ -9,14 +9,17 @@
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
+import { isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/entry.ts";
 import type { ByKey } from "./by-key.ts";
-import { checkFirstDatabase } from "./first-database.ts";
+import type { Cleanup } from "./collections/cleanup.ts";
+import { PendingMembers } from "./collections/pending-members.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
+import { checkOldFeatures } from "./old-features.ts";
 import type { KeyTest, Outcome, Request } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
-import { type Interpreter, View } from "./view.ts";
+import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
 /** A batch takes no further request after this much work, so that its frame stays small. */
 const BYTES_MAX = 1024 * 1024;
@@ -38,14 +41,17 @@ export interface BatchParts {
   readonly guard: MemoryGuard;
   readonly queues: KeyQueues;
   readonly interpreter: Interpreter;
+  readonly cleanup: Cleanup;
 }
 
-export class Batch implements Waiter, KeyTest {
+export class Batch implements Waiter, KeyTest, OpenBatch {
   readonly #parts: BatchParts;
   readonly #leader: Proposer;
   readonly #members: Member[] = [];
   /** Undefined until a request has written something. */
   #writes: ByKey<Write> | undefined;
+  /** Undefined until a request has used a collection. */
+  #pending: PendingMembers | undefined;
   #needsClock = false;
   /** Whether all of its writers are plain, so that nothing has checked the members' releases. */
   #isPlain = true;
@@ -58,6 +64,15 @@ export class Batch implements Waiter, KeyTest {
   constructor(parts: BatchParts) {
     this.#parts = parts;
     this.#leader = parts.leader;
+  }
+
+  get writes(): ByKey<Write> | undefined {
+    return this.#writes;
+  }
+
+  get pending(): PendingMembers {
+    this.#pending ??= new PendingMembers(this.#leader.sequence + 1);
+    return this.#pending;
   }
 
   /**
@@ -86,7 +101,9 @@ export class Batch implements Waiter, KeyTest {
    * it turned out to need other keys, for which it must wait. That evaluation has no effect.
    */
   add(request: Request): boolean {
-    const view = new View(this.#leader, this.#parts.interpreter, this.#writes);
+    // An earlier request may have left changes without joining the batch.
+    this.#pending?.endRequest(false);
+    const view = new View(this.#leader, this.#parts.interpreter, this);
     let error: KvError | undefined;
     try {
       request.evaluate(view, this.#leader);
@@ -115,7 +132,7 @@ export class Batch implements Waiter, KeyTest {
     }
     request.timing?.startQuorum(this.#leader);
     this.#members.push({ request, wrote, error });
-    const bytes = view.touchedBytes + KEY_BYTES * (view.writes.items.length || 1);
+    const bytes = view.touchedBytes + view.readWork + KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
     this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
     return true;
@@ -126,7 +143,12 @@ export class Batch implements Waiter, KeyTest {
     const writes = this.#writes;
     if (writes === undefined) return;
     if (this.#needsClock) writes.set(this.#parts.clock.store());
-    this.#sequence = this.#leader.propose(writes.items, this);
+    const pending = this.#pending;
+    const items = pending ? writes.items.filter((write) => this.#hasEffect(write)) : writes.items;
+    this.#sequence = this.#leader.propose(items, this);
+    // The replica never saw the key of a collection that was created and deleted in this batch.
+    if (pending) for (const id of pending.created) this.#parts.cleanup.suspect(id);
+    this.#pending = undefined;
     // A batch lives until it commits, but its values are in the replica now.
     this.#writes = undefined;
     if (this.#evictBytes > 0) this.#parts.guard.charge(this.#evictBytes);
@@ -145,6 +167,11 @@ export class Batch implements Waiter, KeyTest {
     for (const { request, wrote } of this.#members) {
       request.reject(wrote ? error : asRefusal(error));
     }
+  }
+
+  /** A member that was added and removed within the batch needs no tombstone. */
+  #hasEffect({ key, value }: Write): boolean {
+    return value !== undefined || !isMemberKey(key) || this.#leader.replica.sequenceOf(key) > 0;
   }
 
   /** The keys that are uncommitted, or that other requests have been waiting for. */
@@ -166,13 +193,14 @@ export class Batch implements Waiter, KeyTest {
       : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
-    if (!leader.upgraded) checkFirstDatabase(view.writes.items);
+    if (!leader.upgraded) checkOldFeatures(view.writes.items);
     if (!request.isPlain()) {
       leader.checkUpgraded(this.#parts.clock.exists);
       this.#isPlain = false;
       this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
     }
     this.#evictBytes += evictBytes;
+    this.#pending?.endRequest(true);
     if (this.#writes === undefined) {
       this.#writes = view.writes;
     } else {

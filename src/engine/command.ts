@@ -2,7 +2,7 @@
 import { checkStoredKey } from "../api/keys.ts";
 import { type Codec, FrameError, oneOf } from "../base/codec.ts";
 import { KvError } from "../base/errors.ts";
-import type { PresentValue } from "../entries/value.ts";
+import { COLLECTION_TYPES, type PresentValue } from "../entries/value.ts";
 import type { DraftResult } from "./results.ts";
 import type { View } from "./view.ts";
 
@@ -54,7 +54,7 @@ export const TTL: Codec<TimeToLive | undefined> = {
   },
 };
 
-const VALUE_TYPE = oneOf([undefined, "string", "bytes"]);
+const VALUE_TYPE = oneOf([undefined, "string", "bytes", ...COLLECTION_TYPES]);
 
 export const VALUE: Codec<PresentValue> = {
   write(to, { value, type }) {

@@ -19,6 +19,7 @@ import { InvariantError } from "../base/invariant.ts";
 import type { Entry } from "../entries/entry.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";
 import { Batch, type BatchParts } from "./batch.ts";
+import { Cleanup } from "./collections/cleanup.ts";
 import { Eviction } from "./eviction.ts";
 import { Expiry } from "./expiry.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
@@ -27,19 +28,12 @@ import type { Request } from "./request.ts";
 import { SettleRequest } from "./settle-request.ts";
 import { StoredClock } from "./stored-clock.ts";
 import { TransactionRequest } from "./transaction-request.ts";
-import { type Interpreter, isHidden } from "./view.ts";
+import { type Interpreter, isHidden, NO_INTERPRETER } from "./view.ts";
 
 /** Without an interpreter, the engine refuses `call` operations. */
 export function createEngine(leader: Proposer, interpreter = NO_INTERPRETER): Engine {
   return new LeaderEngine(leader, interpreter);
 }
-
-const NO_INTERPRETER: Interpreter = {
-  admitsScript: () => true,
-  run() {
-    throw refusal("invalid_request", "This node does not run Redis commands.");
-  },
-};
 
 class LeaderEngine implements Engine {
   readonly evictor: Eviction;
@@ -61,7 +55,7 @@ class LeaderEngine implements Engine {
     this.evictor = new Eviction(leader, this.#queues);
     this.#guard = new MemoryGuard(leader, this.evictor);
     const [clock, guard, queues] = [this.#clock, this.#guard, this.#queues];
-    this.#parts = { leader, clock, guard, queues, interpreter };
+    this.#parts = { leader, clock, guard, queues, interpreter, cleanup: new Cleanup(leader) };
   }
 
   get busy(): boolean {
@@ -104,6 +98,7 @@ class LeaderEngine implements Engine {
 
   tick(): void {
     this.#expiry.sweep();
+    this.#parts.cleanup.step();
     this.#guard.retry();
   }
 
@@ -118,6 +113,7 @@ class LeaderEngine implements Engine {
 
   end(error: () => KvError): void {
     this.#expiry.stop();
+    this.#parts.cleanup.stop();
     this.#blocked = [];
     for (const { request } of this.#queues.clear()) request.reject(error());
   }

@@ -5,9 +5,12 @@
  * and more digits in a counter. A tombstone does not count either, because it is soon dropped.
  */
 import { bodyLength } from "../entries/body.ts";
+import { isMemberKey } from "../entries/collections/member-entry.ts";
+import { memoryOfMembers } from "../entries/collections/metadata.ts";
 import type { Write } from "../entries/entry.ts";
 import { isInternal } from "../entries/internal-keys.ts";
 import { ENTRY_BYTES, type Replica } from "../entries/replica.ts";
+import { isCollection } from "../entries/value.ts";
 import type { ByKey } from "./by-key.ts";
 
 /** Shorter values count as this long, which is enough for any 64-bit counter. */
@@ -32,6 +35,8 @@ export function growthOf(
   let recordBytes = 0;
   let stores = false;
   for (const write of writes) {
+    // Members are counted through their collection's metadata.
+    if (isMemberKey(write.key)) continue;
     if (isInternal(write.key)) {
       recordBytes += bytesOf(write);
     } else if (write.clientVersion === undefined) {
@@ -47,5 +52,7 @@ export function growthOf(
 export function bytesOf(write: Write | undefined): number {
   if (write?.value === undefined) return 0;
   const { key, value, type } = write;
+  if (isCollection(type))
+    return ENTRY_BYTES + key.length + VALUE_BYTES_MIN + memoryOfMembers(value);
   return ENTRY_BYTES + key.length + Math.max(VALUE_BYTES_MIN, bodyLength({ key, value, type }));
 }

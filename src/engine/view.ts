@@ -4,9 +4,11 @@
  * write takes effect until the whole request has succeeded.
  */
 import type { Call } from "../api/call.ts";
-import type { Proposer } from "../api/proposer.ts";
+import type { ReadSource } from "../api/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/touched-bytes.ts";
+import { refusal } from "../base/errors.ts";
 import { utf8Length } from "../base/utf8.ts";
+import type { Member } from "../entries/collections/member-entry.ts";
 import { type Entry, versionOf, type Write } from "../entries/entry.ts";
 import { covers } from "../entries/internal-keys.ts";
 import { compareKeys } from "../entries/key-order.ts";
@@ -14,6 +16,9 @@ import type { KeyRange } from "../entries/replica.ts";
 import type { PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
+import { MEMBERS_READ_MAX, MEMBERS_WRITTEN_MAX, tooManyMembers } from "./collections/limits.ts";
+import type { MemberOrder } from "./collections/member-order.ts";
+import { PendingMembers } from "./collections/pending-members.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
 const MEASURED_ABOVE = 24;
@@ -23,10 +28,23 @@ export interface Item extends Write {
   readonly value: string;
 }
 
-export type Source = Pick<
-  Proposer,
-  "replica" | "partition" | "clockMs" | "downtime" | "isCommitted"
->;
+/** What the earlier requests of a batch have written. */
+export interface OpenBatch {
+  readonly writes: ByKey<Write> | undefined;
+  readonly pending: PendingMembers;
+}
+
+/** For a view that only reads. */
+function noBatch(): OpenBatch {
+  return { writes: undefined, pending: new PendingMembers(0) };
+}
+
+export const NO_INTERPRETER: Interpreter = {
+  admitsScript: () => true,
+  run() {
+    throw refusal("invalid_request", "This node does not run Redis commands.");
+  },
+};
 
 /** Runs the Redis commands of `call` operations. */
 export interface Interpreter {
@@ -48,7 +66,8 @@ const ENTRY_BYTES = 64;
 
 export class View {
   readonly interpreter: Interpreter;
-  readonly #source: Source;
+  readonly #source: ReadSource;
+  readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
   readonly #writes = new ByKey<Write>();
   /** Entries that were read from the replica, so that a large value is decoded only once. */
@@ -67,12 +86,14 @@ export class View {
   addedDigits = 0;
   /** How many of the following operations are skipped. */
   skipped = 0;
+  #membersRead = 0;
+  #membersWritten = 0;
 
-  /** `earlier` holds the writes of the earlier requests in the batch. */
-  constructor(source: Source, interpreter: Interpreter, earlier?: ByKey<Write>) {
+  constructor(source: ReadSource, interpreter = NO_INTERPRETER, batch = noBatch()) {
+    this.#batch = batch;
     this.#source = source;
     this.interpreter = interpreter;
-    this.#earlier = earlier;
+    this.#earlier = batch.writes;
   }
 
   /** The last write to each key. */
@@ -129,8 +150,8 @@ export class View {
   }
 
   /**
-   * What is stored for the key, even if that is a tombstone or has expired. The value may be
-   * replaced by an empty one, because decoding thousands of large ones would block the node.
+   * What is stored for the key, even if that is a tombstone or has expired. A value other than
+   * metadata may be empty, because decoding thousands of large ones would block the node.
    */
   outline(key: string): Write | undefined {
     return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key));
@@ -173,6 +194,56 @@ export class View {
     this.writtenBytes += ENTRY_BYTES + key.length;
   }
 
+  // The following methods are for collections/collection.ts.
+
+  get pending(): PendingMembers {
+    return this.#batch.pending;
+  }
+
+  orderOf(prefix: string): MemberOrder {
+    return this.#batch.pending.orderOf(prefix, this.#source.replica.collections);
+  }
+
+  /** The replica's entries from this key on, without the batch's writes and without values. */
+  storedFrom(key: string): Iterable<Entry> {
+    return this.#source.replica.from(key);
+  }
+
+  getMember(key: string): string | undefined {
+    return (this.#written(key) ?? this.#source.replica.get(key))?.value;
+  }
+
+  /** Stores or deletes a member's entry. Throws `too_large` after too many. */
+  putMember(key: string, value: string | undefined): void {
+    if (++this.#membersWritten > MEMBERS_WRITTEN_MAX) throw tooManyMembers("writes");
+    if (value === undefined) this.delete(key);
+    else this.put(key, { value, type: "bytes" });
+    this.checkTouched();
+  }
+
+  /** Unlike `put`, it counts no work, because it is repeated for each member. */
+  putMetadata(item: Item): void {
+    this.#writes.set(item);
+  }
+
+  /** Counts a lookup. Throws `too_large` after too many. */
+  countRead(member: Member | undefined): void {
+    this.checkReads(1);
+    this.#membersRead += 1;
+    if (member !== undefined) this.touchedBytes += member.name.length + member.value.length;
+    this.checkTouched();
+  }
+
+  /** Throws `too_large` unless this many further members may be read. */
+  checkReads(count: number): void {
+    if (this.#membersRead + count > MEMBERS_READ_MAX) throw tooManyMembers("reads");
+  }
+
+  /** The work of its reads, in the unit of `touchedBytes`. */
+  get readWork(): number {
+    return this.#membersRead * ENTRY_BYTES;
+  }
+
   /** The expiry time for this TTL; undefined for none. */
   expiryOf(ttlMs: number | null | undefined): number | undefined {
     return typeof ttlMs === "number" ? Math.ceil(this.clockMs + ttlMs) : undefined;
@@ -201,6 +272,6 @@ export class View {
 }
 
 /** An entry that was injected into one replica of a partition is not part of the cluster's data. */
-export function isHidden({ epoch }: Entry, { partition }: Source): boolean {
+export function isHidden({ epoch }: Entry, { partition }: ReadSource): boolean {
   return partition !== undefined && epoch === 0;
 }

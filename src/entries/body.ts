@@ -4,7 +4,7 @@
  *
  * | bytes | content |
  * |---|---|
- * | 1 | the type: 0 tombstone, 1 JSON, 2 string, 3 bytes; the rest is reserved for collections |
+ * | 1 | the type: 0 tombstone, 1 JSON, 2 string, 3 bytes, 4–8 the metadata of a collection |
  * | 1 | flags: 1 has an expiry time, 2 has a client version |
  * | 8 | the expiry time, if flagged |
  * | 16 | the client version's epoch and sequence, if flagged |
@@ -13,15 +13,22 @@
  * Numbers are little-endian doubles.
  */
 import { isUtf8Between, type TextBytes, utf8Length } from "../base/utf8.ts";
+import { ID_LENGTH } from "./collections/metadata.ts";
 import type { Entry, Write } from "./entry.ts";
-import type { ValueType } from "./value.ts";
+import { COLLECTION_TYPES, type ValueType } from "./value.ts";
 import type { Version } from "./version.ts";
 
 export const TOMBSTONE_TYPE = 0;
 export const JSON_TYPE = 1;
 const STRING_TYPE = 2;
 const BYTES_TYPE = 3;
-const TYPES: readonly (ValueType | undefined)[] = [undefined, undefined, "string", "bytes"];
+const TYPES: readonly (ValueType | undefined)[] = [
+  undefined,
+  undefined,
+  "string",
+  "bytes",
+  ...COLLECTION_TYPES,
+];
 
 const HAS_EXPIRY = 1;
 const HAS_VERSION = 2;
@@ -63,7 +70,8 @@ export function writeBody(write: Write, to: TextBytes, start: number): number {
     flags |= HAS_VERSION;
     at = to.writeDoubleLE(clientVersion.sequence, to.writeDoubleLE(clientVersion.epoch, at));
   }
-  to[start] = type === undefined ? JSON_TYPE : type === "string" ? STRING_TYPE : BYTES_TYPE;
+  to[start] =
+    type === undefined ? JSON_TYPE : type === "string" ? STRING_TYPE : TYPES.indexOf(type);
   to[start + 1] = flags;
   if (value === "") return at;
   const room = to.length - at;
@@ -106,6 +114,11 @@ export function typeAt(bytes: TextBytes, start: number): ValueType | undefined {
   return TYPES[bytes[start] as number];
 }
 
+/** Whether the body that starts here is a collection's metadata. */
+export function isCollectionAt(bytes: TextBytes, start: number): boolean {
+  return (bytes[start] as number) > BYTES_TYPE;
+}
+
 /** Where the value of the body that starts here begins. */
 export function valueStartAt(bytes: TextBytes, start: number): number {
   const flags = bytes[start + 1] as number;
@@ -133,10 +146,12 @@ export function isValidBody({ bytes, bodyStart, bodyEnd }: BodyBytes): boolean {
   const flags = bytes[bodyStart + 1] as number;
   if (type === TOMBSTONE_TYPE) return flags === 0 && bodyEnd === bodyStart + FIXED_BYTES;
   const valueStart = valueStartAt(bytes, bodyStart);
-  if (type > BYTES_TYPE || flags > (HAS_EXPIRY | HAS_VERSION) || valueStart > bodyEnd) return false;
+  if (type >= TYPES.length || flags > (HAS_EXPIRY | HAS_VERSION) || valueStart > bodyEnd)
+    return false;
   for (let at = bodyStart + FIXED_BYTES; at < valueStart; at += 8) {
     const number = bytes.readDoubleLE(at);
     if (!(number >= 0 && number <= Number.MAX_SAFE_INTEGER)) return false;
   }
+  if (type > BYTES_TYPE) return bodyEnd - valueStart >= ID_LENGTH;
   return type !== JSON_TYPE || isUtf8Between(bytes, valueStart, bodyEnd);
 }

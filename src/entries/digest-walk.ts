@@ -5,6 +5,7 @@
  * new one. Other records are picked up when the walk reaches them. So the result describes the
  * moment when the walk ends, whatever was written in the meantime.
  */
+import { isMemberKey } from "./collections/member-entry.ts";
 import { Digest } from "./digest.ts";
 import type { Entry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
@@ -41,7 +42,7 @@ export class DigestWalk {
   }
 }
 
-/** Excludes tombstones, which nodes drop at different times, and internal keys. */
+/** Excludes tombstones, which nodes drop at different times, and a group's own keys. */
 function isCounted({ key, value }: Entry): boolean {
-  return value !== undefined && !isInternal(key);
+  return value !== undefined && (!isInternal(key) || isMemberKey(key));
 }

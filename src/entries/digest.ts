@@ -8,6 +8,7 @@
  * The halves use multiply-and-shift mixing as in MurmurHash3 (Austin Appleby, public domain).
  */
 import { sealedValueOf } from "../compat/sealed-value.ts";
+import { isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { FRACTION_STEPS } from "./epoch.ts";
 
@@ -21,7 +22,7 @@ export class Digest {
   #low = 0;
   #keys = 0;
 
-  /** How many entries were added and not removed. */
+  /** How many entries were added and not removed, apart from the members of collections. */
   get keys(): number {
     return this.#keys;
   }
@@ -70,7 +71,7 @@ export class Digest {
     }
     this.#high = (this.#high + times * mix(high)) >>> 0;
     this.#low = (this.#low + times * mix(low)) >>> 0;
-    this.#keys += times;
+    if (!isMemberKey(entry.key)) this.#keys += times;
   }
 
   /** 16 hexadecimal digits. */

@@ -9,7 +9,8 @@
  * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
  */
 
-import { type BodyBytes, readBody, valueStartAt } from "./body.ts";
+import { type BodyBytes, isCollectionAt, readBody, valueStartAt } from "./body.ts";
+import { CollectionIndex } from "./collections/collection-index.ts";
 import { DatabaseCounts, type DatabaseStats } from "./database-counts.ts";
 import { databaseOf } from "./databases.ts";
 import type { Digest } from "./digest.ts";
@@ -58,6 +59,7 @@ export class Replica {
   /** How many internal keys have a value. */
   #internal = 0;
   readonly #databases = new DatabaseCounts();
+  readonly #collections = new CollectionIndex(this.#store);
   /** The digests in progress. */
   readonly #walks = new Set<DigestWalk>();
   #newest = 0;
@@ -80,7 +82,7 @@ export class Replica {
     this.flush();
     const expiring = this.#expiries.size + this.#internalExpiries.size;
     const indexBytes = INDEX_BYTES * this.#store.size + EXPIRY_INDEX_BYTES * expiring;
-    return this.#store.liveBytes + indexBytes;
+    return this.#store.liveBytes + indexBytes + MEMBER_INDEX_BYTES * this.#collections.members;
   }
 
   /** The highest sequence number ever stored, or 0. */
@@ -172,10 +174,16 @@ export class Replica {
     return this.#databases.stats(database, nowMs);
   }
 
-  /** How many internal keys have a value. */
+  /** How many internal keys have a value, apart from the members of collections. */
   get internalKeys(): number {
     this.flush();
-    return this.#internal;
+    return this.#internal - this.#collections.members;
+  }
+
+  /** It is up to date until the next write. */
+  get collections(): CollectionIndex {
+    this.flush();
+    return this.#collections;
   }
 
   /** Up to `limit` client keys that have expired at `nowMs` on the group clock. */
@@ -200,7 +208,7 @@ export class Replica {
     return number === NO_RECORD ? undefined : this.#store.entry(number, key);
   }
 
-  /** Like `get`, but any value is empty, which takes the same time however large it is. */
+  /** Like `get`, but a value other than metadata is empty, so its size costs no time. */
   outline(key: string): Entry | undefined {
     this.flush();
     const number = this.#store.find(key);
@@ -208,6 +216,9 @@ export class Replica {
       return undefined;
     }
     const { bytes, bodyStart } = this.#store.body(number);
+    if (isCollectionAt(bytes, bodyStart)) {
+      return this.#store.entry(number, key);
+    }
     const version = { epoch: this.#store.epoch(number), sequence: this.#store.sequence(number) };
     return readBody({ bytes, bodyStart, bodyEnd: valueStartAt(bytes, bodyStart) }, key, version);
   }
@@ -288,6 +299,7 @@ export class Replica {
     const current = this.#store.find(key);
     if (current !== NO_RECORD) {
       this.#takeOut(current);
+      this.#collections.remove(current);
       this.#store.remove(current);
     }
   }
@@ -335,6 +347,12 @@ export class Replica {
         return;
       }
     }
+  }
+
+  /** Yields all entries from this key on in key order, without their values. */
+  from(key: string): Iterable<WalkedEntry> {
+    this.flush();
+    return this.#store.from(key, false);
   }
 
   /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */
@@ -444,6 +462,7 @@ export class Replica {
     if (store.epoch(to) > 0) {
       this.#byVersion.renumber(store.sequence(to), from, to);
     }
+    this.#collections.renumber(from, to);
     this.#expiries.renumber(from, to);
     this.#internalExpiries.renumber(from, to);
   }
@@ -453,10 +472,13 @@ export class Replica {
       const replaced = current === NO_RECORD ? undefined : this.#store.entry(current);
       this.#recent.put(unpacked(entry), replaced);
     }
+    const keepsPlace = current !== NO_RECORD && this.#collections.keepsPlace(current, entry);
     if (current !== NO_RECORD) {
       this.#takeOut(current);
+      if (!keepsPlace) this.#collections.remove(current);
     }
     const number = this.#store.put(entry, current);
+    if (!keepsPlace) this.#collections.add(number);
     if (this.#walks.size > 0) {
       for (const walk of this.#walks) {
         walk.entryAdded(number, entry);
@@ -531,6 +553,7 @@ export class Replica {
 const INDEX_BYTES = 36;
 /** What the index of expiry times needs for a key with a TTL. */
 export const EXPIRY_INDEX_BYTES = 20;
+const MEMBER_INDEX_BYTES = 6;
 /** What an entry adds to `bytes` besides its key and body: header, padding and indexes. */
 export const ENTRY_BYTES = 28 + INDEX_BYTES;
 /** The size counted for an entry on top of its strings, which limits pages of tiny entries. */

@@ -14,7 +14,16 @@
 import { fromByteString, isAscii, toByteString, utf8Length } from "../base/utf8.ts";
 import { type JsonValue, toBytes } from "../base/value-bytes.ts";
 
-export type ValueType = "string" | "bytes";
+/** The value of a key of these types is its metadata; see collections/metadata.ts. */
+export const COLLECTION_TYPES = ["hash", "set", "zset", "list", "stream"] as const;
+
+export type CollectionType = (typeof COLLECTION_TYPES)[number];
+
+export type ValueType = "string" | "bytes" | CollectionType;
+
+export function isCollection(type: ValueType | undefined): type is CollectionType {
+  return type !== undefined && type !== "string" && type !== "bytes";
+}
 
 export interface Value {
   /** Undefined if there is no value. */

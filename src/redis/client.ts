@@ -78,6 +78,13 @@ export interface Command {
   readonly evaluate?: (args: Args, session: Session, view: View) => Reply;
   /** The keys that `evaluate` uses, if `keys` can't describe them. */
   readonly keysUsed?: (args: Args, session: Session) => readonly string[];
+  /**
+   * Set if it waits, outside MULTI and scripts, for as long as `evaluate` replies nil. Returns the
+   * timeout in ms, 0 for none, or undefined if these arguments do not block. May throw.
+   */
+  readonly blocks?: (args: Args) => number | undefined;
+  /** Returns the arguments for the attempts after the first, such as with `$` replaced by an ID. */
+  readonly pinned?: (args: Args, session: Session, view: View) => Args;
   /** Returns a promise if the plan needs something that other nodes have. */
   readonly prepare?: (args: Args, client: Client) => Promise<void> | undefined;
   /** A script may not call it, although it has a plan. */

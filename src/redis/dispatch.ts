@@ -59,7 +59,10 @@ export function dispatch(
     const quick = command.fastPath?.(args, client);
     if (quick !== undefined) return quick;
     const plan = command.plan(args, client);
-    const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
+    const view = command.local && command.evaluate && client.keyspace.viewHere(plan.operations);
+    if (view && command.evaluate) return command.evaluate(args, client, view);
+    const found =
+      command.local && !command.evaluate ? client.keyspace.readHere(plan.operations) : undefined;
     if (found !== undefined) return replyTo(plan, found, client);
     const pipeline = following.peek() && merge(plan, args, client, following);
     if (pipeline !== undefined) return pipeline;

@@ -11,12 +11,21 @@ const CODES: Partial<Record<ErrorCode, string>> = {
   out_of_memory: "OOM",
 };
 
+export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value";
+
+/** Whether the error fails only its command. Others refuse the whole transaction or script. */
+export function failsOneCommand(error: unknown): boolean {
+  if (!(error instanceof KvError)) return error instanceof ReplyError;
+  return ["invalid_request", "forbidden", "wrong_type"].includes(error.code);
+}
+
 /** Formats an error reply. Rethrows internal errors. */
 export function errorReply(error: unknown): Reply {
   if (error instanceof ReplyError) return Buffer.from(lineOf(error.message), "latin1");
   if (!(error instanceof KvError)) throw error;
   const { code, status, outcome, message } = error;
   if (outcome === "indeterminate") return lineOf(`INDETERMINATE ${message}`);
+  if (code === "wrong_type") return lineOf(WRONG_TYPE);
   if (code === "many_partitions") {
     return lineOf("CROSSSLOT Keys in request don't hash to the same slot");
   }

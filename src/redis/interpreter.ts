@@ -3,8 +3,8 @@ import type { Call } from "../api/call.ts";
 import { refusal } from "../base/errors.ts";
 import type { Interpreted, Interpreter, View } from "../engine/view.ts";
 import { commandOf } from "./commands/table.ts";
-import { errorReply } from "./errors.ts";
-import { type Reply, ReplyError, toBytes } from "./reply.ts";
+import { errorReply, failsOneCommand } from "./errors.ts";
+import { type Reply, toBytes } from "./reply.ts";
 import { runScript } from "./scripts/run.ts";
 import type { ScriptParts } from "./scripts/session.ts";
 
@@ -25,7 +25,7 @@ function evaluate(call: Call, view: View, { server }: ScriptParts): Interpreted 
     }
     reply = command.evaluate(args, { server, protocol, database, token: undefined }, view);
   } catch (error) {
-    if (!(error instanceof ReplyError)) throw error;
+    if (!failsOneCommand(error)) throw error;
     reply = errorReply(error);
   }
   return { reply: toBytes(reply), messages: undefined };

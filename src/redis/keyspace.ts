@@ -10,6 +10,7 @@ import { Timing } from "../api/timing.ts";
 import { TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/touched-bytes.ts";
 import {
   type Condition,
+  keysIn,
   runsScript,
   type Transaction,
   type TransactionAnswer,
@@ -18,6 +19,7 @@ import { minOf } from "../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";
 import type { Operation } from "../engine/types/operations.ts";
 import { mayWrite } from "../engine/types/operations.ts";
+import { View } from "../engine/view.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { formatVersion } from "../entries/version.ts";
@@ -84,6 +86,16 @@ export class Keyspace {
       results.push(found);
     }
     return results;
+  }
+
+  /** Like `readHere`, for a command that evaluates a view. */
+  viewHere(operations: readonly Operation[]): View | undefined {
+    if (!this.#reads.servesLocally()) return undefined;
+    const source = this.service.readSource?.(keysIn({ conditions: NO_CONDITIONS, operations }));
+    if (source === undefined) return undefined;
+    const view = new View(source);
+    view.touchedBytesMax = TOUCHED_BYTES_MAX;
+    return view;
   }
 
   /** Runs the operations on the leader, under one version. */

@@ -95,3 +95,10 @@ export function toBytes(reply: Reply): string {
 export function fromBytes(bytes: string): Reply {
   return isAscii(bytes) ? bytes : Buffer.from(bytes, "latin1");
 }
+
+/** A header followed by byte strings, which is much faster than `array` for many of them. */
+export function bulks(header: string, items: readonly string[]): Reply {
+  let reply = header;
+  for (const item of items) reply += `$${item.length}\r\n${item}\r\n`;
+  return fromBytes(reply);
+}

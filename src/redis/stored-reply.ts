@@ -1,5 +1,11 @@
 /** Builds a GET reply directly from the store's bytes, without creating a string. */
-import { type BodyBytes, JSON_TYPE, TOMBSTONE_TYPE, valueStartAt } from "../entries/body.ts";
+import {
+  type BodyBytes,
+  isCollectionAt,
+  JSON_TYPE,
+  TOMBSTONE_TYPE,
+  valueStartAt,
+} from "../entries/body.ts";
 
 /** Above this size, a call into the runtime is faster than a loop. */
 const LOOPED_BYTES_MAX = 64;
@@ -10,10 +16,10 @@ const ZERO = 0x30;
 const RETURN = 0x0d;
 const LINE_FEED = 0x0a;
 
-/** Returns undefined for a tombstone, and for a JSON string with escapes. */
+/** Returns undefined for a tombstone, a collection, and a JSON string with escapes. */
 export function storedBulk({ bytes, bodyStart, bodyEnd }: BodyBytes): Buffer | undefined {
   const type = bytes[bodyStart];
-  if (type === TOMBSTONE_TYPE) return undefined;
+  if (type === TOMBSTONE_TYPE || isCollectionAt(bytes, bodyStart)) return undefined;
   const valueStart = valueStartAt(bytes, bodyStart);
   const quotes = type === JSON_TYPE && bytes[valueStart] === QUOTE ? 1 : 0;
   const from = valueStart + quotes;

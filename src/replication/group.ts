@@ -7,6 +7,7 @@ import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import type { GroupRecord } from "../api/group-record.ts";
 import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { ReadSource } from "../api/proposer.ts";
 import type { ReplicaUpkeep } from "../api/status.ts";
 import type { GroupChange, StorageError } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
@@ -179,6 +180,17 @@ export class Group implements Participant {
     const body = this.#state.shown.peek?.(key);
     const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
     return expiresAtMs !== undefined && expiresAtMs <= this.#hiddenUpToMs() ? undefined : body;
+  }
+
+  /** See KvService.readSource. */
+  readSource(): ReadSource | undefined {
+    const { leader, shown, clock } = this.#state;
+    const { replica, follower } = this;
+    const isWhole =
+      shown === replica && !this.showsHalf && replica.newest <= follower.core.shownUpTo;
+    if (leader === undefined && !isWhole) return undefined;
+    const clockMs = this.#hiddenUpToMs;
+    return { replica, partition: undefined, clockMs, downtime: clock, isCommitted: () => true };
   }
 
   /** Yields this replica's keys in order. Deleted and expired ones have no value. */

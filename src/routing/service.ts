@@ -3,6 +3,7 @@
  * request here or forwards it to the partition's leader. A group is a cluster with one partition.
  */
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../api/prefixes.ts";
+import type { ReadSource } from "../api/proposer.ts";
 import type { FoundEntry, KvService } from "../api/service.ts";
 import type { Timing } from "../api/timing.ts";
 import type {
@@ -138,6 +139,11 @@ export class Service {
   peekLocal(key: string): BodyBytes | undefined {
     this.#topology.checkReadable();
     return this.#topology.replicaOf(this.#topology.partitionOf(key))?.peek(key);
+  }
+
+  readSource([key = ""]: readonly string[]): ReadSource | undefined {
+    this.#topology.checkReadable();
+    return this.#topology.replicaOf(this.#topology.partitionOf(key))?.readSource();
   }
 
   async holds(key: string, version: Version): Promise<void> {

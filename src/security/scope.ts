@@ -72,6 +72,7 @@ export function scopeService(service: KeyService, token: Token): KeyService {
   return {
     ...scopeWrites(service, token),
     peekLocal: (key) => service.peekLocal?.(checkScope(token, key)),
+    readSource: (keys) => service.readSource?.(keys.map((key) => checkScope(token, key))),
     readLocal: (key, timing) => service.readLocal(checkScope(token, key), timing),
     readLinearizable: (key, timing) => service.readLinearizable(checkScope(token, key), timing),
     holds: (key, version) => service.holds(checkScope(token, key), version),

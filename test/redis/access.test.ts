@@ -1,7 +1,7 @@
 /** Tokens and TLS on the Redis port of a follower that forwards writes. */
 import { beforeAll, expect, test } from "bun:test";
 import type { TLSSocket } from "node:tls";
-import { COMMANDS } from "../../src/redis/commands/table.ts";
+import { COLLECTION_COMMANDS, COMMANDS } from "../../src/redis/commands/table.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -18,6 +18,8 @@ const WRITES = new RegExp(
 );
 const LINES = Object.entries(COMMANDS)
   .filter(([name]) => !["auth", "quit", "reset", "subscribe", "psubscribe"].includes(name))
+  // collections/access.test.ts has valid arguments for these.
+  .filter(([name]) => !COLLECTION_COMMANDS[name])
   .map(([name, { arity }]) => times(Math.abs(arity), (at) => name.split("|")[at] ?? "1").join(" "));
 let node: GroupNode;
 

@@ -8,10 +8,11 @@ import { type Codec, constant, FrameError, fields, NUMBER, TEXT } from "../../ba
 import { type KvError, refusal } from "../../base/errors.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { addDecimals, digitsOf, isDecimal } from "../../base/long-double.ts";
-import { bytesOf } from "../../entries/value.ts";
+import { bytesOf, isCollection, type PresentValue } from "../../entries/value.ts";
+import { wrongType } from "../collections/collection.ts";
 import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
 import { failed, shown } from "../results.ts";
-import type { Item, View } from "../view.ts";
+import type { View } from "../view.ts";
 
 export type CounterOperation =
   /** Adds within ±2^53, or aborts the transaction. Without `ttlMs`, the TTL is kept. */
@@ -54,6 +55,7 @@ export const COUNTER_COMMANDS: Commands<CounterOperation> = {
     run({ key, by, ttlMs }, view) {
       const item = view.get(key);
       const total = sum(item, String(by), view);
+      if (total === "wrong type") throw wrongType(key);
       if (typeof total !== "number") throw notAdded(key, total === "no number");
       const expiresAtMs = ttlMs === undefined ? item?.expiresAtMs : view.expiryOf(ttlMs);
       return shown(view.put(key, { value: String(total) }, expiresAtMs), view);
@@ -97,24 +99,33 @@ export const COUNTER_COMMANDS: Commands<CounterOperation> = {
   addDecimal: {
     run({ key, by }, view) {
       const item = view.get(key);
-      const current = item === undefined ? "0" : bytesOf(item);
-      view.touchedBytes += current.length;
-      view.addedDigits += digitsOf(current) + digitsOf(by);
-      if (view.addedDigits > DECIMAL_DIGITS_MAX) {
-        throw refusal("too_large", "These numbers have over a million digits; add fewer at once.");
-      }
-      const total = addDecimals(current, by);
-      if (total === undefined) {
-        return failed(key, isDecimal(current) && isDecimal(by) ? "overflow" : "no number");
-      }
-      return shown(view.put(key, { value: `"${total}"` }, item?.expiresAtMs), view);
+      if (isCollection(item?.type)) return failed(key, "wrong type");
+      const result = decimalSum(item === undefined ? "0" : bytesOf(item), by, view);
+      if (typeof result === "string") return failed(key, result);
+      return shown(view.put(key, { value: `"${result.total}"` }, item?.expiresAtMs), view);
     },
     codec: fields({ do: constant("addDecimal"), key: KEY, by: TEXT }),
   },
 };
 
+export function decimalSum(current: string, by: string, view: View): { total: string } | Failure {
+  view.touchedBytes += current.length;
+  view.addedDigits += digitsOf(current) + digitsOf(by);
+  if (view.addedDigits > DECIMAL_DIGITS_MAX) {
+    throw refusal("too_large", "These numbers have over a million digits; add fewer at once.");
+  }
+  const total = addDecimals(current, by);
+  if (total !== undefined) return { total };
+  return isDecimal(current) && isDecimal(by) ? "overflow" : "no number";
+}
+
 /** Returns a number if the sum is within ±2^53, and otherwise a bigint. */
-function sum(item: Item | undefined, by: string, view: View): number | bigint | Failure {
+export function sum(
+  item: PresentValue | undefined,
+  by: string,
+  view: View,
+): number | bigint | Failure {
+  if (isCollection(item?.type)) return "wrong type";
   view.touchedBytes += item?.value.length ?? 0;
   const current = item === undefined ? "0" : integerIn(item);
   if (current === undefined) return "no number";
@@ -131,7 +142,7 @@ function sum(item: Item | undefined, by: string, view: View): number | bigint | 
 }
 
 /** The digits of an integer, or of a string that contains one. JSON may also write 1000 as 1e3. */
-function integerIn(item: Item): string | undefined {
+function integerIn(item: PresentValue): string | undefined {
   const { value, type } = item;
   if (type === "bytes") return undefined;
   if (type === undefined && !value.startsWith('"')) {

@@ -1,5 +1,5 @@
 /** Operations on whole values: what Redis calls strings, and any JSON over HTTP. */
-import { bytesOf, fits, type PresentValue } from "../../entries/value.ts";
+import { bytesOf, fits, isCollection, type PresentValue } from "../../entries/value.ts";
 import { type Commands, KEY, type TimeToLive, TTL, VALUE } from "../command.ts";
 import { absent, described, failed, shown } from "../results.ts";
 
@@ -19,20 +19,31 @@ interface Append extends PresentValue {
   readonly bytesMax: number;
 }
 
-export type StringOperation = { readonly do: "get"; readonly key: string } | Put | Append;
+interface Get {
+  readonly do: "get";
+  readonly key: string;
+  /** How many of the next operations are skipped if the key holds a collection. */
+  readonly guards?: number | undefined;
+}
+
+export type StringOperation = Get | Put | Append;
 
 export const STRING_COMMANDS: Commands<StringOperation> = {
   get: {
     readOnly: true,
-    run({ key }, view) {
+    run({ key, guards = 0 }, view) {
       const item = view.get(key);
       if (item === undefined) return absent(key);
+      if (isCollection(item.type)) view.skipped = guards;
       view.touch(item);
       return shown(item, view);
     },
     codec: {
-      write: (to, { key }) => KEY.write(to, key),
-      read: (from) => ({ do: "get", key: KEY.read(from) }),
+      write(to, { key, guards = 0 }) {
+        KEY.write(to, key);
+        to.byte(guards);
+      },
+      read: (from) => ({ do: "get", key: KEY.read(from), guards: from.byte() || undefined }),
     },
   },
   put: {
@@ -62,6 +73,7 @@ export const STRING_COMMANDS: Commands<StringOperation> = {
     run(append, view) {
       const { key, bytesMax } = append;
       const item = view.get(key);
+      if (isCollection(item?.type)) return failed(key, "wrong type");
       const joined = { value: bytesOf(item ?? {}) + bytesOf(append), type: "string" } as const;
       if (!fits(joined, bytesMax)) {
         view.touchedBytes += joined.value.length;

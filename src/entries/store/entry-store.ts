@@ -124,8 +124,18 @@ export class EntryStore {
   /** The database of the record's key, or undefined if the key is internal. */
   databaseOf(number: number): number | undefined {
     if (!this.#records.mayBeInternal(number)) return 0;
+    if (this.#records.memberKind(number) !== 0) return undefined;
     const key = this.#records.key(number);
     return isInternal(key) ? undefined : databaseOf(key);
+  }
+
+  isCollection(number: number): boolean {
+    return this.#records.isCollection(number);
+  }
+
+  /** See Records. */
+  memberKind(number: number): number {
+    return this.#records.memberKind(number);
   }
 
   keyBytes(number: number): number {

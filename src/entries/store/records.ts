@@ -17,11 +17,14 @@ import {
   type BodyBytes,
   clientVersionAt,
   expiryAt,
+  isCollectionAt,
   readBody,
   TOMBSTONE_TYPE,
   valueStartAt,
 } from "../body.ts";
+import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
+import { INTERNAL_PREFIX } from "../internal-keys.ts";
 import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
@@ -67,6 +70,22 @@ export class Records {
     return this.#locate(number).bytes[this.#offset + HEADER] === 0 || this.#keyLength === 0;
   }
 
+  isCollection(number: number): boolean {
+    return isCollectionAt(this.#locate(number).bytes, this.#bodyStart);
+  }
+
+  /** For the key of a collection's member, the code of its kind. Otherwise 0. */
+  memberKind(number: number): number {
+    const { bytes } = this.#locate(number);
+    const start = this.#offset + HEADER;
+    if (bytes[start] !== 0 || this.#keyLength < PREFIX_LENGTH) return 0;
+    for (let at = 1; at < KIND_AT; at++) {
+      if (bytes[start + at] !== INTERNAL_PREFIX.charCodeAt(at)) return 0;
+    }
+    const kind = bytes[start + KIND_AT] as number;
+    return isMemberKind(kind) ? kind : 0;
+  }
+
   keyBytes(number: number): number {
     return this.#places.keyLength(number);
   }
@@ -109,9 +128,10 @@ export class Records {
     return readBody(this.body(number), key, version);
   }
 
-  /** Decodes the record with an empty value, which takes the same time however large it is. */
+  /** Decodes the record with an empty value, unless that is a collection's metadata. */
   withoutValue(number: number): WalkedEntry {
     const { bytes, bodyStart, bodyEnd } = this.body(number);
+    if (isCollectionAt(bytes, bodyStart)) return this.entry(number);
     return {
       key: this.key(number),
       value: bytes[bodyStart] === TOMBSTONE_TYPE ? undefined : "",

@@ -88,6 +88,11 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     "refused",
     { nodes: ["http://127.0.0.1:5002"] },
   ],
+  wrong_type: [
+    "The key holds another type of value; delete it first, or use another key.",
+    "refused",
+    { key: "jobs" },
+  ],
   settled_void: [
     "POST /settle has declared this request void, so it was not applied; to apply it, send " +
       "it again with a new Idempotency-Key.",

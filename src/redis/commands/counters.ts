@@ -3,14 +3,15 @@ import { looksDecimal } from "../../base/long-double.ts";
 import { bytesOf } from "../../entries/value.ts";
 import { NO_INTEGER, toInteger } from "../arguments.ts";
 import type { Commands, Plan } from "../client.ts";
+import { WRONG_TYPE } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import { type Reply, ReplyError } from "../reply.ts";
 import { valueOrNil, writing } from "./shapes.ts";
 
 const LOWEST = String(-(2n ** 63n));
-const OVERFLOW = "ERR increment or decrement would overflow";
-const NO_FLOAT = "ERR value is not a valid float";
-const INFINITE = "ERR increment would produce NaN or Infinity";
+export const OVERFLOW = "ERR increment or decrement would overflow";
+export const NO_FLOAT = "ERR value is not a valid float";
+export const INFINITE = "ERR increment would produce NaN or Infinity";
 
 export const COUNTERS: Commands = {
   incr: writing(2, (key) => increment(key, "1")),
@@ -38,6 +39,7 @@ function increment(key: string, by: string): Plan {
 }
 
 function total([found = {}]: readonly Found[]): Reply {
+  if (found.failed === "wrong type") throw new ReplyError(WRONG_TYPE);
   if (found.failed) throw new ReplyError(found.failed === "overflow" ? OVERFLOW : NO_INTEGER);
   return `:${bytesOf(found)}\r\n`;
 }
@@ -47,6 +49,7 @@ function addDecimal(key: string, by: string): Plan {
   return {
     operations: [{ do: "addDecimal", key, by }],
     reply([found = {}], session) {
+      if (found.failed === "wrong type") throw new ReplyError(WRONG_TYPE);
       if (found.failed) throw new ReplyError(found.failed === "overflow" ? INFINITE : NO_FLOAT);
       return valueOrNil(found, session);
     },

@@ -1,6 +1,8 @@
 /** Commands that move or copy a key of any type. */
+import { Collection } from "../../engine/collections/collection.ts";
 import type { Item, View } from "../../engine/view.ts";
 import { storedKey } from "../../entries/databases.ts";
+import { isCollection } from "../../entries/value.ts";
 import { toClientKey, toDatabase, toKey } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
@@ -53,7 +55,12 @@ function copy(args: Args, session: Session, view: View): Reply {
   if (item === undefined || (view.has(to) && !copyOptions(args, session).replaces)) {
     return integer(0);
   }
-  view.put(to, item, item.expiresAtMs);
+  if (isCollection(item.type)) {
+    const members = new Collection(view, from, item.type).slice();
+    // The copy starts from the same metadata and TTL, and then gets its own ID.
+    view.put(to, item, item.expiresAtMs);
+    new Collection(view, to, item.type).replace(members);
+  } else view.put(to, item, item.expiresAtMs);
   return integer(1);
 }
 

@@ -28,6 +28,68 @@ export const MANUAL: Readonly<Record<string, string>> = {
 1.0.0 DECRBY key decrement: Subtracts an integer from a counter.
 2.6.0 INCRBYFLOAT key amount: Adds a decimal number to a value.`,
 
+  hash: `
+2.0.0 HGET key field: Returns a field's value.
+2.0.0 HMGET key field [field ...]: Returns the value of each field, or nil for one that is absent.
+2.0.0 HEXISTS key field: Tells whether a field is present.
+3.2.0 HSTRLEN key field: Returns how many bytes a field's value has.
+2.0.0 HLEN key: Counts the fields.
+2.0.0 HKEYS key: Lists the fields.
+2.0.0 HVALS key: Lists the values of all fields.
+2.0.0 HGETALL key: Lists all fields with their values.
+6.2.0 HRANDFIELD key [count [WITHVALUES]]: Picks fields at random.
+2.8.0 HSCAN key cursor [MATCH pattern] [COUNT count]: Returns a page of fields with their values.
+2.0.0 HSET key field value [field value ...]: Stores fields and counts the new ones.
+2.0.0 HMSET key field value [field value ...]: Like HSET, but replies OK.
+2.0.0 HSETNX key field value: Stores a field unless it exists.
+2.0.0 HDEL key field [field ...]: Removes fields and counts those that existed.
+2.0.0 HINCRBY key field increment: Adds an integer to a field.
+2.6.0 HINCRBYFLOAT key field increment: Adds a decimal number to a field.`,
+
+  set: `
+1.0.0 SCARD key: Counts the members.
+1.0.0 SISMEMBER key member: Tells whether a member is present.
+6.2.0 SMISMEMBER key member [member ...]: Tells for each member whether it is present.
+1.0.0 SMEMBERS key: Lists the members.
+1.0.0 SRANDMEMBER key [count]: Picks members at random.
+2.8.0 SSCAN key cursor [MATCH pattern] [COUNT count]: Returns a page of members.
+1.0.0 SUNION key [key ...]: Lists the members that are in any of the sets.
+1.0.0 SINTER key [key ...]: Lists the members that are in all of the sets.
+1.0.0 SDIFF key [key ...]: Lists the members that are only in the first set.
+7.0.0 SINTERCARD numkeys key [key ...] [LIMIT limit]: Counts the members that are in all sets.
+1.0.0 SADD key member [member ...]: Adds members and counts the new ones.
+1.0.0 SREM key member [member ...]: Removes members and counts those that existed.
+1.0.0 SPOP key [count]: Removes members at random and returns them.
+1.0.0 SMOVE source destination member: Transfers a member to another set.
+1.0.0 SUNIONSTORE destination key [key ...]: Saves the result of SUNION.
+1.0.0 SINTERSTORE destination key [key ...]: Saves the result of SINTER.
+1.0.0 SDIFFSTORE destination key [key ...]: Saves the result of SDIFF.`,
+
+  list: `
+1.0.0 LLEN key: Counts the elements.
+1.0.0 LINDEX key index: Returns the element at an index.
+1.0.0 LRANGE key start stop: Returns the elements between two indexes, inclusive.
+6.0.6 LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN len]: Finds an element's indexes.
+1.0.0 LPUSH key element [element ...]: Adds elements at the head.
+1.0.0 RPUSH key element [element ...]: Adds elements at the tail.
+2.2.0 LPUSHX key element [element ...]: Like LPUSH, if the list exists.
+2.2.0 RPUSHX key element [element ...]: Like RPUSH, if the list exists.
+1.0.0 LSET key index element: Replaces the element at an index.
+2.2.0 LINSERT key <BEFORE | AFTER> pivot element: Adds an element next to another.
+1.0.0 LREM key count element: Removes the elements that equal this one.
+1.0.0 LTRIM key start stop: Keeps only the elements between two indexes.
+1.0.0 LPOP key [count]: Takes elements from the head.
+1.0.0 RPOP key [count]: Takes elements from the tail.
+2.0.0 BLPOP key [key ...] timeout: Takes the head of the first list that has one, or waits for it.
+2.0.0 BRPOP key [key ...] timeout: Takes the tail of the first list that has one, or waits for it.
+6.2.0 LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>: Transfers an element between lists.
+6.2.0 BLMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout: Like LMOVE, but waits.
+1.2.0 RPOPLPUSH source destination: Transfers one list's tail to another's head.
+2.2.0 BRPOPLPUSH source destination timeout: Like RPOPLPUSH, but waits.
+7.0.0 LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]: Takes elements from the first list
+  that has any.
+7.0.0 BLMPOP timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]: Like LMPOP, but waits.`,
+
   generic: `
 1.0.0 EXISTS key [key ...]: Counts how many of the keys are present.
 3.2.1 TOUCH key [key ...]: Counts keys like EXISTS; kvnode keeps no access times.

@@ -1,7 +1,9 @@
 /** MEMORY USAGE: a key's share of the data that MAX_MEMORY limits. */
 import { utf8Length } from "../../base/utf8.ts";
 import { bodyLength } from "../../entries/body.ts";
+import { memoryOfMembers } from "../../entries/collections/metadata.ts";
 import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "../../entries/replica.ts";
+import { isCollection } from "../../entries/value.ts";
 import { toInteger, toKey } from "../arguments.ts";
 import type { Commands, Plan } from "../client.ts";
 import { syntaxError } from "../errors.ts";
@@ -14,7 +16,7 @@ export const MEMORY: Commands = {
 };
 
 function usage(args: Args, session: Session): Plan {
-  // SAMPLES is checked as in Redis, but a string has nothing to sample.
+  // SAMPLES is checked as in Redis, but the size is known without sampling.
   for (let at = 3; at < args.length; at += 2) {
     const [option, count] = [args[at]?.toUpperCase(), args[at + 1]];
     if (option !== "SAMPLES" || count === undefined || toInteger(count) < 0) throw syntaxError();
@@ -26,7 +28,10 @@ function usage(args: Args, session: Session): Plan {
       if (value === undefined) return nil(session.protocol);
       const expires = ttlMs !== undefined;
       const body = bodyLength({ key, value, type, ...(expires && { expiresAtMs: ttlMs }) });
-      return integer(ENTRY_BYTES + utf8Length(key) + body + (expires ? EXPIRY_INDEX_BYTES : 0));
+      const members = isCollection(type) ? memoryOfMembers(value) : 0;
+      return integer(
+        ENTRY_BYTES + utf8Length(key) + body + members + (expires ? EXPIRY_INDEX_BYTES : 0),
+      );
     },
   };
 }

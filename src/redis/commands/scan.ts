@@ -9,6 +9,7 @@ import { compileGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { bulk, integer, joined, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
+import { typeNameOf } from "./shapes.ts";
 
 /** Pages are small because the store's list includes the values. */
 const PAGE_MAX = 250;
@@ -17,6 +18,7 @@ interface Range {
   readonly pattern: string;
   readonly after: string | null;
   readonly limit: number;
+  readonly type?: string | undefined;
   /** Set inside MULTI. */
   readonly rewind: Rewind | undefined;
 }
@@ -32,7 +34,8 @@ export const SCANS: Commands = {
 /** Parses the arguments of SCAN. */
 export function scanOptionsOf([, cursor = "", ...options]: Args) {
   if (!/^\d{1,20}$/.test(cursor)) throw new ReplyError("ERR invalid cursor");
-  let [pattern, limit, type] = ["*", 10, "string"];
+  let [pattern, limit] = ["*", 10];
+  let type: string | undefined;
   for (let at = 0; at < options.length; at += 2) {
     const [option, arg] = [options[at]?.toUpperCase(), options[at + 1]];
     if (arg === undefined) throw syntaxError();
@@ -49,9 +52,9 @@ async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply>
   const { cursors } = client.server;
   const after = cursors.keyOf(cursor);
   const found = new KeyArray();
-  const next = await walk(client, { pattern, after, limit, rewind }, (page) => {
-    if (type === "string") found.add(page);
-  });
+  const next = await walk(client, { pattern, after, limit, rewind, type }, (page) =>
+    found.add(page),
+  );
   return found.reply(`*2\r\n${bulk(String(next === null ? 0 : cursors.after(next)))}`);
 }
 
@@ -97,7 +100,7 @@ class KeyArray {
  * key after which to continue.
  */
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
-  const { pattern, rewind } = range;
+  const { pattern, rewind, type } = range;
   const slice = new TimeSlice(systemClock);
   // However many scans are pipelined or run on other connections, only one runs in each turn.
   await slice.next();
@@ -109,9 +112,10 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   for (let left = range.limit; ; ) {
     const limit = Math.min(left, PAGE_MAX);
     const page = await client.keyspace.list(client.database, { prefix, after, limit });
-    const listed = page.items.map(({ key }) => key);
+    const items = page.items.filter((item) => type === undefined || typeNameOf(item) === type);
+    const listed = items.map(({ key }) => key);
     after = page.next;
-    left -= listed.length;
+    left -= page.items.length;
     const all = undo?.(listed, after) ?? listed;
     for (let from = 0; from === 0 || from < all.length; from += PAGE_MAX) {
       take(all.slice(from, from + PAGE_MAX).filter(matches));

@@ -3,12 +3,13 @@
 import type { Call } from "../../api/call.ts";
 import type { KeyTest } from "../../engine/types/keys.ts";
 import type { Operation } from "../../engine/types/operations.ts";
-import { bytesOf } from "../../entries/value.ts";
+import { bytesOf, isCollection, type Value } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
 import type { Command, Plan } from "../client.ts";
+import { WRONG_TYPE } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
-import { echoed, fromBytes, integer, nil, type Reply } from "../reply.ts";
+import { echoed, fromBytes, integer, nil, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
@@ -71,7 +72,7 @@ export function keysUsedBy(command: Command, args: Args, session: Session): read
 
 /** Returns the arguments that are keys. */
 export function keysOf({ keys }: Command, args: Args): Args {
-  if (keys === undefined) return [];
+  if (keys === undefined || keys[0] === 0) return [];
   const [first, last, step] = keys;
   const end = (last < 0 ? args.length + last : last) + 1;
   const named = args.slice(first, end);
@@ -110,7 +111,18 @@ export function whetherDone(results: readonly Found[]): Reply {
 }
 
 export function valueOrNil(found: Found, { protocol }: Session): Reply {
-  return found.value === undefined ? nil(protocol) : echoed(bytesOf(found));
+  return found.value === undefined ? nil(protocol) : echoed(stringIn(found));
+}
+
+/** The type as TYPE names it. */
+export function typeNameOf({ value, type }: Partial<Value>): string {
+  return value === undefined ? "none" : isCollection(type) ? type : "string";
+}
+
+/** The bytes of a string, which are empty if the key is absent. Throws for a collection. */
+export function stringIn(found: Partial<Value>): string {
+  if (isCollection(found.type)) throw new ReplyError(WRONG_TYPE);
+  return bytesOf(found);
 }
 
 /** Replies with the value that the first operation read. */

@@ -3,7 +3,7 @@
 import type { Operation } from "../../engine/types/operations.ts";
 import type { Put } from "../../engine/types/strings.ts";
 import type { View } from "../../engine/view.ts";
-import { bytesOf } from "../../entries/value.ts";
+import { isCollection } from "../../entries/value.ts";
 import {
   invalidExpiry,
   type TimeUnit,
@@ -14,7 +14,7 @@ import {
   valueTooLarge,
 } from "../arguments.ts";
 import type { Client, Command, Commands, Plan } from "../client.ts";
-import { wrongArity } from "../errors.ts";
+import { WRONG_TYPE, wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
@@ -29,6 +29,8 @@ import {
   guarded,
   reading,
   renewal,
+  stringIn,
+  typeNameOf,
   valueOrNil,
   whetherDone,
   writing,
@@ -50,7 +52,7 @@ export const STRINGS: Commands = {
   ),
   exists,
   touch: exists,
-  type: reading(({ value }) => (value === undefined ? "+none\r\n" : "+string\r\n")),
+  type: reading((found) => `+${typeNameOf(found)}\r\n`),
   strlen: reading(lengthOf),
   getrange: getRange,
   substr: getRange,
@@ -70,7 +72,7 @@ export const STRINGS: Commands = {
 };
 
 function readValue(found: Found, session: Session): Reply {
-  return valueOrNil(counted(found, session), session);
+  return valueOrNil(isCollection(counted(found, session).type) ? {} : found, session);
 }
 
 function getStored(args: Args, client: Client): Reply | undefined {
@@ -86,7 +88,7 @@ function range(args: Args, session: Session): Plan {
   return {
     operations: [{ do: "get", key: toKey(args[1], session) }],
     reply([found]) {
-      const bytes = bytesOf(counted(found, session));
+      const bytes = stringIn(counted(found, session));
       // Otherwise two offsets before the start would both select the first byte.
       if (start < 0 && end < 0 && start > end) return echoed("");
       const from = (offset: number) => (offset < 0 ? Math.max(0, bytes.length + offset) : offset);
@@ -139,7 +141,10 @@ function ifAbsent(puts: readonly Operation[]): Plan {
 }
 
 function getAnd(key: string, operations: readonly Operation[]): Plan {
-  return { operations: [{ do: "get", key }, ...operations], reply: firstValue };
+  return {
+    operations: [{ do: "get", key, guards: operations.length }, ...operations],
+    reply: firstValue,
+  };
 }
 
 function getAndRenew(key: string, args: Args): Plan {
@@ -155,6 +160,7 @@ function getAndRenew(key: string, args: Args): Plan {
     // Redis validates the expiry only if the key exists.
     const reply: Plan["reply"] = ([found], session) => {
       if (counted(found, session).value === undefined) return nil(session.protocol);
+      stringIn(found ?? {});
       throw error;
     };
     return { ...getAnd(key, []), reply };
@@ -167,6 +173,7 @@ function append(key: string, args: Args, session: Session): Plan {
   return {
     operations: [{ do: "append", key, value, type: "string", bytesMax }],
     reply([found = {}]) {
+      if (found.failed === "wrong type") throw new ReplyError(WRONG_TYPE);
       if (found.failed) throw valueTooLarge(bytesMax);
       return integer(Number(found.value));
     },
@@ -179,7 +186,7 @@ function setRange([, name, at, patch = ""]: Args, session: Session, view: View):
   if (offset < 0) throw new ReplyError("ERR offset is out of range");
   const key = toKey(name, session);
   const item = view.get(key);
-  const old = bytesOf(item ?? {});
+  const old = stringIn(item ?? {});
   if (patch === "") return integer(old.length);
   if (offset + patch.length > maxValueBytes) throw valueTooLarge(maxValueBytes);
   const patched =
@@ -189,7 +196,7 @@ function setRange([, name, at, patch = ""]: Args, session: Session, view: View):
 }
 
 function lengthOf(found: Found): Reply {
-  return integer(bytesOf(found).length);
+  return integer(stringIn(found).length);
 }
 
 function ttlMsOf(arg: string | undefined, unit: TimeUnit, command: string): number {

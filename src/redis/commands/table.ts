@@ -8,8 +8,11 @@ import { commandsAbout } from "./command.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
 import { FLUSHES } from "./flush.ts";
+import { HASHES } from "./hashes.ts";
 import { INFO } from "./info.ts";
 import { KEYS } from "./keys.ts";
+import { LIST_POPS } from "./list-pops.ts";
+import { LISTS } from "./lists.ts";
 import { MEMORY } from "./memory.ts";
 import { TRANSACTIONS } from "./multi.ts";
 import { PUBSUB } from "./pubsub.ts";
@@ -17,6 +20,7 @@ import { RANDOM_KEY } from "./random-key.ts";
 import { SCANS } from "./scan.ts";
 import { SCRIPTS } from "./scripts.ts";
 import { SESSION } from "./session.ts";
+import { SETS } from "./sets.ts";
 import { SLOWLOG } from "./slowlog.ts";
 import { STRINGS } from "./strings.ts";
 import { WAITS } from "./wait.ts";
@@ -26,11 +30,18 @@ const QUOTED_MAX = 128;
 
 const HELP: Command = { arity: 2, needs: "read", run: help };
 
+export const COLLECTION_COMMANDS: Commands = {
+  ...HASHES,
+  ...SETS,
+  ...{ ...LISTS, ...LIST_POPS },
+};
+
 export const COMMANDS: Commands = {
   ...{ ...STRINGS, ...COUNTERS, ...EXPIRY, ...SCANS, ...TRANSACTIONS, ...WAITS },
   ...{ ...RANDOM_KEY, ...MEMORY, "memory|help": HELP },
   ...{ ...SESSION, ...INFO, ...SLOWLOG, ...FLUSHES },
   ...{ ...PUBSUB, "pubsub|help": HELP },
+  ...COLLECTION_COMMANDS,
   ...{ ...KEYS, ...SCRIPTS, "script|help": HELP },
   ...commandsAbout(() => COMMANDS),
   ...{ "command|help": HELP, "client|help": HELP, "config|help": HELP, "slowlog|help": HELP },

@@ -2,13 +2,14 @@
 
 import { toByteString } from "../../base/utf8.ts";
 import type { View } from "../../engine/view.ts";
-import { clientKey } from "../../entries/databases.ts";
+import { clientKey, storedKey } from "../../entries/databases.ts";
 import { storedPrefix } from "../../entries/internal-keys.ts";
 import { beyondPrefix } from "../../security/scope.ts";
 import { toDatabase } from "../arguments.ts";
 import { time } from "../commands/info.ts";
 import { scanOptionsOf } from "../commands/scan.ts";
 import { ping } from "../commands/session.ts";
+import { typeNameOf } from "../commands/shapes.ts";
 import { Cursors } from "../cursors.ts";
 import { compileGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
@@ -53,7 +54,9 @@ const cursors = new Cursors();
 function scan(args: Args, script: InScript): Reply {
   const { cursor, pattern, limit, type } = scanOptionsOf(args);
   const { keys, next } = walk(script, { pattern, limit, after: cursors.keyOf(cursor) });
-  const found = type === "string" ? keys : [];
+  const typeOf = (key: string) =>
+    typeNameOf(script.view.outline(storedKey(script.database, key)) ?? {});
+  const found = type === undefined ? keys : keys.filter((key) => typeOf(key) === type);
   return array([bulk(String(next === null ? 0 : cursors.after(next))), array(found.map(bulk))]);
 }
 

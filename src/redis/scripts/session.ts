@@ -1,6 +1,6 @@
 /** What a running script can do: its `redis.call`s, with its caller's permissions. */
 import type { Call, Grant } from "../../api/call.ts";
-import { KvError, refusal } from "../../base/errors.ts";
+import { type KvError, refusal } from "../../base/errors.ts";
 import { runOperations } from "../../engine/types/operations.ts";
 import type { View } from "../../engine/view.ts";
 import { clientKey } from "../../entries/databases.ts";
@@ -9,7 +9,7 @@ import { beyondPrefix, checkRole } from "../../security/scope.ts";
 import type { NamedCommand } from "../client.ts";
 import { keysUsedBy } from "../commands/shapes.ts";
 import { findCommand } from "../commands/table.ts";
-import { errorReply } from "../errors.ts";
+import { errorReply, failsOneCommand } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
 import type { Session } from "../session.ts";
@@ -150,12 +150,6 @@ export class ScriptSession implements InScript, ScriptHost {
 /** Below this size, writes can exceed neither budget. */
 const SMALL_BYTES = 4 * 1024;
 const MESSAGE_BYTES = 64;
-
-/** Other errors refuse the whole transaction, and the script can't catch them. */
-function failsOneCommand(error: unknown): boolean {
-  if (!(error instanceof KvError)) return error instanceof ReplyError;
-  return error.code === "invalid_request" || error.code === "forbidden";
-}
 
 /** A script that declares no key belongs to the partition of the first key that it uses. */
 function elsewhere(key: string): KvError {

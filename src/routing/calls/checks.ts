@@ -6,7 +6,7 @@ import { parseRequestId, type RequestId } from "../../api/idempotency-key.ts";
 import { type Transaction, valueTooLarge } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { findUnkeepable } from "../../base/json-text.ts";
-import { fits } from "../../entries/value.ts";
+import { fits, isCollection } from "../../entries/value.ts";
 
 /** The quoted spelling of the longest idempotency key, with every character escaped. */
 const ALIAS_LENGTH_MAX = 2 + 2 * 64;
@@ -19,6 +19,7 @@ export function checkTransaction(transaction: Transaction, maxValueBytes: number
   let appends = false;
   for (const operation of operations) {
     if (!("value" in operation)) continue;
+    if (isCollection(operation.type)) throw invalid("a value has the type of a collection");
     if (!fits(operation, maxValueBytes)) throw valueTooLarge(maxValueBytes);
     if (operation.type === undefined && !isStorable(operation.value)) {
       throw invalid("a value is not JSON that can be stored");

@@ -1,0 +1,101 @@
+/**
+ * Deletes the members of collections that no key refers to anymore. Whatever removes a collection
+ * (`DEL`, `SET`, expiry, eviction) writes only its key, and needs to know nothing about members.
+ *
+ * A collection is cleaned up only once everything that the leader had written when it found it
+ * without a key is committed. Otherwise an election could bring the key back without its members.
+ * Nothing records the work that is left: a new leader checks every ID once.
+ */
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Proposer } from "../../api/proposer.ts";
+import type { Cancel } from "../../base/clock.ts";
+import { AFTER_ALL } from "../../entries/collections/collection-index.ts";
+import { prefixOf } from "../../entries/collections/member-entry.ts";
+import type { Write } from "../../entries/entry.ts";
+
+/** How many IDs one step checks, and how many members it deletes. Each takes about 10 ms. */
+const CHECKED_AT_ONCE = 2_000;
+const DELETED_AT_ONCE = 2_000;
+const NEXT_AFTER_MS = 2;
+/** Beyond this many suspects, all IDs are checked again instead. */
+const SUSPECTS_MAX = 50_000;
+
+export class Cleanup {
+  readonly #leader: Proposer;
+  /** IDs that may have lost their key. */
+  #suspects: string[] = [];
+  /** Where the check of all IDs continues, and whether another must follow it. */
+  #sweepFrom: string | undefined = "";
+  #sweepsAgain = false;
+  /** IDs that had members but no key when the leader's newest write was `#awaited`. */
+  #orphans: string[] = [];
+  /** The next deletion waits for this write, which is later also the previous deletion. */
+  #awaited = 0;
+  #cancelNext: Cancel | undefined;
+
+  constructor(leader: Proposer) {
+    this.#leader = leader;
+    leader.replica.collections.onReleased = this.suspect;
+  }
+
+  readonly suspect = (id: string): void => {
+    if (this.#suspects.push(id) <= SUSPECTS_MAX) return;
+    this.#suspects = [];
+    this.#sweepsAgain = true;
+  };
+
+  /** Called periodically. It continues by itself while there is work. */
+  step(): void {
+    const leader = this.#leader;
+    if (this.#orphans.length === 0) this.#findOrphans();
+    const isSettled = leader.commitWatermark >= this.#awaited || INJECTED_BUG === "cleaned-early";
+    if (this.#orphans.length > 0) {
+      if (leader.refusal !== undefined) return;
+      if (isSettled) this.#deleteMembers();
+    }
+    const isDone = this.#sweepFrom === undefined && !this.#sweepsAgain;
+    if (isDone && this.#orphans.length + this.#suspects.length === 0) return;
+    this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
+      this.#cancelNext = undefined;
+      this.step();
+    });
+  }
+
+  stop(): void {
+    this.#cancelNext?.();
+    const { collections } = this.#leader.replica;
+    if (collections.onReleased === this.suspect) collections.onReleased = undefined;
+  }
+
+  #findOrphans(): void {
+    const { collections } = this.#leader.replica;
+    const ids = this.#suspects.splice(-CHECKED_AT_ONCE);
+    if (this.#sweepFrom === undefined && this.#sweepsAgain) {
+      [this.#sweepFrom, this.#sweepsAgain] = ["", false];
+    }
+    for (let left = CHECKED_AT_ONCE; this.#sweepFrom !== undefined && left > 0; left--) {
+      const id = collections.firstId(this.#sweepFrom);
+      this.#sweepFrom = id && id + AFTER_ALL;
+      if (id !== undefined) ids.push(id);
+    }
+    this.#orphans = [...new Set(ids)].filter(
+      (id) => collections.firstId(id) === id && !collections.isOwned(id),
+    );
+    this.#awaited = this.#leader.sequence;
+  }
+
+  #deleteMembers(): void {
+    const { collections } = this.#leader.replica;
+    const tombstones: Write[] = [];
+    while (this.#orphans.length > 0 && tombstones.length < DELETED_AT_ONCE) {
+      const prefix = prefixOf(this.#orphans.at(-1) as string);
+      const end = collections.rank(prefix + AFTER_ALL);
+      let rank = collections.rank(prefix);
+      for (; rank < end && tombstones.length < DELETED_AT_ONCE; rank++) {
+        tombstones.push({ key: collections.keyAt(rank), value: undefined });
+      }
+      if (rank === end) this.#orphans.pop();
+    }
+    if (tombstones.length > 0) this.#awaited = this.#leader.propose(tombstones, undefined);
+  }
+}

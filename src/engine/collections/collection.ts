@@ -1,0 +1,252 @@
+/**
+ * What all five types have in common: named members with values, in an order. A command opens a
+ * collection, uses it, and does not keep it. An absent key opens as an empty collection, which its
+ * first member creates.
+ *
+ * Every change also writes the collection's key. So a request that has waited for that key sees
+ * only committed members, and WATCH and watchers notice the change.
+ */
+import { type KvError, refusal } from "../../base/errors.ts";
+import {
+  isScored,
+  type Member,
+  memberKey,
+  memberOf,
+  PREFIX_LENGTH,
+  prefixOf,
+  SLOT_LENGTH,
+  sortKeyOf,
+  storedValue,
+} from "../../entries/collections/member-entry.ts";
+import {
+  formatMetadata,
+  fromDigits,
+  parseMetadata,
+  toDigits,
+} from "../../entries/collections/metadata.ts";
+import type { CollectionType } from "../../entries/value.ts";
+import type { View } from "../view.ts";
+import type { MemberOrder } from "./member-order.ts";
+
+/** A page of a scan. `cursor` is 0 on the last one. */
+export interface MemberPage {
+  readonly members: readonly Member[];
+  readonly cursor: number;
+}
+
+export function wrongType(key: string): KvError {
+  const message = "The key holds another type of value; delete it first, or use another key.";
+  return refusal("wrong_type", message, { key });
+}
+
+export class Collection {
+  readonly key: string;
+  readonly type: CollectionType;
+  readonly #view: View;
+  /** Both are empty until it has an ID. */
+  #id = "";
+  #prefix = "";
+  #size = 0;
+  #bytes = 0;
+  #extra = "";
+  #exists = false;
+  readonly #expiresAtMs: number | undefined;
+
+  /**
+   * Throws `wrong_type` if the key holds anything else. A command must not open a key twice if it
+   * writes to it.
+   */
+  constructor(view: View, key: string, type: CollectionType) {
+    this.key = key;
+    this.type = type;
+    this.#view = view;
+    const item = view.live(view.outline(key));
+    if (item === undefined) return;
+    if (item.type !== type) throw wrongType(key);
+    const { id, size, bytes, extra } = parseMetadata(item.value);
+    [this.#id, this.#prefix, this.#exists] = [id, prefixOf(id), true];
+    [this.#size, this.#bytes, this.#extra] = [size, bytes, extra];
+    this.#expiresAtMs = item.expiresAtMs;
+  }
+
+  /** Only a stream exists without members. */
+  get exists(): boolean {
+    return this.#exists;
+  }
+
+  /** The number of members according to the metadata, which is quicker than `length`. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /**
+   * The number of members in the order, which bounds `at`. It differs from `size` only after a
+   * failover that lost writes, as with a write quorum of 0.
+   */
+  get length(): number {
+    return this.#prefix === "" ? 0 : this.#order.size;
+  }
+
+  /** What the type keeps in the metadata. Setting it creates an absent stream. */
+  get extra(): string {
+    return this.#extra;
+  }
+
+  set extra(extra: string) {
+    this.#extra = extra;
+    this.#save();
+  }
+
+  get(name: string): string | undefined {
+    return this.#prefix === "" ? undefined : this.#read(memberKey(this.#prefix, name))?.value;
+  }
+
+  /** Returns true if the member is new. */
+  set(name: string, value: string): boolean {
+    if (this.#prefix === "") this.#create();
+    const key = memberKey(this.#prefix, name);
+    const old = this.#read(key);
+    if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
+    const member = { name, value };
+    this.#view.putMember(key, storedValue(this.#prefix, member));
+    this.#record(key, member, member);
+    if (old === undefined) this.#size += 1;
+    this.#bytes += value.length + (old === undefined ? name.length : -old.value.length);
+    this.#save();
+    return old === undefined;
+  }
+
+  /** Returns true if the member existed. The last one takes the key with it, except in a stream. */
+  delete(name: string): boolean {
+    if (this.#prefix === "") return false;
+    const key = memberKey(this.#prefix, name);
+    const old = this.#read(key);
+    if (old === undefined) return false;
+    this.#view.putMember(key, undefined);
+    this.#record(key, old, undefined);
+    this.#size = this.#size > 1 ? this.#size - 1 : this.length;
+    this.#bytes = Math.max(0, this.#bytes - name.length - old.value.length);
+    this.#save();
+    return true;
+  }
+
+  /**
+   * How many members sort before this position. It is a name in a list or stream, and a score
+   * followed by a name in a sorted set. It may be incomplete, or end with AFTER_ALL.
+   */
+  rank(position: string): number {
+    return this.#prefix === "" ? 0 : this.#order.rank(this.#prefix + position);
+  }
+
+  /** The member with this rank, from 0 to `length` − 1. */
+  at(rank: number): Member {
+    const member = this.#order.at(rank);
+    this.#view.countRead(member);
+    return member;
+  }
+
+  /** The members from rank `start` up to but not including `end`. */
+  slice(start = 0, end = this.length): Member[] {
+    this.#view.checkReads(end - start);
+    const members: Member[] = [];
+    for (let rank = start; rank < end; rank++) members.push(this.at(rank));
+    return members;
+  }
+
+  /** Removes the members of `slice(start, end)`, or if that is less work, copies the others. */
+  deleteSlice(start: number, end: number): void {
+    const { length } = this;
+    if (end - start <= Math.max(COPIED_ABOVE, length / 2)) {
+      for (const { name } of this.slice(start, end)) this.delete(name);
+    } else this.replace([...this.slice(0, start), ...this.slice(end, length)]);
+  }
+
+  /** Like `deleteSlice`, for the members on both sides of this slice. */
+  keepSlice(start: number, end: number): void {
+    const { length } = this;
+    if (length - (end - start) > Math.max(COPIED_ABOVE, length / 2)) {
+      this.replace(this.slice(start, end));
+      return;
+    }
+    for (const { name } of [...this.slice(0, start), ...this.slice(end, length)]) this.delete(name);
+  }
+
+  /** Replaces all members, and keeps the TTL. The old ones are removed in the background. */
+  replace(members: Iterable<Member>): void {
+    [this.#id, this.#prefix, this.#size, this.#bytes] = ["", "", 0, 0];
+    for (const { name, value } of members) this.set(name, value);
+    if (this.#size === 0 && this.#exists) this.#save();
+  }
+
+  /**
+   * The members from this slot on, about `count` of them. A member that exists throughout a scan is
+   * on one of its pages. Not for lists and streams.
+   */
+  scan(cursor: number, count: number): MemberPage {
+    const prefix = this.#prefix;
+    if (prefix === "") return { members: [], cursor: 0 };
+    const slotOf = (key: string) =>
+      fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
+    const keys = new Set<string>();
+    let [last, next] = [-1, 0];
+    for (const { key } of this.#view.storedFrom(prefix + toDigits(cursor, SLOT_LENGTH))) {
+      if (!key.startsWith(prefix)) break;
+      const slot = slotOf(key);
+      if (keys.size >= count && slot !== last) {
+        next = slot;
+        break;
+      }
+      keys.add(key);
+      last = slot;
+      this.#view.checkReads(keys.size);
+    }
+    for (const key of this.#view.pending.keysOf(prefix)) {
+      if (slotOf(key) >= cursor && (next === 0 || slotOf(key) < next)) keys.add(key);
+    }
+    return { members: [...keys].flatMap((key) => this.#read(key) ?? []), cursor: next };
+  }
+
+  get #order(): MemberOrder {
+    return this.#view.orderOf(this.#prefix);
+  }
+
+  #read(key: string): Member | undefined {
+    const stored = this.#view.getMember(key);
+    const member = stored === undefined ? undefined : memberOf(key, stored);
+    this.#view.countRead(member);
+    return member;
+  }
+
+  #record(key: string, place: Member, member: Member | undefined): void {
+    this.#view.pending.record(this.#prefix, { key, sortKey: sortKeyOf(key, place), member });
+  }
+
+  #create(): void {
+    this.#id = this.#view.pending.newId(this.type);
+    this.#prefix = prefixOf(this.#id);
+  }
+
+  #save(): void {
+    this.#exists = this.#size > 0 || this.type === "stream";
+    if (!this.#exists) {
+      this.#view.delete(this.key);
+      return;
+    }
+    if (this.#prefix === "") this.#create();
+    const value = formatMetadata({
+      id: this.#id,
+      size: this.#size,
+      bytes: this.#bytes,
+      extra: this.#extra,
+    });
+    this.#view.putMetadata({
+      key: this.key,
+      value,
+      type: this.type,
+      expiresAtMs: this.#expiresAtMs,
+    });
+  }
+}
+
+/** Removing up to this many members one by one is quick enough. */
+const COPIED_ABOVE = 64;

@@ -1,0 +1,78 @@
+/**
+ * The changes that an open batch has made to members, by collection. They are merged into an order
+ * only when a command asks for one, which `HSET`, `SADD` and `ZADD` never do.
+ */
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { CollectionIndex } from "../../entries/collections/collection-index.ts";
+import { collectionId } from "../../entries/collections/metadata.ts";
+import type { CollectionType } from "../../entries/value.ts";
+import { type MemberChange, MemberOrder } from "./member-order.ts";
+
+interface Changes {
+  readonly list: MemberChange[];
+  order: MemberOrder | undefined;
+  /** How many of them are in `order`. */
+  ordered: number;
+}
+
+export class PendingMembers {
+  /** The IDs of the collections that the batch has created. */
+  readonly created: string[] = [];
+  readonly #sequence: number;
+  readonly #byPrefix = new Map<string, Changes>();
+  /** For each change of the current request, where it was recorded. */
+  readonly #undo: Changes[] = [];
+
+  /** `sequence` is the number that the batch will get. */
+  constructor(sequence: number) {
+    this.#sequence = sequence;
+  }
+
+  newId(type: CollectionType): string {
+    const sequence = INJECTED_BUG === "collection-id-reused" ? 0 : this.#sequence;
+    const id = collectionId(type, sequence, this.created.length);
+    this.created.push(id);
+    return id;
+  }
+
+  record(prefix: string, change: MemberChange): void {
+    const changes = this.#changesOf(prefix);
+    changes.list.push(change);
+    this.#undo.push(changes);
+  }
+
+  /** The keys of the members that were changed. They may repeat. */
+  keysOf(prefix: string): string[] {
+    return this.#byPrefix.get(prefix)?.list.map(({ key }) => key) ?? [];
+  }
+
+  orderOf(prefix: string, index: CollectionIndex): MemberOrder {
+    const changes = this.#changesOf(prefix);
+    changes.order ??= new MemberOrder(index, prefix);
+    for (; changes.ordered < changes.list.length; changes.ordered++) {
+      changes.order.apply(changes.list[changes.ordered] as MemberChange);
+    }
+    return changes.order;
+  }
+
+  /** Ends a request. Its changes are dropped unless it has joined the batch. */
+  endRequest(isKept: boolean): void {
+    const undo = this.#undo;
+    for (let at = isKept ? 0 : undo.length; at > 0; at--) {
+      const changes = undo[at - 1] as Changes;
+      changes.list.pop();
+      changes.order = undefined;
+      changes.ordered = 0;
+    }
+    undo.length = 0;
+  }
+
+  #changesOf(prefix: string): Changes {
+    let changes = this.#byPrefix.get(prefix);
+    if (changes === undefined) {
+      changes = { list: [], order: undefined, ordered: 0 };
+      this.#byPrefix.set(prefix, changes);
+    }
+    return changes;
+  }
+}

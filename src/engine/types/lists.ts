@@ -1,0 +1,84 @@
+/**
+ * Lists: a member's name is its position, a number that says nothing about its index. Pushes count
+ * outward in whole steps, an insert takes the midpoint, and a removal leaves a gap.
+ */
+import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
+import { Collection } from "../collections/collection.ts";
+import type { View } from "../view.ts";
+
+export type End = "left" | "right";
+
+export class List extends Collection {
+  constructor(view: View, key: string) {
+    super(view, key, "list");
+  }
+
+  push(end: End, elements: readonly string[]): void {
+    const step = end === "left" ? -1 : 1;
+    const edge = this.#edge(end);
+    let position = edge === undefined ? 0 : Math.round(this.#positionAt(edge));
+    for (const element of elements) {
+      position += step;
+      this.set(toSortable(position), element);
+    }
+  }
+
+  pop(end: End): string | undefined {
+    const edge = this.#edge(end);
+    if (edge === undefined) return undefined;
+    const { name, value } = this.at(edge);
+    this.delete(name);
+    return value;
+  }
+
+  /** Inserts the element so that it has this index. */
+  insert(index: number, element: string): void {
+    const { length } = this;
+    if (index === 0 || index === length) {
+      this.push(index === 0 ? "left" : "right", [element]);
+      return;
+    }
+    const [before, after] = [this.#positionAt(index - 1), this.#positionAt(index)];
+    if (isRoomy(before, after, 1)) this.set(toSortable((before + after) / 2), element);
+    else this.#spread(index, element);
+  }
+
+  /**
+   * Spreads the elements around an index evenly, and inserts one. The window doubles until its
+   * steps leave room for as many inserts again as it has elements, which amortizes the cost.
+   */
+  #spread(index: number, element: string): void {
+    const { length } = this;
+    for (let reach = 2; ; reach *= 2) {
+      const [start, end] = [Math.max(0, index - reach), Math.min(length, index + reach)];
+      const count = end - start + 1;
+      // The ends of the list have unlimited room.
+      const low = start > 0 ? this.#positionAt(start - 1) : this.#positionAt(0) - count;
+      const high = end < length ? this.#positionAt(end) : this.#positionAt(length - 1) + count;
+      if (start > 0 && end < length && !isRoomy(low, high, count ** 2)) continue;
+      const members = this.slice(start, end);
+      const elements = members.map(({ value }) => value).toSpliced(index - start, 0, element);
+      const step = (high - low) / (count + 1);
+      const names = elements.map((_, at) => toSortable(low + (at + 1) * step));
+      for (const [at, name] of names.entries()) this.set(name, elements[at] as string);
+      const kept = new Set(names);
+      for (const { name } of members) if (!kept.has(name)) this.delete(name);
+      return;
+    }
+  }
+
+  #edge(end: End): number | undefined {
+    const { length } = this;
+    return length === 0 ? undefined : end === "left" ? 0 : length - 1;
+  }
+
+  #positionAt(index: number): number {
+    return fromSortable(this.at(index).name);
+  }
+}
+
+/** Whether this many evenly spaced positions between two others are clearly distinct doubles. */
+function isRoomy(low: number, high: number, count: number): boolean {
+  const magnitude = Math.max(1, Math.abs(low), Math.abs(high));
+  return (high - low) / (count + 1) >= 4 * Number.EPSILON * magnitude;
+}

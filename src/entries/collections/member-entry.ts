@@ -1,0 +1,107 @@
+/**
+ * A member of a collection as an entry. Names and values are byte strings. Such a string is also a
+ * valid key, in which each byte above 127 takes two bytes of UTF-8.
+ *
+ * | type | name | value | the key after the collection's prefix | ordered by |
+ * |---|---|---|---|---|
+ * | hash | field | its value | slot, name | key |
+ * | set | member | empty | slot, name | key |
+ * | zset | member | score, 8 sortable bytes | slot, name | score, then name |
+ * | list | position | element | name | key |
+ * | stream | ID | fields | name | key |
+ *
+ * The *slot* is a hash of the name. It serves as the cursor of a scan, which is thus valid at every
+ * node. A *long* name is cut off in the key and followed by its digest. Its rest is in the value.
+ */
+import { sha256Text } from "../../base/hash.ts";
+import { INTERNAL_PREFIX } from "../internal-keys.ts";
+import { ID_LENGTH, KINDS, toDigits } from "./metadata.ts";
+
+export interface Member {
+  readonly name: string;
+  readonly value: string;
+}
+
+export const KIND_AT = INTERNAL_PREFIX.length;
+export const PREFIX_LENGTH = KIND_AT + ID_LENGTH;
+export const SLOT_LENGTH = 5;
+/** Slots are below this number. */
+export const SLOTS = 2 ** 30;
+/** How much of a name its key holds. */
+export const INLINE_LENGTH = 128;
+export const SCORE_LENGTH = 8;
+const DIGEST_LENGTH = 27;
+const NAME_AT = PREFIX_LENGTH + SLOT_LENGTH;
+
+/** The start of the keys of this collection's members. */
+export function prefixOf(id: string): string {
+  return INTERNAL_PREFIX + id;
+}
+
+/** The other internal keys continue in lowercase. */
+export function isMemberKind(code: number): boolean {
+  return code >= 0x41 && code <= 0x5a;
+}
+
+export function isMemberKey(key: string): boolean {
+  return (
+    key.charCodeAt(0) === 0 &&
+    key.length >= PREFIX_LENGTH &&
+    isMemberKind(key.charCodeAt(KIND_AT)) &&
+    key.startsWith(INTERNAL_PREFIX)
+  );
+}
+
+/** The ID of the collection that this member key belongs to. */
+export function idOfMember(key: string): string {
+  return key.slice(KIND_AT, PREFIX_LENGTH);
+}
+
+export function memberKey(prefix: string, name: string): string {
+  if (isPositional(prefix)) return prefix + name;
+  const slot = toDigits(slotOf(prefix, name), SLOT_LENGTH);
+  if (name.length <= INLINE_LENGTH) return prefix + slot + name;
+  return prefix + slot + name.slice(0, INLINE_LENGTH) + sha256Text(name).slice(0, DIGEST_LENGTH);
+}
+
+/** The value of the member's entry. */
+export function storedValue(prefix: string, { name, value }: Member): string {
+  if (name.length <= INLINE_LENGTH) return value;
+  const rest = name.slice(INLINE_LENGTH);
+  return prefix[KIND_AT] === KINDS.hash ? `${value.length}:${value}${rest}` : value + rest;
+}
+
+/** The opposite of `memberKey` and `storedValue`. */
+export function memberOf(key: string, stored: string): Member {
+  if (isPositional(key)) return { name: key.slice(PREFIX_LENGTH), value: stored };
+  if (key.length <= NAME_AT + INLINE_LENGTH) return { name: key.slice(NAME_AT), value: stored };
+  const start = key[KIND_AT] === KINDS.hash ? stored.indexOf(":") + 1 : 0;
+  const length = start > 0 ? Number(stored.slice(0, start - 1)) : isScored(key) ? SCORE_LENGTH : 0;
+  const name = key.slice(NAME_AT, NAME_AT + INLINE_LENGTH) + stored.slice(start + length);
+  return { name, value: stored.slice(start, start + length) };
+}
+
+/** A string that sorts like the member among those of all collections. */
+export function sortKeyOf(key: string, { name, value }: Member): string {
+  return isScored(key) ? key.slice(0, PREFIX_LENGTH) + value + name : key;
+}
+
+/** Whether this key or prefix belongs to a sorted set. */
+export function isScored(key: string): boolean {
+  return key[KIND_AT] === KINDS.zset;
+}
+
+function isPositional(key: string): boolean {
+  const kind = key[KIND_AT];
+  return kind === KINDS.list || kind === KINDS.stream;
+}
+
+/** FNV-1a (Fowler, Noll, Vo; public domain) of the ID and the name. It must never change. */
+function slotOf(prefix: string, name: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = KIND_AT; at < PREFIX_LENGTH; at++) {
+    hash = Math.imul(hash ^ prefix.charCodeAt(at), 0x01000193);
+  }
+  for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
+  return Math.imul(hash ^ (hash >>> 15), 0x85ebca6b) >>> 2;
+}

@@ -1,0 +1,75 @@
+/**
+ * The value of a collection's own key. It names the collection's members, which are separate
+ * entries (member-entry.ts), and is written again by every command that changes one.
+ */
+import type { CollectionType } from "../value.ts";
+
+/** The first character of an ID. It tells how the members are encoded and ordered. */
+export const KINDS = { hash: "H", set: "S", zset: "Z", list: "L", stream: "X" } as const;
+
+const SEQUENCE_DIGITS = 8;
+const INDEX_DIGITS = 3;
+export const ID_LENGTH = 1 + SEQUENCE_DIGITS + INDEX_DIGITS;
+
+/** What a member takes in memory besides its name and value: its record, key and indexes. */
+export const MEMBER_BYTES = 96;
+
+export interface Metadata {
+  readonly id: string;
+  /** The number of members. */
+  readonly size: number;
+  /** The bytes of their names and values. */
+  readonly bytes: number;
+  /** Whatever else the type keeps, such as a stream's last ID. */
+  readonly extra: string;
+}
+
+/**
+ * The ID of the collection that a batch creates as its `index`th. A sequence number is used again
+ * only if nothing is left of its batch, so no stored member ever belongs to an earlier collection.
+ */
+export function collectionId(type: CollectionType, sequence: number, index: number): string {
+  return KINDS[type] + toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
+}
+
+export function formatMetadata({ id, size, bytes, extra }: Metadata): string {
+  return `${id}${size},${bytes},${extra}`;
+}
+
+export function parseMetadata(value: string): Metadata {
+  const sizeEnd = value.indexOf(",", ID_LENGTH);
+  const bytesEnd = value.indexOf(",", sizeEnd + 1);
+  return {
+    id: value.slice(0, ID_LENGTH),
+    size: Number(value.slice(ID_LENGTH, sizeEnd)),
+    bytes: Number(value.slice(sizeEnd + 1, bytesEnd)),
+    extra: value.slice(bytesEnd + 1),
+  };
+}
+
+/** The memory of the members of the collection with this metadata value. */
+export function memoryOfMembers(value: string): number {
+  const { size, bytes } = parseMetadata(value);
+  return bytes + MEMBER_BYTES * size;
+}
+
+const FIRST_DIGIT = 0x30;
+const BASE = 64;
+
+/** Writes a non-negative integer as printable characters that sort like the numbers. */
+export function toDigits(number: number, length: number): string {
+  let digits = "";
+  for (let left = number; digits.length < length; left = Math.floor(left / BASE)) {
+    digits = String.fromCharCode(FIRST_DIGIT + (left % BASE)) + digits;
+  }
+  return digits;
+}
+
+/** The opposite of `toDigits`. */
+export function fromDigits(digits: string): number {
+  let number = 0;
+  for (let at = 0; at < digits.length; at++) {
+    number = number * BASE + digits.charCodeAt(at) - FIRST_DIGIT;
+  }
+  return number;
+}

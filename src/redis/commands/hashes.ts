@@ -1,0 +1,119 @@
+/** Commands on hashes. */
+import { looksDecimal } from "../../base/long-double.ts";
+import { Hash } from "../../engine/types/hashes.ts";
+import type { View } from "../../engine/view.ts";
+import { toInteger, toKey, toValue } from "../arguments.ts";
+import type { Command, Commands } from "../client.ts";
+import { syntaxError, wrongArity } from "../errors.ts";
+import type { Args } from "../parser.ts";
+import { array, bulks, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import type { Session } from "../session.ts";
+import { INFINITE, NO_FLOAT, OVERFLOW } from "./counters.ts";
+import {
+  allOf,
+  bulkOrNil,
+  listOf,
+  lookedUp,
+  randomMembers,
+  reads,
+  scanMembers,
+  toCursor,
+  writes,
+} from "./members.ts";
+
+export const HASHES: Commands = {
+  hget: reading(3, (hash, [, , field = ""], session) => bulkOrNil(hash.get(field), session)),
+  hmget: reading(-3, (hash, args, session) =>
+    array(args.slice(2).map((field) => bulkOrNil(hash.get(field), session))),
+  ),
+  hexists: reading(3, (hash, [, , field = ""]) => integer(hash.get(field) !== undefined)),
+  hstrlen: reading(3, (hash, [, , field = ""]) => integer(hash.get(field)?.length ?? 0)),
+  hlen: reading(2, (hash) => integer(hash.size)),
+  hkeys: reading(2, (hash) => listOf(allOf(hash).map(({ name }) => name))),
+  hvals: reading(2, (hash) => listOf(allOf(hash).map(({ value }) => value))),
+  hgetall: reading(2, getAll),
+  hrandfield: reads(-2, randomFields),
+  hscan: reads(-3, (args, session, view) => {
+    toCursor(args[2]);
+    return scanMembers(open(args, session, view), args, ({ name, value }) => [name, value]);
+  }),
+  hset: writes(-4, (args, session, view) => integer(setAll(args, session, view))),
+  hmset: writes(-4, (args, session, view) => {
+    setAll(args, session, view);
+    return OK;
+  }),
+  hsetnx: writes(4, (args, session, view) => {
+    const isAbsent = open(args, session, view).get(args[2] ?? "") === undefined;
+    return integer(isAbsent ? setAll(args, session, view) : 0);
+  }),
+  hdel: writes(-3, (args, session, view) => {
+    const hash = open(args, session, view);
+    return integer(args.slice(2).filter((field) => hash.delete(field)).length);
+  }),
+  hincrby: writes(4, increment),
+  hincrbyfloat: writes(4, addDecimal),
+};
+
+function open(args: Args, session: Session, view: View): Hash {
+  return new Hash(view, toKey(args[1], session));
+}
+
+function reading(
+  arity: number,
+  reply: (hash: Hash, args: Args, session: Session) => Reply,
+): Command {
+  return reads(arity, (args, session, view) =>
+    reply(lookedUp(open(args, session, view), session), args, session),
+  );
+}
+
+function getAll(hash: Hash, _: Args, { protocol }: Session): Reply {
+  const items: string[] = [];
+  for (const { name, value } of allOf(hash)) items.push(name, value);
+  return protocol === 3 ? bulks(`%${items.length / 2}\r\n`, items) : listOf(items);
+}
+
+function randomFields(args: Args, session: Session, view: View): Reply {
+  if (args.length === 2) {
+    const [member] = randomMembers(open(args, session, view), -1);
+    return member === undefined ? nil(session.protocol) : echoed(member.name);
+  }
+  const count = toInteger(args[2]);
+  const withValues = args.length === 4 && args[3]?.toUpperCase() === "WITHVALUES";
+  if (args.length > 3 && !withValues) throw syntaxError();
+  const members = randomMembers(open(args, session, view), count);
+  if (!withValues) return listOf(members.map(({ name }) => name));
+  const pairs = members.map(({ name, value }) => [name, value]);
+  return session.protocol === 3 ? array(pairs.map(listOf)) : listOf(pairs.flat());
+}
+
+/** Returns the number of new fields. */
+function setAll(args: Args, session: Session, view: View): number {
+  if (args.length % 2 === 1) throw wrongArity((args[0] ?? "").toLowerCase());
+  const hash = open(args, session, view);
+  for (let at = 2; at < args.length; at++) toValue(args[at], session.server.maxValueBytes);
+  let added = 0;
+  for (let at = 2; at < args.length; at += 2) {
+    if (hash.set(args[at] as string, args[at + 1] as string)) added += 1;
+  }
+  return added;
+}
+
+function increment(args: Args, session: Session, view: View): Reply {
+  const [, , field, by = ""] = args;
+  toInteger(by);
+  const name = toValue(field, session.server.maxValueBytes);
+  const result = open(args, session, view).increment(name, by);
+  if (typeof result !== "string") return `:${result.total}\r\n`;
+  throw new ReplyError(result === "overflow" ? OVERFLOW : "ERR hash value is not an integer");
+}
+
+function addDecimal(args: Args, session: Session, view: View): Reply {
+  const [, , field, by = ""] = args;
+  if (/^[+-]?inf(inity)?$/i.test(by)) throw new ReplyError("ERR value is NaN or Infinity");
+  if (!looksDecimal(by)) throw new ReplyError(NO_FLOAT);
+  const name = toValue(field, session.server.maxValueBytes);
+  const result = open(args, session, view).addDecimal(name, by);
+  if (typeof result !== "string") return echoed(result.total);
+  throw new ReplyError(result === "overflow" ? INFINITE : "ERR hash value is not a float");
+}

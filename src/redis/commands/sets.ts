@@ -1,0 +1,152 @@
+/** Commands on sets. */
+import { difference, intersection, MemberSet, union } from "../../engine/types/sets.ts";
+import type { View } from "../../engine/view.ts";
+import { toInteger, toKey, toValue } from "../arguments.ts";
+import type { Command, Commands } from "../client.ts";
+import { syntaxError } from "../errors.ts";
+import type { Args } from "../parser.ts";
+import { array, bulks, integer, type Reply, ReplyError } from "../reply.ts";
+import type { Session } from "../session.ts";
+import {
+  allOf,
+  bulkOrNil,
+  listOf,
+  lookedUp,
+  randomMembers,
+  reads,
+  scanMembers,
+  toCount,
+  toCursor,
+  writes,
+} from "./members.ts";
+
+type Combine = (sets: readonly MemberSet[]) => string[];
+
+const ALL_KEYS = { keys: [1, -1, 1] } as const;
+
+export const SETS: Commands = {
+  scard: reading(2, (set) => integer(set.size)),
+  sismember: reading(3, (set, [, , name = ""]) => integer(set.has(name))),
+  smismember: reading(-3, (set, args) =>
+    array(args.slice(2).map((name) => integer(set.has(name)))),
+  ),
+  smembers: reading(2, (set, _, session) =>
+    setOf(
+      allOf(set).map(({ name }) => name),
+      session,
+    ),
+  ),
+  srandmember: reads(-2, random),
+  sscan: reads(-3, (args, session, view) => {
+    toCursor(args[2]);
+    return scanMembers(open(args[1], session, view), args, ({ name }) => [name]);
+  }),
+  sunion: combining(union),
+  sinter: combining(intersection),
+  sdiff: combining(difference),
+  sintercard: reads(-3, countCommon, {
+    keys: [0, 0, 0],
+    keysUsed: (args, session) => commonOptions(args).keys.map((key) => toKey(key, session)),
+  }),
+  sadd: writes(-3, (args, session, view) => {
+    const set = open(args[1], session, view);
+    const names = args.slice(2).map((name) => toValue(name, session.server.maxValueBytes));
+    return integer(names.filter((name) => set.add(name)).length);
+  }),
+  srem: writes(-3, (args, session, view) => {
+    const set = open(args[1], session, view);
+    return integer(args.slice(2).filter((name) => set.delete(name)).length);
+  }),
+  spop: writes(-2, pop),
+  smove: writes(4, move, { keys: [1, 2, 1] }),
+  sunionstore: storing(union),
+  sinterstore: storing(intersection),
+  sdiffstore: storing(difference),
+};
+
+function open(key: string | undefined, session: Session, view: View): MemberSet {
+  return new MemberSet(view, toKey(key, session));
+}
+
+function reading(
+  arity: number,
+  reply: (set: MemberSet, args: Args, session: Session) => Reply,
+): Command {
+  return reads(arity, (args, session, view) =>
+    reply(lookedUp(open(args[1], session, view), session), args, session),
+  );
+}
+
+function setOf(names: readonly string[], { protocol }: Session): Reply {
+  return bulks(`${protocol === 3 ? "~" : "*"}${names.length}\r\n`, names);
+}
+
+function combining(combine: Combine): Command {
+  return reads(
+    -2,
+    (args, session, view) =>
+      setOf(combine(args.slice(1).map((key) => open(key, session, view))), session),
+    ALL_KEYS,
+  );
+}
+
+function storing(combine: Combine): Command {
+  function evaluate([, to, ...from]: Args, session: Session, view: View): Reply {
+    const names = combine(from.map((key) => open(key, session, view)));
+    const key = toKey(to, session);
+    if (view.has(key)) view.delete(key);
+    new MemberSet(view, key).replace(names.map((name) => ({ name, value: "" })));
+    return integer(names.length);
+  }
+  return writes(-3, evaluate, ALL_KEYS);
+}
+
+function random(args: Args, session: Session, view: View): Reply {
+  if (args.length > 3) throw syntaxError();
+  const count = args.length === 3 ? toInteger(args[2]) : -1;
+  const names = randomMembers(open(args[1], session, view), count).map(({ name }) => name);
+  return args.length === 3 ? listOf(names) : bulkOrNil(names[0], session);
+}
+
+function pop(args: Args, session: Session, view: View): Reply {
+  if (args.length > 3) throw syntaxError();
+  const count = args.length === 3 ? toCount(args[2]) : 1;
+  const set = open(args[1], session, view);
+  const names = randomMembers(set, count).map(({ name }) => name);
+  if (names.length === set.length) set.replace([]);
+  else for (const name of names) set.delete(name);
+  return args.length === 3 ? setOf(names, session) : bulkOrNil(names[0], session);
+}
+
+function move([, from, to, name = ""]: Args, session: Session, view: View): Reply {
+  const source = open(from, session, view);
+  if (!source.exists) return integer(0);
+  const target = open(to, session, view);
+  if (from === to || !source.has(name)) return integer(source.has(name));
+  source.delete(name);
+  target.add(name);
+  return integer(1);
+}
+
+function countCommon(args: Args, session: Session, view: View): Reply {
+  const { keys, limit } = commonOptions(args);
+  return integer(
+    intersection(
+      keys.map((key) => open(key, session, view)),
+      limit,
+    ).length,
+  );
+}
+
+function commonOptions(args: Args): { keys: Args; limit: number } {
+  const count = toCount(args[1], "ERR numkeys should be greater than 0", 1);
+  if (count > args.length - 2) {
+    throw new ReplyError("ERR Number of keys can't be greater than number of args");
+  }
+  let limit = 0;
+  for (let at = 2 + count; at < args.length; at += 2) {
+    if (args[at]?.toUpperCase() !== "LIMIT" || at + 1 === args.length) throw syntaxError();
+    limit = toCount(args[at + 1], "ERR LIMIT can't be negative");
+  }
+  return { keys: args.slice(2, 2 + count), limit: limit || Number.POSITIVE_INFINITY };
+}

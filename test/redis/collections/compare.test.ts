@@ -1,0 +1,143 @@
+/**
+ * Sends the same random commands to Redis 7.0 and to kvnode, and compares every reply. Pipelines
+ * and MULTI put many commands into one batch. REDIS_SEED=2 generates other commands.
+ */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import fc from "fast-check";
+import { freePort } from "../../support/free-port.ts";
+import { type GroupNode, type KvnodeProcess, startKvnode } from "../../support/kvnode-process.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { lacks, portOf, redisNodes } from "../nodes.ts";
+import { Wire } from "../wire.ts";
+import { HASHES } from "./hashes.ts";
+import { LISTS } from "./lists.ts";
+import { key, line, of, often, type RandomCommands } from "./random-lines.ts";
+import { SETS } from "./sets.ts";
+
+const TYPES: Readonly<Record<string, RandomCommands>> = {
+  hashes: HASHES,
+  sets: SETS,
+  lists: LISTS,
+};
+
+const { nodes, directory } = redisNodes();
+const SEED = Number(process.env.REDIS_SEED ?? 1);
+const RUNS = [
+  { place: "leader", way: "oneByOne", protocol: 2, blocks: 60 },
+  { place: "follower", way: "pipelined", protocol: 3, blocks: 300 },
+  { place: "worker", way: "pipelined", protocol: 2, blocks: 150 },
+] as const;
+const hasRedis =
+  !lacks("redis-server") && Bun.spawnSync(["redis-server", "--version"]).stdout.includes("v=7.0.");
+
+/** Commands that work on any type, or must refuse a collection. */
+const GENERIC = fc.oneof(
+  line(of("TYPE|EXISTS|DEL|GET|STRLEN|INCR|GETDEL|PERSIST|MGET|GETEX"), key),
+  line(of("RENAME|RENAMENX|COPY"), key, key),
+  line(of("COPY"), key, key, of("REPLACE")),
+  line(of("EXPIRE"), key, of("5000|5000 NX")),
+  line(of("APPEND|GETSET|SETNX|INCRBYFLOAT"), key, of("1")),
+  line(of("SET"), key, of("v GET|v NX")),
+  line(of("SETRANGE|GETRANGE"), key, of("0 1")),
+  of("DEL @a @b @c|SET @s v|KEYS @a"),
+);
+
+function linesOf(
+  { command, blocking = command, dump }: RandomCommands,
+  seed: number,
+  numRuns: number,
+) {
+  const any = fc.oneof(often(command, 12), often(GENERIC, 1));
+  const inScript = line(of("EVAL return(redis.pcall(unpack(ARGV))) 0"), command);
+  const block = fc.oneof(
+    fc.array(any),
+    fc.array(fc.oneof(often(any), often(inScript, 1))),
+    fc.array(fc.oneof(often(any), often(blocking, 1))).map((all) => ["MULTI", ...all, "EXEC"]),
+    fc.constant([...["@a", "@b", "@c"].map(dump), "SCAN 0 MATCH @a TYPE list COUNT 99"]),
+  );
+  const lines = ["SET @s v", ...fc.sample(block, { seed, numRuns }).flat()];
+  return lines.map((one) => one.replaceAll(" @", " {k}"));
+}
+
+/** Plays the lines, and pairs each with its reply. EXEC's reply is split among its commands. */
+async function play(
+  port: number,
+  lines: string[],
+  run: (typeof RUNS)[number],
+  type: RandomCommands,
+) {
+  using wire = new Wire(port);
+  await wire.ask(`HELLO ${run.protocol}`);
+  await wire.ask("FLUSHALL");
+  const replies = await wire[run.way](lines);
+  const comparable = (one: string, reply: string) => {
+    const name = one.split(" ")[one.startsWith("EVAL") ? 3 : 0] ?? "";
+    return `${one} → ${sorted(reply, type.unordered?.[name])}`;
+  };
+  return lines.flatMap((one, at) => {
+    const reply = replies[at] ?? "";
+    if (one !== "EXEC" || !reply.startsWith("*")) return comparable(one, reply);
+    const queued = lines.slice(lines.lastIndexOf("MULTI", at) + 1, at);
+    return itemsOf(reply).map((item, index) => comparable(queued[index] ?? "", item));
+  });
+}
+
+/** Splits an aggregate reply into its items. */
+function itemsOf(reply: string): string[] {
+  const endOf = (start: number): number => {
+    let end = reply.indexOf("\r\n", start) + 2;
+    const count = Number(reply.slice(start + 1, end));
+    if (reply[start] === "$") return count < 0 ? end : end + count + 2;
+    const items = { "*": count, "~": count, "%": 2 * count }[reply[start] ?? ""] ?? 0;
+    for (let item = 0; item < items; item++) end = endOf(end);
+    return end;
+  };
+  const items: string[] = [];
+  for (let at = reply.indexOf("\r\n") + 2; at < reply.length; at = endOf(at)) {
+    items.push(reply.slice(at, endOf(at)));
+  }
+  return items;
+}
+
+/** Sorts the items of an aggregate, and those of any within it, in groups of this many. */
+function sorted(reply: string, width: number | undefined): string {
+  if (width === undefined || !/^[*~%]/.test(reply)) return reply;
+  const items = itemsOf(reply).map((item) => sorted(item, width));
+  const groups = items.flatMap((_, at) =>
+    at % width === 0 ? items.slice(at, at + width).join("") : [],
+  );
+  return reply.slice(0, reply.indexOf("\n") + 1) + groups.sort().join("");
+}
+
+describe.skipIf(!hasRedis)("random commands get the replies of Redis 7.0", () => {
+  const redisPort = freePort();
+  let redis: KvnodeProcess;
+  let places: Record<(typeof RUNS)[number]["place"], GroupNode>;
+
+  beforeAll(async () => {
+    const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
+    redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
+    const patient = { REPLICATION_TIMEOUT: "20s" };
+    const [pair, { workers }] = await Promise.all([
+      nodes.pair(patient),
+      nodes.cluster(directory(), patient),
+    ]);
+    places = { ...pair, worker: workers[0] };
+    await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis" });
+  });
+
+  afterAll(() => redis.kill("SIGKILL"));
+
+  test.each(Object.keys(TYPES))("on %s", async (name) => {
+    const type = TYPES[name] as RandomCommands;
+    for (const [index, run] of RUNS.entries()) {
+      const lines = linesOf(type, 10 * SEED + index, run.blocks);
+      const expected = await play(redisPort, lines, run, type);
+      const found = await play(portOf(places[run.place]), lines, run, type);
+      // Every reply after the first difference would differ too.
+      const end = found.findIndex((reply, at) => reply !== expected[at]) + 1 || expected.length;
+      const start = Math.max(0, end - 6);
+      expect(found.slice(start, end)).toEqual(expected.slice(start, end));
+    }
+  });
+});

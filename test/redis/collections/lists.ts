@@ -1,0 +1,43 @@
+import fc from "fast-check";
+import {
+  count,
+  index,
+  key,
+  line,
+  member,
+  of,
+  often,
+  type RandomCommands,
+  some,
+} from "./random-lines.ts";
+
+const end = of("LEFT|right|LEFT|RIGHT|up");
+
+export const LISTS: RandomCommands = {
+  command: fc.oneof(
+    often(line(of("LPUSH|RPUSH|LPUSH|RPUSH|LPUSHX|RPUSHX"), key, some(member, 5)), 6),
+    line(of("LPOP|RPOP|LLEN"), key),
+    line(of("LPOP|RPOP"), key, count),
+    line(of("LINDEX"), key, index),
+    line(of("LRANGE|LRANGE|LTRIM"), key, index, index),
+    line(of("LSET"), key, index, member),
+    line(of("LREM"), key, of("0|1|-1|2|-2|x"), member),
+    often(line(of("LINSERT"), key, of("BEFORE|after|AFTER|x"), member, member), 2),
+    line(
+      of("LPOS"),
+      key,
+      member,
+      some(of("RANK 2|RANK -1|RANK 0|COUNT 0|COUNT 2|MAXLEN 3|COUNT -1")),
+    ),
+    line(of("LMOVE"), key, key, end, end),
+    line(of("RPOPLPUSH"), key, key),
+    line(of("LMPOP"), of("2|2|2|0|1|9"), key, key, end, of("COUNT 1|COUNT 3|COUNT 0|COUNT|x y")),
+  ),
+  blocking: fc.oneof(
+    line(of("BLPOP|BRPOP"), some(key), of("0|0.1|-1|x")),
+    line(of("BLMOVE"), key, key, end, end, of("0|x")),
+    line(of("BRPOPLPUSH"), key, key, of("0|-1")),
+    line(of("BLMPOP"), of("0|x"), of("2"), key, key, end),
+  ),
+  dump: (name) => `LRANGE ${name} 0 -1`,
+};

@@ -1,0 +1,41 @@
+/** A ManualLeader whose requests are functions over the view. */
+import type { Interpreter, View } from "../../../src/engine/view.ts";
+import type { Replica } from "../../../src/entries/replica.ts";
+import { ManualLeader } from "./manual-leader.ts";
+
+type Work = (view: View) => void;
+
+export class ViewLeader extends ManualLeader {
+  readonly #works: Work[];
+
+  constructor(replica?: Replica) {
+    const works: Work[] = [];
+    const run: Interpreter["run"] = ({ args }, view) => {
+      works[Number(args[0])]?.(view);
+      return { reply: "", messages: undefined };
+    };
+    super(replica, { run, admitsScript: () => true });
+    this.#works = works;
+  }
+
+  async start(key: string, work: Work): Promise<void> {
+    const args = [String(this.#works.push(work) - 1)];
+    await this.redis({
+      ...{ do: "call", key, keys: [key], args, writes: true },
+      ...{ protocol: 2, database: 0, script: undefined, grant: undefined },
+    });
+  }
+
+  /** Like `start`, and commits it. */
+  run(key: string, work: Work): Promise<void> {
+    return this.finish(this.start(key, work));
+  }
+
+  /** Lets the background cleanup take enough steps for a few thousand members. */
+  cleanUp(): void {
+    for (let step = 0; step < 10; step++) {
+      this.commit();
+      this.engine.tick();
+    }
+  }
+}
