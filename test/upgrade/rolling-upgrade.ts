@@ -1,5 +1,6 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
+import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -49,6 +50,7 @@ export class RollingUpgrade {
       await this.#useEveryNode();
     }
     for (const { url } of this.#upgraded) expect(await isUpgraded(url)).toBe(false);
+    await this.#tryNewCommands(/^-ERR .*upgrade/);
     await this.#restart(first, "old");
     await this.#useEveryNode();
     await this.#restart(first, "new");
@@ -57,6 +59,7 @@ export class RollingUpgrade {
       await waitUntil(() => isUpgraded(url), { what: `${id} to get the upgrade marker` });
     }
     await this.#useEveryNode();
+    await this.#tryNewCommands(/^:\d/);
     for (const writer of this.#writers) await writer.stop();
     await this.#downgradeTooLate(others[0] as Place);
     await this.#checkEverything();
@@ -108,6 +111,17 @@ export class RollingUpgrade {
     );
     for (const writer of this.#writers) await writer.more(100);
     await this.#pause(() => this.#untilEqual());
+  }
+
+  /** Sends to each upgraded node what earlier releases could not store or deliver. */
+  async #tryNewCommands(expected: RegExp): Promise<void> {
+    const inScript = ["EVAL", "return redis.call('lpush', KEYS[1], 1)", "1", "new-list"];
+    const lines = ["HSET new-hash a 1", inScript, "PUBLISH news 1", "SELECT 1", "INCR new-counter"];
+    for (const { redisPort } of this.#nodes.filter((place) => this.#upgraded.has(place))) {
+      using wire = new Wire(redisPort);
+      const replies = (await wire.oneByOne(lines)).filter((reply) => reply !== OK);
+      expect(replies).toEqual(lines.slice(1).map(() => expect.stringMatching(expected)));
+    }
   }
 
   /** A directory is refused at the start. A node without one is rejected by the others. */
