@@ -89,7 +89,7 @@ export class MemberOrder {
 }
 
 /** A binary search. The test must hold up to some position, and fail from there on. */
-function countWhile(length: number, holds: (at: number) => boolean): number {
+export function countWhile(length: number, holds: (at: number) => boolean): number {
   let low = 0;
   for (let high = length; low < high; ) {
     const middle = (low + high) >> 1;

@@ -13,6 +13,7 @@ import { fromByteString, toByteString } from "../../base/utf8.ts";
 import type { CollectionType } from "../value.ts";
 import type { Member } from "./member-entry.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
+import { formatId, fromStreamEntry, parseId, toStreamEntry } from "./stream-entry.ts";
 
 /** Bytes are a string if they are UTF-8. */
 export type BytesJson = string | { readonly base64: string };
@@ -33,8 +34,10 @@ export function memberToJson(type: CollectionType, { name, value }: Member): Mem
       return { member: bytesToJson(name), score: scoreToJson(fromSortable(value)) };
     case "list":
       return { value: bytesToJson(value) };
-    case "stream":
-      throw new Error("streams have no encoding yet");
+    case "stream": {
+      const { id, fields } = toStreamEntry({ name, value });
+      return { id: formatId(id), fields: fields.map(bytesToJson) };
+    }
   }
 }
 
@@ -48,7 +51,7 @@ export function memberFromJson(
   index: number,
 ): Member | undefined {
   if (typeof json !== "object" || json === null) return undefined;
-  const { field, member, value, score } = json as Record<string, unknown>;
+  const { field, member, value, score, id, fields } = json as Record<string, unknown>;
   switch (type) {
     case "hash":
       return whole(bytesFromJson(field), bytesFromJson(value));
@@ -59,7 +62,7 @@ export function memberFromJson(
     case "list":
       return whole(toSortable(index), bytesFromJson(value));
     case "stream":
-      return undefined;
+      return entryFromJson(id, fields);
   }
 }
 
@@ -88,6 +91,13 @@ function scoreFromJson(json: unknown): string | undefined {
   if (json === "inf") return toSortable(Number.POSITIVE_INFINITY);
   if (json === "-inf") return toSortable(Number.NEGATIVE_INFINITY);
   return typeof json === "number" && !Number.isNaN(json) ? toSortable(json) : undefined;
+}
+
+function entryFromJson(idJson: unknown, fieldsJson: unknown): Member | undefined {
+  const id = typeof idJson === "string" ? parseId(idJson) : undefined;
+  const fields = Array.isArray(fieldsJson) ? fieldsJson.map(bytesFromJson) : [];
+  if (id === undefined || fields.length === 0 || fields.length % 2 === 1) return undefined;
+  return fields.every((field) => field !== undefined) ? fromStreamEntry({ id, fields }) : undefined;
 }
 
 function whole(name: string | undefined, value: string | undefined): Member | undefined {

@@ -90,6 +90,65 @@ export const MANUAL: Readonly<Record<string, string>> = {
   that has any.
 7.0.0 BLMPOP timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]: Like LMPOP, but waits.`,
 
+  "sorted-set": `
+1.2.0 ZCARD key: Counts the members.
+1.2.0 ZSCORE key member: Returns a member's score.
+6.2.0 ZMSCORE key member [member ...]: Returns each member's score, or nil for one that is absent.
+2.0.0 ZRANK key member: Counts the members that come before this one.
+2.0.0 ZREVRANK key member: Counts the members that come after this one.
+6.2.0 ZRANDMEMBER key [count [WITHSCORES]]: Picks members at random.
+2.8.0 ZSCAN key cursor [MATCH pattern] [COUNT count]: Returns a page of members with their scores.
+2.0.0 ZCOUNT key min max: Counts the members between two scores.
+2.8.9 ZLEXCOUNT key min max: Counts the members between two names, if all scores are equal.
+1.2.0 ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]: Lists the
+  members between two ranks, scores or names.
+1.2.0 ZREVRANGE key start stop [WITHSCORES]: Like ZRANGE with REV.
+1.0.5 ZRANGEBYSCORE key min max [WITHSCORES] [LIMIT offset count]: Like ZRANGE with BYSCORE.
+2.2.0 ZREVRANGEBYSCORE key max min [WITHSCORES] [LIMIT offset count]: Like ZRANGE with BYSCORE REV.
+2.8.9 ZRANGEBYLEX key min max [LIMIT offset count]: Like ZRANGE with BYLEX.
+2.8.9 ZREVRANGEBYLEX key max min [LIMIT offset count]: Like ZRANGE with BYLEX REV.
+6.2.0 ZUNION numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
+  [WITHSCORES]: Lists the members that are in any of the keys, with combined scores.
+6.2.0 ZINTER numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
+  [WITHSCORES]: Lists the members that are in all of the keys, with combined scores.
+6.2.0 ZDIFF numkeys key [key ...] [WITHSCORES]: Lists the members that are only in the first key.
+7.0.0 ZINTERCARD numkeys key [key ...] [LIMIT limit]: Counts the members that are in all keys.
+1.2.0 ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]: Stores members with
+  their scores and counts the new ones.
+1.2.0 ZINCRBY key amount member: Adds a number to a member's score.
+1.2.0 ZREM key member [member ...]: Removes members and counts those that existed.
+2.0.0 ZREMRANGEBYRANK key start stop: Removes the members between two ranks.
+1.2.0 ZREMRANGEBYSCORE key min max: Removes the members between two scores.
+2.8.9 ZREMRANGEBYLEX key min max: Removes the members between two names, if all scores are equal.
+5.0.0 ZPOPMIN key [count]: Takes members from the low end.
+5.0.0 ZPOPMAX key [count]: Takes members from the high end.
+5.0.0 BZPOPMIN key [key ...] timeout: Like ZPOPMIN on the first key that has a member, or waits.
+5.0.0 BZPOPMAX key [key ...] timeout: Like ZPOPMAX on the first key that has a member, or waits.
+7.0.0 ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]: Takes members from the first key that
+  has any.
+7.0.0 BZMPOP timeout numkeys key [key ...] <MIN | MAX> [COUNT count]: Like ZMPOP, but waits.
+6.2.0 ZRANGESTORE destination source min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]: Saves
+  the result of ZRANGE.
+2.0.0 ZUNIONSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM |
+  MIN | MAX>]: Saves the result of ZUNION.
+2.0.0 ZINTERSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM |
+  MIN | MAX>]: Saves the result of ZINTER.
+6.2.0 ZDIFFSTORE destination numkeys key [key ...]: Saves the result of ZDIFF.`,
+
+  stream: `
+5.0.0 XLEN key: Counts the entries.
+5.0.0 XRANGE key first last [COUNT count]: Lists the entries between two IDs, oldest first.
+5.0.0 XREVRANGE key last first [COUNT count]: Lists the entries between two IDs, newest first.
+5.0.0 XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]: Lists each
+  stream's entries after an ID, and can wait for one.
+5.0.0 XADD key [NOMKSTREAM] [<MAXLEN | MINID> [operator] threshold [LIMIT count]] id field value
+  [field value ...]: Adds an entry and returns its ID, which is generated if given as *.
+5.0.0 XTRIM key <MAXLEN | MINID> [operator] threshold [LIMIT count]: Removes the oldest entries;
+  with the operator ~, only a limited number.
+5.0.0 XDEL key id [id ...]: Removes entries and counts those that existed.
+5.0.0 XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]: Sets the ID
+  that new entries must exceed.`,
+
   generic: `
 1.0.0 EXISTS key [key ...]: Counts how many of the keys are present.
 3.2.1 TOUCH key [key ...]: Counts keys like EXISTS; kvnode keeps no access times.

@@ -21,7 +21,7 @@ const TYPES = Object.entries({
   key: /^(key|newkey|source|destination)$/,
   pattern: /^pattern$/,
   "unix-time": /^unix-time-/,
-  double: /^amount$/,
+  double: /^(amount|score|weight)$/,
   integer: /(seconds|crement|db)$|^(start|end|offset|count|cursor|index|timeout|protover|num.*)$/,
 });
 

@@ -22,6 +22,11 @@ import { SCRIPTS } from "./scripts.ts";
 import { SESSION } from "./session.ts";
 import { SETS } from "./sets.ts";
 import { SLOWLOG } from "./slowlog.ts";
+import { SORTED_RANGES } from "./sorted-ranges.ts";
+import { SORTED_SETS } from "./sorted-sets.ts";
+import { SORTED_UNIONS } from "./sorted-unions.ts";
+import { STREAM_READS } from "./stream-reads.ts";
+import { STREAMS } from "./streams.ts";
 import { STRINGS } from "./strings.ts";
 import { WAITS } from "./wait.ts";
 
@@ -34,6 +39,8 @@ export const COLLECTION_COMMANDS: Commands = {
   ...HASHES,
   ...SETS,
   ...{ ...LISTS, ...LIST_POPS },
+  ...{ ...SORTED_SETS, ...SORTED_RANGES, ...SORTED_UNIONS },
+  ...{ ...STREAMS, ...STREAM_READS },
 };
 
 export const COMMANDS: Commands = {

@@ -20,7 +20,10 @@ function wordsOf(name: string): string[] {
   const manual = Object.values(MANUAL).join("").replaceAll("\n  ", " ");
   let syntax = new RegExp(`^\\S+ ${name.toUpperCase()} ([^:]*):`, "m").exec(manual)?.[1] ?? "";
   while (syntax.includes("[")) syntax = syntax.replace(/ ?\[[^[\]]*\]/g, "");
-  const words = syntax.replace(/<([^|>]+) \|[^>]*>/g, "$1").split(" ");
+  const words = syntax
+    .replace(/<([^|>]+) \|[^>]*>/g, "$1")
+    .trim()
+    .split(" ");
   return [
     name,
     ...words.map((word) => (KEY.test(word) ? "key" : /^[a-z]/.test(word) ? "1" : word)),

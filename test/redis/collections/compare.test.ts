@@ -13,11 +13,15 @@ import { HASHES } from "./hashes.ts";
 import { LISTS } from "./lists.ts";
 import { key, line, of, often, type RandomCommands } from "./random-lines.ts";
 import { SETS } from "./sets.ts";
+import { SORTED_SETS } from "./sorted-sets.ts";
+import { STREAMS } from "./streams.ts";
 
 const TYPES: Readonly<Record<string, RandomCommands>> = {
   hashes: HASHES,
   sets: SETS,
   lists: LISTS,
+  "sorted sets": SORTED_SETS,
+  streams: STREAMS,
 };
 
 const { nodes, directory } = redisNodes();

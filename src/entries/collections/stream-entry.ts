@@ -1,0 +1,91 @@
+/**
+ * An entry of a stream as a member. The name is its ID, with a letter for the length before each
+ * part: `15-0` is `b15a0`. Such names sort like the IDs, and none is the start of another. The
+ * value is its fields and their values, each after its length and a colon. The metadata's `extra`
+ * is the last ID, as in `15-0`.
+ */
+import type { Member } from "./member-entry.ts";
+
+/** Two unsigned 64-bit integers in decimal without leading zeros, so that few need a BigInt. */
+export interface StreamId {
+  readonly ms: string;
+  readonly sequence: string;
+}
+
+export interface StreamEntry {
+  readonly id: StreamId;
+  /** Fields and values in turn, as byte strings. A field may repeat. */
+  readonly fields: readonly string[];
+}
+
+const PART_MAX = "18446744073709551615";
+export const MIN_ID: StreamId = { ms: "0", sequence: "0" };
+export const MAX_ID: StreamId = { ms: PART_MAX, sequence: PART_MAX };
+
+const BEFORE_A = 0x60;
+const PART = /^\s*\+?0*(\d{1,20})$/;
+const ID_LENGTH_MAX = 127;
+
+export function formatId({ ms, sequence }: StreamId): string {
+  return `${ms}-${sequence}`;
+}
+
+/** Parses `ms-sequence`, or `ms` with this sequence. Returns undefined for anything else. */
+export function parseId(text: string, defaultSequence = "0"): StreamId | undefined {
+  if (text.length > ID_LENGTH_MAX) return undefined;
+  const dash = text.indexOf("-");
+  const ms = parsePart(dash < 0 ? text : text.slice(0, dash));
+  const sequence = dash < 0 ? defaultSequence : parsePart(text.slice(dash + 1));
+  return ms === undefined || sequence === undefined ? undefined : { ms, sequence };
+}
+
+function parsePart(text: string): string | undefined {
+  const part = PART.exec(text)?.[1];
+  return part === undefined || compareParts(part, PART_MAX) > 0 ? undefined : part;
+}
+
+export function compareIds(one: StreamId, other: StreamId): number {
+  return compareParts(one.ms, other.ms) || compareParts(one.sequence, other.sequence);
+}
+
+function compareParts(one: string, other: string): number {
+  return one.length - other.length || (one < other ? -1 : one > other ? 1 : 0);
+}
+
+/** The smallest greater ID. Undefined after MAX_ID. */
+export function nextId({ ms, sequence }: StreamId): StreamId | undefined {
+  if (sequence !== PART_MAX) return { ms, sequence: nextPart(sequence) };
+  return ms === PART_MAX ? undefined : { ms: nextPart(ms), sequence: "0" };
+}
+
+function nextPart(part: string): string {
+  return String(part.length < 16 ? Number(part) + 1 : BigInt(part) + 1n);
+}
+
+/** The name of the member with this ID. */
+export function nameOfId({ ms, sequence }: StreamId): string {
+  const letterOf = ({ length }: string) => String.fromCharCode(BEFORE_A + length);
+  return letterOf(ms) + ms + letterOf(sequence) + sequence;
+}
+
+/** The opposite of `nameOfId`. */
+export function idOfName(name: string): StreamId {
+  const end = 1 + name.charCodeAt(0) - BEFORE_A;
+  return { ms: name.slice(1, end), sequence: name.slice(end + 1) };
+}
+
+export function fromStreamEntry({ id, fields }: StreamEntry): Member {
+  let value = "";
+  for (const field of fields) value += `${field.length}:${field}`;
+  return { name: nameOfId(id), value };
+}
+
+export function toStreamEntry({ name, value }: Member): StreamEntry {
+  const fields: string[] = [];
+  for (let at = 0; at < value.length; ) {
+    const start = value.indexOf(":", at) + 1;
+    at = start + Number(value.slice(at, start - 1));
+    fields.push(value.slice(start, at));
+  }
+  return { id: idOfName(name), fields };
+}
