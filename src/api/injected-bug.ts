@@ -91,6 +91,9 @@ const ENGINE_BUGS = {
 const COLLECTION_BUGS = {
   "collection-id-reused": "a new collection gets the ID of a deleted one, and with it its members",
   "cleaned-early": "the members of a collection are deleted before its deletion is committed",
+  "pop-unconfirmed": "a command that removes a member is answered before it is committed",
+  "read-with-gaps": "a follower reads a collection although it lacks an earlier command",
+  "command-split": "a follower reads a collection between the catch-up pages of one command",
 } as const;
 
 /** Bugs in how the group clock counts the time for which the whole group was down. */

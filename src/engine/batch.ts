@@ -146,6 +146,7 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
     const pending = this.#pending;
     const items = pending ? writes.items.filter((write) => this.#hasEffect(write)) : writes.items;
     this.#sequence = this.#leader.propose(items, this);
+    if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);
     // The replica never saw the key of a collection that was created and deleted in this batch.
     if (pending) for (const id of pending.created) this.#parts.cleanup.suspect(id);
     this.#pending = undefined;
@@ -170,8 +171,8 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
   }
 
   /** A member that was added and removed within the batch needs no tombstone. */
-  #hasEffect({ key, value }: Write): boolean {
-    return value !== undefined || !isMemberKey(key) || this.#leader.replica.sequenceOf(key) > 0;
+  #hasEffect(write: Write): boolean {
+    return !removesMember(write) || this.#leader.replica.sequenceOf(write.key) > 0;
   }
 
   /** The keys that are uncommitted, or that other requests have been waiting for. */
@@ -224,6 +225,10 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
     if (error === undefined) request.resolve(UNWRITTEN);
     else request.reject(error);
   }
+}
+
+function removesMember({ key, value }: Write): boolean {
+  return value === undefined && isMemberKey(key);
 }
 
 /** The error for a request that changed nothing, whatever happens to its batch. */

@@ -186,8 +186,9 @@ export class Group implements Participant {
   readSource(): ReadSource | undefined {
     const { leader, shown, clock } = this.#state;
     const { replica, follower } = this;
+    const hasGaps = replica.newest > follower.core.shownUpTo && INJECTED_BUG !== "read-with-gaps";
     const isWhole =
-      shown === replica && !this.showsHalf && replica.newest <= follower.core.shownUpTo;
+      shown === replica ? !this.showsHalf && !hasGaps : INJECTED_BUG === "command-split";
     if (leader === undefined && !isWhole) return undefined;
     const clockMs = this.#hiddenUpToMs;
     return { replica, partition: undefined, clockMs, downtime: clock, isCommitted: () => true };

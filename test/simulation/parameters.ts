@@ -5,6 +5,7 @@
  */
 import { defaultWriteQuorum } from "../../src/base/default-quorum.ts";
 import type { Random } from "../../src/base/random.ts";
+import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { between, chance, createStream, logUniform, pick } from "./draw.ts";
 import { FAULTS, type FaultName } from "./faults/names.ts";
 import { FEATURES } from "./features.ts";
@@ -99,6 +100,7 @@ export interface Parameters {
   readonly clients: ClientParameters;
   readonly transactions: TransactionParameters;
   readonly hotKeys: HotKeyParameters;
+  readonly collections: CollectionParameters;
   /** Whether a client reads behind read barriers; see fresh-reads.ts. */
   readonly freshReads: boolean;
   /** The rate of each fault per second; 0 disables it. */
@@ -137,6 +139,7 @@ export function drawFreely(seed: number): Parameters {
     transactions: drawTransactions(createStream(seed, "transaction parameters")),
     freshReads: chance(createStream(seed, "fresh reads"), 0.5),
     hotKeys: drawHotKeys(createStream(seed, "hot key parameters")),
+    collections: drawCollections(seed),
     rates: drawRates(random, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
@@ -232,8 +235,8 @@ function drawRates(random: Random, durable: boolean): Record<FaultName, number> 
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatParameters(parameters: Parameters): string[] {
-  const { network, clients, transactions, hotKeys, rates, limits, membership, ...rest } =
-    parameters;
+  const { network, clients, transactions, hotKeys, rates, limits, ...others } = parameters;
+  const { membership, collections, ...rest } = others;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
   return [
     `run      ${fields({ ...rest, ...membership })}`,
@@ -241,6 +244,7 @@ export function formatParameters(parameters: Parameters): string[] {
     `clients  ${fields({ ...clients })}`,
     `txns     ${fields({ ...transactions })}`,
     `hot keys ${fields({ ...hotKeys })}`,
+    `colls    ${fields({ ...collections })}`,
     `limits   ${fields({ ...limits })}`,
     `rates    ${fields(Object.fromEntries(on))}`,
   ];

@@ -7,6 +7,7 @@
  * for its seed.
  */
 import { Clients } from "./clients.ts";
+import { CollectionClients } from "./collections/clients.ts";
 import { playOutages } from "./downtime/rounds.ts";
 import { pick } from "./draw.ts";
 import { drawParameters } from "./draw-parameters.ts";
@@ -78,6 +79,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const recovery = new Recovery(world, clients);
   const transactions = new TransactionClients(world);
   const freshReads = new FreshReads(world);
+  const collections = new CollectionClients(world);
   const fullMemory = new FullMemory(world);
   for (const member of world.members) {
     member.start();
@@ -98,6 +100,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   transactions.start();
   freshReads.start();
   hotKeys.start();
+  collections.start();
   fullMemory.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
@@ -105,6 +108,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   transactions.stop();
   freshReads.stop();
   hotKeys.stop();
+  collections.stop();
   const stopReviving = faults.heal();
   fullMemory.stop();
   world.runUntil(
@@ -117,7 +121,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
   fullMemory.conclude();
-  const undecided = transactions.conclude() + hotKeys.conclude();
+  const undecided = transactions.conclude() + hotKeys.conclude() + collections.conclude();
   evictRecords(world);
   stopLooking();
   const unjudged = judge(world, world.keys, values);

@@ -1,10 +1,7 @@
-/**
- * Checks the history of the hot keys. Requests for a key run in order of arrival, so no search for
- * an order is needed: the checker replays them by epoch and arrival, and keeps every state that the
- * indeterminate ones may have produced.
- */
+/** Checks the history of the hot keys. Requests for a key run in order of arrival. */
 import type { Transaction } from "../../../src/api/transaction.ts";
 import { readsKey } from "../../../src/engine/types/operations.ts";
+import { replayInOrder } from "../invariants/replay-in-order.ts";
 import { applyOperation, type Held, heldText, valueText } from "./model.ts";
 import { HOT_KEYS } from "./workload.ts";
 
@@ -40,29 +37,12 @@ interface KeyState {
 type State = Readonly<Record<string, KeyState>>;
 
 const ABSENT: KeyState = { held: undefined, isLost: false };
-/** The number of states at which the checker gives up. */
-const STATES_MAX = 2_000;
-/** How many requests a violation message shows. */
-const SHOWN_MAX = 12;
 
 /** Returns a description of the first violation, "undecided", or undefined if there is none. */
 export function replay(arrivals: readonly Arrival[]): string | undefined {
   const applied = arrivals.filter(({ end }) => end?.is !== "refused");
-  const epochs = [...Map.groupBy(applied, ({ epoch }) => epoch)].sort(([a], [b]) => a - b);
-  let states: readonly State[] = [{}];
-  for (const [, ofEpoch] of epochs) {
-    const inherited = distinct(states.map(forNextLeader));
-    states = inherited;
-    for (const [index, arrival] of ofEpoch.entries()) {
-      const next = distinct(states.flatMap((state) => statesAfter(state, arrival)));
-      if (next.length === 0) return explain(ofEpoch.slice(0, index + 1), states);
-      if (next.length > STATES_MAX) return "undecided";
-      states = next;
-    }
-    // The next leader may never have heard of a leader that acknowledged no write.
-    if (!ofEpoch.some(wrote)) states = [...states, ...inherited];
-  }
-  return undefined;
+  const model = { initial: {}, statesAfter, forNextLeader, wrote, stateText, describe };
+  return replayInOrder<State, Arrival>(applied, model);
 }
 
 /** Describes an answer that was given earlier than the order of the replay allows. */
@@ -146,25 +126,11 @@ function answeredAtMs({ end }: Arrival): number {
   return end?.is === "ok" ? end.atMs : Number.POSITIVE_INFINITY;
 }
 
-function distinct(states: readonly State[]): readonly State[] {
-  if (states.length < 2) return states;
-  return [...new Map(states.map((state) => [stateText(state), state])).values()];
-}
-
 function stateText(state: State): string {
   return HOT_KEYS.map((key) => {
     const { held, isLost } = state[key] ?? ABSENT;
     return `${key} = ${heldText(held)}${isLost ? " after a lost write" : ""}`;
   }).join(", ");
-}
-
-function explain(arrivals: readonly Arrival[], states: readonly State[]): string {
-  return [
-    "in order of arrival, the last of these requests cannot have had its response:",
-    ...arrivals.slice(-SHOWN_MAX).map(describe),
-    "the possible states before it:",
-    ...states.slice(0, SHOWN_MAX).map((state) => `  ${stateText(state)}`),
-  ].join("\n");
 }
 
 function describe({ id, epoch, transaction, arrivedAtMs, end }: Arrival): string {

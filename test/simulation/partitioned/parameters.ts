@@ -3,6 +3,7 @@
  * quorum, heartbeats, the network, the clients and the rate of each fault.
  */
 import type { Random } from "../../../src/base/random.ts";
+import { type CollectionParameters, drawCollections } from "../collections/workload.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 import {
   type ClientParameters,
@@ -54,6 +55,7 @@ export interface ClusterParameters {
   readonly calls: CallParameters;
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
+  readonly collections: CollectionParameters;
   /** The rate of each fault per second; 0 disables it. */
   readonly rates: Readonly<Record<FaultName, number>>;
   /** Scales the probability that a trigger message is followed by a targeted fault. */
@@ -95,6 +97,7 @@ export function drawFreely(seed: number): ClusterParameters {
     calls: drawCalls(random),
     network: { ...drawNetwork(random), delayMs: logUniform(random, 0.05, 10) },
     clients,
+    collections: drawCollections(seed),
     rates: drawRates(random, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
@@ -131,13 +134,14 @@ function drawRates(random: Random, durable: boolean): Record<FaultName, number> 
 
 /** One line per section. Times are in ms and rates are per second. */
 export function formatClusterParameters(parameters: ClusterParameters): string[] {
-  const { calls, network, clients, rates, limits, ...rest } = parameters;
+  const { calls, network, clients, collections, rates, limits, ...rest } = parameters;
   const on = Object.entries(rates).filter(([, rate]) => rate > 0);
   return [
     `run      ${fields(rest)}`,
     `calls    ${fields({ ...calls })}`,
     `network  ${fields({ ...network })}`,
     `clients  ${fields({ ...clients })}`,
+    `colls    ${fields({ ...collections })}`,
     `limits   ${fields({ ...limits })}`,
     `rates    ${fields(Object.fromEntries(on))}`,
   ];

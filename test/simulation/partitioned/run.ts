@@ -6,6 +6,7 @@
  * A run stops at the first violated invariant. It is a single synchronous call and is deterministic
  * for its seed.
  */
+import { CollectionClients } from "../collections/clients.ts";
 import { createStream, pick } from "../draw.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { restoreDisks } from "../rollback/restores.ts";
@@ -71,14 +72,18 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults
     const { play } = CLUSTER_SCHEDULES[parameters.schedule as ClusterScheduleName];
     new ClusterStage(world, clients).play(play);
   }
+  const collections = new CollectionClients(world);
   clients.start();
+  collections.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
+  collections.stop();
   const stopReviving = faults.heal();
   world.runUntil(() => clients.inFlight === 0, clients.timeoutMs);
   recovery.untilWritable();
   recovery.untilInPlace();
+  const unjudged = collections.conclude();
   stopReviving();
   recovery.untilServingWithoutController();
   const values = recovery.readAll();
@@ -97,7 +102,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults
     nudge() {},
     converge: () => recovery.untilInPlace(),
   });
-  return undecided;
+  return undecided + unjudged;
 }
 
 /** Checks that no worker warns of possible loss. Warnings from cluster formation are ignored. */

@@ -11,6 +11,7 @@ import type { ReadEntry } from "../../../src/entries/reading.ts";
 import { toJson } from "../../../src/entries/value.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { liveOf } from "../../support/live-entries.ts";
+import { COLLECTION_KEYS } from "../collections/workload.ts";
 import { createStream, pick, untilNextMs } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import type { World } from "../world/world.ts";
@@ -165,6 +166,9 @@ function unannouncedGap(event: WatchEvent): string | undefined {
   if (event.type === "reset") {
     return "received a reset without a catching-up event";
   }
-  const merged = event.type === "changes" && new Set(event.entries.map(formatVersion)).size > 1;
+  // A key whose TTL is renewed keeps its version, and only these are renewed in a batch.
+  const entries = event.type === "changes" ? event.entries : [];
+  const versioned = entries.filter(({ key }) => !COLLECTION_KEYS.includes(key));
+  const merged = new Set(versioned.map(formatVersion)).size > 1;
   return merged ? "received merged writes without a catching-up event" : undefined;
 }

@@ -4,18 +4,17 @@
  * simulation. `slot` numbers the machine, and differs from the node's slot once members change.
  */
 
-import { createEngine } from "../../../src/engine/engine.ts";
 import { MembershipCheck } from "../../../src/replication/follower/membership-check.ts";
 import { Node, type NodeSettings } from "../../../src/replication/node.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
+import type { CollectionChecks } from "../collections/checks.ts";
 import { createStream } from "../draw.ts";
 import type { Candidates } from "../invariants/candidates.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
 import type { Trace } from "../trace.ts";
-import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
 import { Disk, openStorage } from "./disk.ts";
 import type { Host } from "./faulty-link.ts";
 import type { FaultyNetwork } from "./faulty-network.ts";
@@ -44,6 +43,7 @@ export interface Surroundings {
   readonly trace: Trace;
   readonly network: FaultyNetwork;
   readonly proposals: Proposals;
+  readonly collections: CollectionChecks;
   readonly candidates: Candidates;
   /** See World. */
   readonly skippedMs: number;
@@ -124,7 +124,7 @@ export class Member {
     const node = new Node({
       createEngine(leader) {
         world.proposals.observe(leader);
-        return createEngine(leader, SCRIPT_INTERPRETER);
+        return world.collections.createEngine(leader, gate);
       },
       settings: settingsOf(world, this),
       ...{ clock, random, network, logger },

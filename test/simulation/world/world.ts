@@ -5,6 +5,9 @@
 import { KvError } from "../../../src/base/errors.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import type { GroupService } from "../../support/group-service.ts";
+import { CollectionChecks } from "../collections/checks.ts";
+import type { Site } from "../collections/clients.ts";
+import { COLLECTION_KEYS } from "../collections/workload.ts";
 import { createStream } from "../draw.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
@@ -52,6 +55,7 @@ export class World extends SimulatedWorld {
   readonly acknowledgements: Acknowledgements;
   readonly bounds: Bounds;
   readonly proposals: Proposals;
+  readonly collections: CollectionChecks;
   readonly candidates: Candidates;
   /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
@@ -90,6 +94,7 @@ export class World extends SimulatedWorld {
     this.acknowledgements = new Acknowledgements({ nodes, heldAt, broken });
     this.bounds = new Bounds(parameters, broken);
     this.proposals = new Proposals(broken);
+    this.collections = new CollectionChecks(COLLECTION_KEYS, broken);
     this.candidates = new Candidates(broken);
     this.listeners.push((message, from) => this.candidates.sent(message, from));
     this.observers.push((process) => this.candidates.stepped(process));
@@ -103,6 +108,15 @@ export class World extends SimulatedWorld {
 
   get processes(): SimulatedProcess[] {
     return this.members.flatMap(({ process }) => (process === undefined ? [] : [process]));
+  }
+
+  /** The processes as the collection clients see them. */
+  get sites(): Site[] {
+    return this.processes.map((process) => this.siteOf(process));
+  }
+
+  siteOf({ name, gate, service, node: { group } }: SimulatedProcess): Site {
+    return { name, gate, group, service: group.leader && service };
   }
 
   /** The leader with the highest epoch, if there is one. */
@@ -148,6 +162,7 @@ export class World extends SimulatedWorld {
       ...{ slot, epoch, replica, read: (key) => readShown(service, key) },
       holds: (key) => replica.get(key),
     });
+    this.collections.look(process.name, node.group);
     for (const observe of this.observers) {
       observe(process);
     }

@@ -9,6 +9,9 @@ import type { Writes } from "../../../../src/api/service.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
+import { CollectionChecks } from "../../collections/checks.ts";
+import type { Site } from "../../collections/clients.ts";
+import { COLLECTION_KEYS } from "../../collections/workload.ts";
 import { createStream } from "../../draw.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
 import { isSame, StateWatch } from "../../invariants/state-watch.ts";
@@ -21,7 +24,7 @@ import { Leaderships } from "../invariants/leaderships.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import { Calls } from "./calls.ts";
 import { ControllerMachine } from "./controller-machine.ts";
-import { type KeySpace, spreadKeys } from "./keys.ts";
+import { type KeySpace, keyOf, spreadKeys } from "./keys.ts";
 import type { WorkerProcess } from "./surroundings.ts";
 import { WorkerMachine } from "./worker-machine.ts";
 
@@ -49,6 +52,8 @@ export class ClusterWorld extends SimulatedWorld {
   readonly machines: readonly WorkerMachine[];
   readonly controller: ControllerMachine;
   readonly keys: KeySpace;
+  /** The collections are in partition 0. */
+  readonly collections: CollectionChecks;
   readonly decisions: Decisions;
   /** Called with every response that the controller sends. */
   readonly answerListeners: ((answer: HeartbeatAnswer) => void)[] = [];
@@ -74,6 +79,10 @@ export class ClusterWorld extends SimulatedWorld {
       delayMs: (from, to) => this.network.delayMs(from, to),
     });
     this.keys = spreadKeys(partitions, parameters.clients.keys);
+    this.collections = new CollectionChecks(
+      COLLECTION_KEYS.map((name) => keyOf(name, 0, partitions)),
+      (rule, message, key) => this.broken(rule, message, key),
+    );
     this.decisions = new Decisions((rule, message) => this.broken(rule, message));
     this.machines = Array.from({ length: workers }, (_, slot) => new WorkerMachine(this, slot));
     this.controller = new ControllerMachine(this, workers);
@@ -84,6 +93,13 @@ export class ClusterWorld extends SimulatedWorld {
 
   get processes(): WorkerProcess[] {
     return this.machines.flatMap(({ process }) => (process === undefined ? [] : [process]));
+  }
+
+  /** The processes as the collection clients see them. */
+  get sites(): Site[] {
+    return this.processes.map(({ name, gate, worker: { service, node } }) => {
+      return { name, gate, service, group: node.groups.get(0) };
+    });
   }
 
   machine(slot: number): WorkerMachine {
@@ -133,6 +149,7 @@ export class ClusterWorld extends SimulatedWorld {
         }
         const epoch = group.leader?.epoch ?? group.follower.core.holding.epoch;
         const { replica } = group;
+        if (partition === 0) this.collections.look(process.name, group);
         watch.stepped({
           ...{ slot, epoch, replica },
           read: (key) => (group.follower.core.loading ? "refused" : group.read(key)),
@@ -197,6 +214,7 @@ export class ClusterWorld extends SimulatedWorld {
   ): Promise<TransactionAnswer> {
     const [operation] = transaction.operations;
     const run = () => service.execute(transaction);
+    if (this.collections.keys.includes(operation?.key ?? "")) return run();
     if (operation?.do === "delete") return this.#watchRemoval(process, operation.key, run);
     const answer = await run();
     if (operation?.do === "put" && (answer.node ?? process.machine.id) === process.machine.id) {

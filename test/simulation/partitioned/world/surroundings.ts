@@ -7,6 +7,7 @@ import type { Controller } from "../../../../src/controller/controller.ts";
 import type { Callee } from "../../../../src/routing/calls/callee.ts";
 import type { Worker } from "../../../../src/worker/worker.ts";
 import type { VirtualClock } from "../../../support/virtual-clock.ts";
+import type { CollectionChecks } from "../../collections/checks.ts";
 import type { Trace } from "../../trace.ts";
 import type { Disk } from "../../world/disk.ts";
 import type { Host } from "../../world/faulty-link.ts";
@@ -62,6 +63,7 @@ export interface ControllerSite {
 export interface Surroundings {
   readonly parameters: ClusterParameters;
   readonly clock: VirtualClock;
+  readonly collections: CollectionChecks;
   readonly trace: Trace;
   readonly network: FaultyNetwork;
   readonly calls: Calls;

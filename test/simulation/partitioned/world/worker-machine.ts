@@ -102,6 +102,7 @@ export class WorkerMachine implements WorkerSite {
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
       createFile: this.#disk?.createFile,
       logger: createTraceLogger(trace, name),
+      createEngine: (leader) => world.collections.createEngine(leader, gate),
       controller: controllerOf(world, started),
       forward: (node) => createForwardPort(world, started, node),
     });

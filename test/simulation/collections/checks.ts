@@ -1,0 +1,98 @@
+/** Creates the engines of a run, and checks the collections that they write and nodes show. */
+import type { Engine } from "../../../src/api/engine.ts";
+import type { Proposer, ReadSource } from "../../../src/api/proposer.ts";
+import { MemberOrder } from "../../../src/engine/collections/member-order.ts";
+import { createEngine } from "../../../src/engine/engine.ts";
+import type { Interpreter } from "../../../src/engine/view.ts";
+import { prefixOf } from "../../../src/entries/collections/member-entry.ts";
+import { parseMetadata } from "../../../src/entries/collections/metadata.ts";
+import { isCollection } from "../../../src/entries/value.ts";
+import { createInterpreter } from "../../../src/redis/interpreter.ts";
+import type { ScriptParts } from "../../../src/redis/scripts/session.ts";
+import type { Group } from "../../../src/replication/group.ts";
+import type { Rule } from "../invariants/violation.ts";
+import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
+import { History } from "./history.ts";
+
+type Replica = ReadSource["replica"];
+
+/** Commands other than scripts use no more of the server than this. */
+const SERVER = { maxValueBytes: 2 ** 26, counts: { hits: 0, misses: 0 } };
+const REDIS = createInterpreter({ server: SERVER } as ScriptParts);
+
+const INTERPRETER: Interpreter = {
+  admitsScript: () => true,
+  run: (call, view) => (call.script ? SCRIPT_INTERPRETER : REDIS).run(call, view),
+};
+
+export class CollectionChecks {
+  readonly keys: readonly string[];
+  readonly history: History;
+  readonly #broken: (rule: Rule, message: string, key?: string) => void;
+  /** Every collection as a leader had it after a batch. */
+  readonly #written = new Set<string>();
+  /** What each replica was like when it was last checked. */
+  readonly #checked = new WeakMap<Replica, string>();
+
+  constructor(keys: readonly string[], broken: (rule: Rule, text: string, key?: string) => void) {
+    this.keys = keys;
+    this.history = new History(keys);
+    this.#broken = broken;
+  }
+
+  createEngine(leader: Proposer, process: { readonly alive: boolean }): Engine {
+    const propose = leader.propose.bind(leader);
+    leader.propose = (writes, waiter) => {
+      const sequence = propose(writes, waiter);
+      for (const { key, type } of writes) {
+        if (isCollection(type)) this.#written.add(read(leader.replica, key)?.text ?? "");
+      }
+      return sequence;
+    };
+    const engine = createEngine(leader, INTERPRETER);
+    this.history.observe(engine, leader.epoch, process);
+    return engine;
+  }
+
+  /** Call it after each step. It checks what a command would read at this node. */
+  look(name: string, group: Group): void {
+    const replica = this.#written.size > 0 ? group.readSource()?.replica : undefined;
+    if (replica === undefined || group.blank) return;
+    const state = `${group.follower.core.holding.epoch} ${replica.newest} ${replica.bytes}`;
+    if (this.#checked.get(replica) === state) return;
+    this.#checked.set(replica, state);
+    for (const key of this.keys) {
+      const shown = read(replica, key);
+      if (shown === undefined || (shown.isWhole && this.#written.has(shown.text))) continue;
+      const fault = shown.isWhole ? "no leader had" : "does not match its metadata";
+      this.#broken("collection", `${name} shows a collection that ${fault}: ${shown.text}`, key);
+    }
+  }
+
+  /** Describes why these replicas of one group are not yet at rest, if they are not. */
+  findUnsettled(replicas: readonly Replica[]): string | undefined {
+    const texts = new Set<string>();
+    for (const replica of replicas) {
+      const held = this.keys.flatMap((key) => read(replica, key) ?? []);
+      const orphans = held.reduce((left, { size }) => left - size, replica.collections.members);
+      if (orphans !== 0) return `a replica has ${orphans} members that belong to no key`;
+      const expiring = this.keys.find((key) => replica.get(key)?.expiresAtMs !== undefined);
+      if (expiring !== undefined) return `${expiring} has not expired`;
+      texts.add(held.map(({ text }) => text).join(", "));
+    }
+    return texts.size > 1 ? `the replicas differ: ${[...texts].join(" and ")}` : undefined;
+  }
+}
+
+/** The collection under this key, even if it has expired. */
+function read(replica: Replica, key: string) {
+  const entry = replica.get(key);
+  if (entry?.value === undefined || !isCollection(entry.type)) return undefined;
+  const { id, size, bytes } = parseMetadata(entry.value);
+  const order = new MemberOrder(replica.collections, prefixOf(id));
+  const members = Array.from({ length: order.size }, (_, rank) => order.at(rank));
+  const found = members.reduce((sum, { name, value }) => sum + name.length + value.length, 0);
+  const items = members.map(({ name, value }) => (entry.type === "list" ? value : [name, value]));
+  const text = `${key}, a ${entry.type} of ${size}, has ${JSON.stringify(items)}`;
+  return { text, size, isWhole: members.length === size && found === bytes };
+}

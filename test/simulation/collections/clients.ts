@@ -1,0 +1,141 @@
+/**
+ * The collection clients of a group or partition. They send bursts of Redis commands, like a
+ * pipeline. The replies are recorded at the engines (history.ts).
+ */
+import type { Writes } from "../../../src/api/service.ts";
+import type { Transaction } from "../../../src/api/transaction.ts";
+import { KvError } from "../../../src/base/errors.ts";
+import type { Random } from "../../../src/base/random.ts";
+import type { Group } from "../../../src/replication/group.ts";
+import { between, createStream, pick, untilNextMs } from "../draw.ts";
+import type { ProcessGate } from "../world/process-gate.ts";
+import type { SimulatedWorld } from "../world/simulated-world.ts";
+import type { CollectionChecks } from "./checks.ts";
+import { type CollectionParameters, drawRequest, readAll } from "./workload.ts";
+
+/** A running process. */
+export interface Site {
+  readonly name: string;
+  readonly gate: ProcessGate;
+  /** Undefined if it neither executes nor forwards requests. */
+  readonly service: Pick<Writes, "execute"> | undefined;
+  /** Its replica of the collections, if it has one. */
+  readonly group: Group | undefined;
+}
+
+export interface CollectionWorld extends SimulatedWorld {
+  readonly parameters: { readonly seed: number; readonly collections: CollectionParameters };
+  readonly collections: CollectionChecks;
+  readonly sites: readonly Site[];
+}
+
+const BURST_MAX = 5;
+/** How long a client waits for its replies. */
+const TIMEOUT_MS = 3_000;
+/** The time limit for each of the final checks. */
+const PROGRESS_MS = 60_000;
+
+export class CollectionClients {
+  readonly #world: CollectionWorld;
+  readonly #random: Random;
+  #unique = 0;
+  #working = true;
+  #inFlight = 0;
+  #hasSent = false;
+
+  constructor(world: CollectionWorld) {
+    this.#world = world;
+    this.#random = createStream(world.parameters.seed, "collections");
+  }
+
+  start(): void {
+    for (let left = this.#world.parameters.collections.clients; left > 0; left--) this.#later();
+  }
+
+  stop(): void {
+    this.#working = false;
+  }
+
+  /** Sends a request once. The returned function reports whether it has succeeded. */
+  ask(site: Site | undefined, request: Transaction): () => boolean {
+    let hasSucceeded = false;
+    this.#send(site, [request], (isAnswered) => {
+      hasSucceeded = isAnswered;
+    });
+    return () => hasSucceeded;
+  }
+
+  /** After recovery, reads the keys and checks everything. Returns 1 if that is inconclusive. */
+  conclude(): number {
+    const world = this.#world;
+    const { collections } = world;
+    if (!this.#hasSent) return 0;
+    let isRead = () => false;
+    const hasProgress = world.pollUntil(() => {
+      if (isRead()) return true;
+      if (this.#inFlight === 0) isRead = this.ask(this.#anySite(), readAll(collections.keys));
+      return false;
+    }, PROGRESS_MS);
+    if (!hasProgress) world.broken("progress", "the collections could not be read");
+    const verdict = world.violation ? undefined : collections.history.judge();
+    if (verdict !== undefined && verdict !== "undecided") world.broken("order", verdict);
+    let unsettled: string | undefined;
+    const isSettled = world.pollUntil(() => {
+      unsettled = collections.findUnsettled(world.sites.flatMap((one) => one.group?.replica ?? []));
+      return unsettled === undefined;
+    }, PROGRESS_MS);
+    if (!isSettled) world.broken("orphans", `after ${PROGRESS_MS} ms, ${unsettled}`);
+    return Number(verdict === "undecided");
+  }
+
+  #later(): void {
+    const random = this.#random;
+    const { clock, parameters, collections } = this.#world;
+    const { thinkMs, wholeShare } = parameters.collections;
+    clock.after(untilNextMs(random, 1_000 / thinkMs), () => {
+      if (!this.#working) return;
+      const drawing = { random, wholeShare, keys: collections.keys, unique: () => this.#unique++ };
+      const length = between(random, 1, BURST_MAX);
+      const burst = Array.from({ length }, () => drawRequest(drawing));
+      this.#send(this.#anySite(), burst, () => this.#later());
+    });
+  }
+
+  #anySite(): Site | undefined {
+    const sites = this.#world.sites.filter(({ service }) => service !== undefined);
+    return sites.length === 0 ? undefined : pick(this.#random, sites);
+  }
+
+  #send(site: Site | undefined, burst: Transaction[], done: (isAnswered: boolean) => void): void {
+    const world = this.#world;
+    if (site?.service === undefined) {
+      done(false);
+      return;
+    }
+    const { name, gate, service } = site;
+    let isOver = false;
+    const finish = (isAnswered: boolean) => {
+      if (isOver) return;
+      isOver = true;
+      cancel();
+      this.#inFlight -= 1;
+      done(isAnswered);
+    };
+    const perform = async (request: Transaction) => {
+      try {
+        await service.execute(request);
+        return gate.alive;
+      } catch (error) {
+        const isExpected = error instanceof KvError && error.status !== 500;
+        if (!isExpected && gate.alive) world.unexpectedError(name, error);
+        return false;
+      }
+    };
+    const cancel = world.clock.after(TIMEOUT_MS, () => finish(false));
+    this.#hasSent = true;
+    this.#inFlight += 1;
+    gate.run(() => {
+      void Promise.all(burst.map(perform)).then((answered) => finish(answered.every(Boolean)));
+    });
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * Records the requests for collections as they reach an engine, and checks their replies against
+ * the model. As with hot keys, they take effect in order of arrival.
+ */
+import type { Engine } from "../../../src/api/engine.ts";
+import { keysIn, type Transaction, type TransactionAnswer } from "../../../src/api/transaction.ts";
+import { KvError } from "../../../src/base/errors.ts";
+import { type Operation, readsKey } from "../../../src/engine/types/operations.ts";
+import { replayInOrder } from "../invariants/replay-in-order.ts";
+import { applyOperation, FAILED, type Keys } from "./model.ts";
+
+interface Arrival {
+  readonly epoch: number;
+  readonly operations: readonly Operation[];
+  /** Undefined while its outcome is indeterminate. */
+  end: "refused" | { readonly results: string; readonly wrote: boolean } | undefined;
+}
+
+interface State {
+  readonly keys: Keys;
+  /** This leader's last write to these was lost, so it cannot have let anything read them. */
+  readonly lost: readonly string[];
+}
+
+export class History {
+  readonly #keys: readonly string[];
+  readonly #arrivals: Arrival[] = [];
+
+  constructor(keys: readonly string[]) {
+    this.#keys = keys;
+  }
+
+  /** Intercepts the requests of a new leader. A dead process answers none. */
+  observe(engine: Engine, epoch: number, process: { readonly alive: boolean }): void {
+    const execute = engine.execute.bind(engine);
+    engine.execute = (transaction, timing, recovery) => {
+      if (!this.#concerns(transaction)) return execute(transaction, timing, recovery);
+      const { operations } = transaction;
+      const arrival: Arrival = { epoch, operations, end: undefined };
+      this.#arrivals.push(arrival);
+      const answered = (answer: TransactionAnswer) => {
+        const results = operations.map((each, at) => resultText(each, answer, at)).join(", ");
+        if (process.alive) arrival.end = { results, wrote: answer.version !== null };
+        return answer;
+      };
+      const failed = (error: unknown) => {
+        const isRefusal = error instanceof KvError && error.outcome === "refused";
+        if (isRefusal && process.alive) arrival.end = "refused";
+        if (recovery === undefined) throw error;
+        return recovery.recover(error);
+      };
+      try {
+        return execute(transaction, timing).then(answered, failed);
+      } catch (error) {
+        arrival.end = "refused";
+        throw error;
+      }
+    };
+  }
+
+  /** Returns a description of the first violation, "undecided", or undefined if there is none. */
+  judge(): string | undefined {
+    return replayInOrder<State, Arrival>(
+      this.#arrivals.filter(({ end }) => end !== "refused"),
+      {
+        initial: { keys: {}, lost: [] },
+        statesAfter,
+        forNextLeader: ({ keys }) => ({ keys, lost: [] }),
+        wrote: ({ end }) => typeof end === "object" && end.wrote,
+        stateText: (state) => this.#stateText(state),
+        describe,
+      },
+    );
+  }
+
+  #concerns(transaction: Transaction): boolean {
+    return this.#keys.includes(transaction.operations[0]?.key ?? "");
+  }
+
+  #stateText({ keys, lost }: State): string {
+    const texts = this.#keys.map((key) => {
+      const held = keys[key];
+      const value = held && `${held.type} [${held.items}]${held.hasTtl ? " with a TTL" : ""}`;
+      return `${key} = ${value ?? "absent"}${lost.includes(key) ? " after a lost write" : ""}`;
+    });
+    return texts.join(", ");
+  }
+}
+
+function statesAfter(state: State, { operations, end }: Arrival): State[] {
+  const used = keysIn({ conditions: [], operations });
+  const read = keysIn({ conditions: [], operations: operations.filter(readsKey) });
+  if (read.some((key) => state.lost.includes(key))) return end === undefined ? [state] : [];
+  return viewsOf(state.keys, read).flatMap((view) => {
+    const changed = { ...view };
+    const results = operations.map((each) => applyOperation(each, changed)).join(", ");
+
+    const written = used.filter((key) => changed[key] !== view[key]);
+    const keys = { ...state.keys };
+    for (const key of written) keys[key] = changed[key];
+    const after = { keys, lost: state.lost.filter((key) => !written.includes(key)) };
+    if (typeof end === "object") return results === end.results ? [after] : [];
+    return [after, { keys: state.keys, lost: [...state.lost, ...written] }];
+  });
+}
+
+/**
+ * A key with a TTL may have expired, and may be back under the next leader, whose clock can be
+ * behind. The timing of expiry is checked in transactions/expiring-keys.ts.
+ */
+function viewsOf(keys: Keys, read: readonly string[]): Keys[] {
+  let views = [keys];
+  for (const key of new Set(read.filter((each) => keys[each]?.hasTtl))) {
+    views = views.flatMap((view) => [view, { ...view, [key]: undefined }]);
+  }
+  return views;
+}
+
+/** A Redis reply is written on one line, without the lengths of its strings. */
+function resultText(operation: Operation, { results }: TransactionAnswer, at: number): string {
+  if (operation.do !== "call") return operation.do === "delete" ? `${results[at]?.existed}` : "";
+  const reply = results[at]?.value ?? "";
+  const line = reply.replace(/\$\d+\r\n/g, "").replaceAll("\r\n", " ");
+  return reply.startsWith("-") ? FAILED : line.trimEnd();
+}
+
+function describe({ epoch, operations, end }: Arrival): string {
+  const texts = operations.map((each) =>
+    each.do === "call" ? each.args.join(" ") : `${each.do} ${each.key}`,
+  );
+  const outcome = typeof end === "object" ? end.results : "indeterminate";
+  return `  in epoch ${epoch}: ${texts.join("; ")} → ${outcome}`;
+}

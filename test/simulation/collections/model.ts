@@ -1,0 +1,126 @@
+/** What the commands of the collection clients do, written with plain arrays. */
+import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { CollectionType } from "../../../src/entries/value.ts";
+
+export interface Held {
+  readonly type: CollectionType | "string";
+  /** A list's elements in order. Otherwise the members, sorted, as `name` or `name=value`. */
+  readonly items: readonly string[];
+  readonly hasTtl: boolean;
+}
+
+/** A command replaces the values that it changes, and never modifies one. */
+export type Keys = Record<string, Held | undefined>;
+
+/** The reply to any command that fails. */
+export const FAILED = "an error";
+
+class Failure extends Error {}
+
+/** Changes `keys`, and returns the result as `resultText` in history.ts writes it. */
+export function applyOperation(operation: Operation, keys: Keys): string {
+  const { key } = operation;
+  const held = keys[key];
+  if (operation.do === "put") keys[key] = { type: "string", items: [], hasTtl: false };
+  if (operation.do === "renew" && held) keys[key] = { ...held, hasTtl: operation.ttlMs !== null };
+  if (operation.do === "delete") keys[key] = undefined;
+  if (operation.do !== "call") return operation.do === "delete" ? String(held !== undefined) : "";
+  const [name = "", , ...args] = operation.args;
+  try {
+    return (COMMANDS[name] as Command)(keys, key, args);
+  } catch (error) {
+    if (error instanceof Failure) return FAILED;
+    throw error;
+  }
+}
+
+type Command = (keys: Keys, key: string, args: readonly string[]) => string;
+
+const COMMANDS: Readonly<Record<string, Command>> = {
+  RPUSH: (keys, key, args) => resize(keys, key, [...itemsOf(keys, key, "list"), ...args]),
+  LPUSH: (keys, key, args) =>
+    resize(keys, key, [...args.toReversed(), ...itemsOf(keys, key, "list")]),
+  LPOP(keys, key, [count]) {
+    const items = itemsOf(keys, key, "list");
+    if (items.length === 0) return "*-1";
+    resize(keys, key, items.slice(Number(count)));
+    return listed(items.slice(0, Number(count)));
+  },
+  RPOPLPUSH(keys, key, [target = ""]) {
+    const items = itemsOf(keys, key, "list");
+    const last = items.at(-1);
+    if (last === undefined) return "$-1";
+    const others = target === key ? items.slice(0, -1) : itemsOf(keys, target, "list");
+    if (target !== key) resize(keys, key, items.slice(0, -1));
+    resize(keys, target, [last, ...others]);
+    return last;
+  },
+  LTRIM(keys, key, [start]) {
+    const items = itemsOf(keys, key, "list");
+    if (items.length > -Number(start)) resize(keys, key, items.slice(Number(start)));
+    return "+OK";
+  },
+  LRANGE: (keys, key) => listed(itemsOf(keys, key, "list")),
+  SADD: (keys, key, names) => change(keys, key, { type: "set", names, added: names }),
+  SREM: (keys, key, names) => change(keys, key, { type: "set", names, added: [] }),
+  SMEMBERS: (keys, key) => listed(itemsOf(keys, key, "set")),
+  HSET: (keys, key, args) => setPairs(keys, key, "hash", pairsOf(args)),
+  HDEL: (keys, key, names) => change(keys, key, { type: "hash", names, added: [] }),
+  HGETALL: (keys, key) => listed(itemsOf(keys, key, "hash").flatMap((item) => item.split("="))),
+  RENAME(keys, key, [target = ""]) {
+    const held = keys[key];
+    if (held === undefined) throw new Failure();
+    keys[key] = undefined;
+    keys[target] = held;
+    return "+OK";
+  },
+  COPY(keys, key, [target = ""]) {
+    if (key === target) throw new Failure();
+    keys[target] = keys[key] ?? keys[target];
+    return `:${Number(keys[key] !== undefined)}`;
+  },
+};
+
+function itemsOf(keys: Keys, key: string, type: CollectionType): readonly string[] {
+  if ((keys[key]?.type ?? type) !== type) throw new Failure();
+  return keys[key]?.items ?? [];
+}
+
+function store(keys: Keys, key: string, type: CollectionType, items: readonly string[]): void {
+  keys[key] = items.length === 0 ? undefined : { type, items, hasTtl: keys[key]?.hasTtl ?? false };
+}
+
+/** Stores a list, and returns its length. */
+function resize(keys: Keys, key: string, items: readonly string[]): string {
+  store(keys, key, "list", items);
+  return `:${items.length}`;
+}
+
+interface Change {
+  readonly type: CollectionType;
+  /** The members that are removed or replaced. */
+  readonly names: readonly string[];
+  readonly added: readonly string[];
+}
+
+/** Returns by how much the number of members has changed. */
+function change(keys: Keys, key: string, { type, names, added }: Change): string {
+  const before = itemsOf(keys, key, type);
+  const kept = before.filter((item) => !names.includes(item.split("=")[0] as string));
+  const after = [...kept, ...added].sort();
+  if (after.join() !== before.join()) store(keys, key, type, after);
+  return `:${Math.abs(after.length - before.length)}`;
+}
+
+function setPairs(keys: Keys, key: string, type: CollectionType, pairs: readonly string[][]) {
+  const names = pairs.map(([name = ""]) => name);
+  return change(keys, key, { type, names, added: pairs.map((pair) => pair.join("=")) });
+}
+
+function pairsOf(args: readonly string[]): string[][] {
+  return args.flatMap((_, at) => (at % 2 === 0 ? [args.slice(at, at + 2)] : []));
+}
+
+function listed(items: readonly string[]): string {
+  return [`*${items.length}`, ...items].join(" ");
+}

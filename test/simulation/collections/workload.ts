@@ -1,0 +1,107 @@
+/** The requests of the collection clients. */
+import type { Transaction } from "../../../src/api/transaction.ts";
+import type { Random } from "../../../src/base/random.ts";
+import type { Operation } from "../../../src/engine/types/operations.ts";
+import { commandOf } from "../../../src/redis/commands/table.ts";
+import { between, chance, createStream, logUniform, pick } from "../draw.ts";
+
+/** Two lists, a set and a hash, until one is renamed or overwritten. */
+export const COLLECTION_KEYS = ["jobs", "active", "tags", "fields"];
+
+export interface CollectionParameters {
+  /** 0 disables them. */
+  readonly clients: number;
+  /** The mean pause between two bursts of one client. */
+  readonly thinkMs: number;
+  /** The fraction of operations on a whole key, such as DEL, SET, RENAME and a TTL. */
+  readonly wholeShare: number;
+}
+
+export function drawCollections(seed: number): CollectionParameters {
+  const random = createStream(seed, "collection parameters");
+  return {
+    clients: chance(random, 0.6) ? 0 : between(random, 1, 3),
+    thinkMs: logUniform(random, 30, 300),
+    wholeShare: pick(random, [0.03, 0.15, 0.4]),
+  };
+}
+
+export interface Drawing {
+  readonly random: Random;
+  readonly keys: readonly string[];
+  readonly wholeShare: number;
+  /** Returns a number that no earlier call has returned. */
+  unique(): number;
+}
+
+const TWO_KEYS = ["RPOPLPUSH", "RENAME", "COPY"];
+const NAMES = ["a", "b", "c", "d", "e", "f"];
+
+/** A Redis command as the port hands it to the engine. */
+export function call(...args: string[]): Operation {
+  const keys = args.slice(1, TWO_KEYS.includes(args[0] ?? "") ? 3 : 2);
+  return {
+    ...{ do: "call", key: keys[0] ?? "", keys, args, writes: commandOf(args).needs === "write" },
+    ...{ protocol: 2, database: 0, script: undefined, grant: undefined },
+  };
+}
+
+/** Several operations are a MULTI. */
+export function requestOf(...operations: Operation[]): Transaction {
+  return { conditions: [], operations, unversioned: true };
+}
+
+/** Reads each key as each type. */
+export function readAll(keys: readonly string[]): Transaction {
+  return requestOf(
+    ...keys.flatMap((key) => [
+      call("LRANGE", key, "0", "-1"),
+      call("SMEMBERS", key),
+      call("HGETALL", key),
+    ]),
+  );
+}
+
+export function drawRequest(drawing: Drawing): Transaction {
+  const { random, wholeShare } = drawing;
+  const length = chance(random, 0.8) ? 1 : between(random, 2, 3);
+  const draw = () => (chance(random, wholeShare) ? onWholeKey(drawing) : onMembers(drawing));
+  return requestOf(...Array.from({ length }, draw));
+}
+
+function onMembers({ random, keys, unique }: Drawing): Operation {
+  const [, , set = "", hash = ""] = keys;
+  const list = () => pick(random, keys.slice(0, 2));
+  const names = () => [...new Set([1, 2, 3].map(() => pick(random, NAMES)))];
+  const elements = () => Array.from({ length: between(random, 1, 3) }, () => `e${unique()}`);
+  return pick(random, [
+    () => call("RPUSH", list(), ...elements()),
+    () => call("LPUSH", list(), ...elements()),
+    () => call("LPOP", list(), pick(random, ["1", "1", "3"])),
+    () => call("LPOP", list(), "1"),
+    () => call("RPOPLPUSH", list(), list()),
+    () => (chance(random, 0.7) ? call("LRANGE", list(), "0", "-1") : trim(list())),
+    () => call(pick(random, ["SADD", "SADD", "SREM"]), set, ...names()),
+    () => call("HSET", hash, ...names().flatMap((name) => [name, `v${unique()}`])),
+    () => pick(random, [call("HDEL", hash, ...names()), call("HGETALL", hash)]),
+  ])();
+}
+
+function trim(list: string): Operation {
+  return call("LTRIM", list, "-4", "-1");
+}
+
+function onWholeKey({ random, keys }: Drawing): Operation {
+  const key = pick(random, keys);
+  const from = chance(random, 0.8) ? keys.slice(0, 2) : keys;
+  const [source, target] = [pick(random, from), pick(random, from)];
+  return pick<Operation>(random, [
+    { do: "delete", key },
+    { do: "delete", key },
+    { do: "delete", key },
+    { do: "put", key, value: '"plain"' },
+    { do: "renew", key, ttlMs: chance(random, 0.8) ? between(random, 1, 300) : null },
+    call("RENAME", source, target),
+    call("COPY", source, target, "REPLACE"),
+  ]);
+}
