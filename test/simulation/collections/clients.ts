@@ -41,7 +41,6 @@ export class CollectionClients {
   #unique = 0;
   #working = true;
   #inFlight = 0;
-  #hasSent = false;
 
   constructor(world: CollectionWorld) {
     this.#world = world;
@@ -69,7 +68,7 @@ export class CollectionClients {
   conclude(): number {
     const world = this.#world;
     const { collections } = world;
-    if (!this.#hasSent) return 0;
+    if (collections.history.isEmpty) return 0;
     let isRead = () => false;
     const hasProgress = world.pollUntil(() => {
       if (isRead()) return true;
@@ -132,7 +131,6 @@ export class CollectionClients {
       }
     };
     const cancel = world.clock.after(TIMEOUT_MS, () => finish(false));
-    this.#hasSent = true;
     this.#inFlight += 1;
     gate.run(() => {
       void Promise.all(burst.map(perform)).then((answered) => finish(answered.every(Boolean)));

@@ -30,6 +30,10 @@ export class History {
     this.#keys = keys;
   }
 
+  get isEmpty(): boolean {
+    return this.#arrivals.length === 0;
+  }
+
   /** Intercepts the requests of a new leader. A dead process answers none. */
   observe(engine: Engine, epoch: number, process: { readonly alive: boolean }): void {
     const execute = engine.execute.bind(engine);

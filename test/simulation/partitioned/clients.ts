@@ -202,10 +202,10 @@ export class Clients {
   }
 
   #seen({ machine }: WorkerProcess, items: readonly (Entry | undefined)[]): void {
-    const { log, restoring } = this.#world;
+    const { log, restoring, collections } = this.#world;
     // A listing that is still running may find the keys that are written after the final checks.
     for (const item of restoring ? [] : items) {
-      if (item?.value === undefined) {
+      if (item?.value === undefined || collections.keys.includes(item.key)) {
         continue;
       }
       const writer = log.writerOf(item.value);

@@ -30,6 +30,6 @@ test("every injected bug has a schedule that detects it", () => {
 
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {
   expect(await play([name], finds)).toMatch(
-    /^[a-z-]+: (backwards|held|lost|linearizable|equal|batch|calm|downtime|prefers)$/m,
+    /^[a-z-]+: (backwards|held|lost|linearizable|equal|batch|calm|downtime|prefers|order|collection)$/m,
   );
 });

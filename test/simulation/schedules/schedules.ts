@@ -4,6 +4,7 @@
  */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
+import * as collections from "./collections.ts";
 import * as elections from "./elections.ts";
 import * as gray from "./gray-failures.ts";
 import * as members from "./members.ts";
@@ -200,6 +201,23 @@ export const SCHEDULES = {
     finds: undefined,
     needs: { ...CHANGING, membership: { spares: 2, defaultQuorum: false } },
     play: members.slotGivenTwice,
+  },
+  "popped-twice": { finds: "pop-unconfirmed", needs: THREE, play: collections.poppedTwice },
+  "deletion-lost": { finds: "cleaned-early", needs: THREE, play: collections.deletionLost },
+  "cleanup-overtakes": {
+    finds: "read-with-gaps",
+    needs: THREE,
+    play: collections.cleanupOvertakes,
+  },
+  "half-a-command": {
+    finds: "command-split",
+    needs: { ...THREE, clients: LARGE_VALUES },
+    play: collections.halfACommand,
+  },
+  "half-a-command-elected": {
+    finds: undefined,
+    needs: { ...THREE, clients: LARGE_VALUES },
+    play: collections.halfACommandElected,
   },
 } as const satisfies Record<string, Schedule>;
 

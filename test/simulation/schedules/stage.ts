@@ -3,9 +3,12 @@
  * faults are those that the schedule injects. See play-stage.ts for steps that time out.
  */
 import type { MemberService } from "../../../src/api/members.ts";
+import type { Operation } from "../../../src/engine/types/operations.ts";
 import type { Membership } from "../../../src/entries/membership.ts";
 import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Clients } from "../clients.ts";
+import { CollectionClients } from "../collections/clients.ts";
+import { requestOf } from "../collections/workload.ts";
 import { createStream } from "../draw.ts";
 import { Operators } from "../faults/operators.ts";
 import { Victims } from "../faults/victims.ts";
@@ -151,9 +154,9 @@ export class Stage extends PlayStage<World> {
   }
 
   /** Sets the simulated delay of this leader's next writes. */
-  delayWrites(slot: number, delayMs: number): void {
+  delayWrites(slot: number, minDelayMs: number, maxDelayMs = minDelayMs): void {
     const lab = this.world.member(slot).process?.node.lab ?? {};
-    Object.assign(lab, { minDelayMs: delayMs, maxDelayMs: delayMs });
+    Object.assign(lab, { minDelayMs, maxDelayMs });
   }
 
   /** Makes the node's disk refuse writes until the schedule ends. */
@@ -203,6 +206,13 @@ export class Stage extends PlayStage<World> {
   /** Like `ask`, but for a transaction. */
   transact(slot: number, spec: RequestSpec): () => boolean {
     return this.#transactions.ask(slot, spec);
+  }
+
+  /** Like `ask`, but for a command on a collection. It reaches the node at once. */
+  command(slot: number, operation: Operation): () => boolean {
+    const { process } = this.world.member(slot);
+    const site = process && this.world.siteOf(process);
+    return new CollectionClients(this.world).ask(site, requestOf(operation));
   }
 
   /** The sequence number of the entry that this node shows for the key, or 0 if there is none. */

@@ -31,7 +31,9 @@ const STALE = [
 const PARTIAL = ["half-inherited"];
 /** The story about a batch that reads too early stands for a script that does. */
 const SCRIPTED = ["undeclared-unchecked"];
-const UNTOLD = [...SCRIPTED, ...DISTURBING, ...TIMED, ...SIMILAR, ...STALE, ...PARTIAL];
+/** A story's diagram shows no members of collections. */
+const MEMBERS = ["pop-unconfirmed", "cleaned-early", "read-with-gaps", "command-split"];
+const UNTOLD = [...MEMBERS, ...SCRIPTED, ...DISTURBING, ...TIMED, ...SIMILAR, ...STALE, ...PARTIAL];
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;

@@ -24,6 +24,7 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "cutoff-apart",
   "evicted-uncommitted",
   "added-in-doubles",
+  "collection-id-reused",
   "largest-report",
   "downtime-shown",
   "downtime-ages-records",

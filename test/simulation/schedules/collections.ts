@@ -1,0 +1,93 @@
+/**
+ * Schedules for collections. Each violates an invariant only with the injected bug named in
+ * schedules.ts.
+ */
+import { call } from "../collections/workload.ts";
+import type { Stage } from "./stage.ts";
+
+const JOBS = "jobs";
+
+function push(stage: Stage, ...elements: string[]): void {
+  stage.until("the push is acknowledged", stage.command(0, call("RPUSH", JOBS, ...elements)));
+}
+
+function failOver(stage: Stage, to: number, follower: number): void {
+  stage.kill(0);
+  stage.promote(to);
+  stage.until(`${to} leads`, () => stage.isFollowed(to, [follower]));
+}
+
+/** A pop reaches no follower, and the next leader is asked for the same element. */
+export function poppedTwice(stage: Stage): void {
+  push(stage, "a", "b");
+  stage.pass(20);
+  stage.delayWrites(0, 1_000);
+  stage.command(0, call("LPOP", JOBS, "1"));
+  stage.pass(20);
+  failOver(stage, 1, 2);
+  stage.until("the pop is acknowledged", stage.command(1, call("LPOP", JOBS, "1")));
+}
+
+/** A deletion reaches no follower, but the leader's later writes do. */
+export function deletionLost(stage: Stage): void {
+  push(stage, "a", "b");
+  stage.delayWrites(0, 1_900);
+  stage.command(0, { do: "delete", key: JOBS });
+  stage.pass(0.1);
+  stage.delayWrites(0, 0);
+  stage.pass(1_500);
+  failOver(stage, 1, 2);
+}
+
+/** The faster follower commits a deletion. At the other, the cleanup may overtake it. */
+export function cleanupOvertakes(stage: Stage): void {
+  for (let round = 0; round < 8; round++) {
+    push(stage, "a");
+    stage.delayWrites(0, 0, 1_900);
+    const isDeleted = stage.command(0, { do: "delete", key: JOBS });
+    stage.pass(0.1);
+    stage.delayWrites(0, 0);
+    stage.until("the deletion is acknowledged", isDeleted);
+    stage.pass(500);
+  }
+}
+
+/** Node 2 catches up in two pages. A push has its element in the first, and its key in the last. */
+export function halfACommand(stage: Stage): void {
+  push(stage, "a");
+  stage.pass(20);
+  const apart = stage.cut([0], [2]);
+  push(stage, "b");
+  for (const key of ["k0", "k1", "k2", "k3"]) {
+    stage.until("the write is acknowledged", stage.ask(0, "write", key));
+  }
+  push(stage, "c");
+  stage.breakLink(0, 2);
+  apart();
+  stage.until("2 is back", () => stage.isFollowed(0, [1, 2]));
+  stage.pass(200);
+}
+
+/** The leader fails between two such pages, and only node 2 has the unacknowledged element. */
+export function halfACommandElected(stage: Stage): void {
+  push(stage, "a");
+  stage.pass(50);
+  stage.cut([0], [1]);
+  const apart = stage.cut([0], [2]);
+  stage.command(0, call("RPUSH", JOBS, "b"));
+  stage.pass(5);
+  for (const key of ["k0", "k1", "k2", "k3"]) stage.ask(0, "write", key);
+  stage.pass(5);
+  stage.command(0, { do: "put", key: JOBS, value: '"plain"' });
+  stage.pass(5);
+  let hasFirst = false;
+  stage.onceSent("page", 0, 2, () => {
+    stage.cutOneWay(2, 0);
+    hasFirst = true;
+  });
+  stage.breakLink(0, 2);
+  apart();
+  stage.until("the first page is in flight", () => hasFirst);
+  stage.pass(20);
+  failOver(stage, 2, 1);
+}
