@@ -54,6 +54,9 @@ export class MemoryGuard {
 
   /** Continues an eviction that fell short. Called periodically and when writes are committed. */
   retry(): void {
+    // An evicted collection can be far larger than what was owed. Once its memory is free, that
+    // credit would let later writes exceed the limit by as much.
+    if (this.#owedBytes < -CHUNK_BYTES_MAX && !this.#leader.memory.tight) this.#owedBytes = 0;
     if (!this.#fellShort) return;
     this.#fellShort = false;
     if (this.#leader.memory.tight) this.#evict();

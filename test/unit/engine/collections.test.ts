@@ -151,3 +151,45 @@ test("a full group refuses new members, but still removes them", async () => {
   await leader.run("s", (view) => void new MemberSet(view, "s").delete("m0"));
   expect(leader.replica.collections.members).toBe(2);
 });
+
+test("the digest covers members, even if the metadata is the same", async () => {
+  const [one, other] = [new ViewLeader(), new ViewLeader()];
+  await one.run("s", (view) => void new MemberSet(view, "s").add("a"));
+  await other.run("s", (view) => void new MemberSet(view, "s").add("b"));
+  expect(one.replica.get("s")).toEqual(other.replica.get("s"));
+  expect(one.replica.digest().toHex()).not.toBe(other.replica.digest().toHex());
+});
+
+test("eviction takes a collection whole, and no more until its memory is used again", async () => {
+  const leader = new ViewLeader();
+  const { replica, memory } = leader;
+  const put = (key: string) =>
+    leader.finish(leader.redis({ do: "put", key, value: "1".repeat(1_000) }));
+  const left = () => ["soon", "later"].filter((key) => replica.get(key)?.value !== undefined);
+  for (const [index, key] of ["soon", "later"].entries()) {
+    await fill(leader, key, 5_000);
+    await leader.finish(leader.redis({ do: "renew", key, ttlMs: 60_000 + index }));
+  }
+  Object.assign(memory, { tight: true, full: true, overfull: true, eviction: "expiring" });
+  // The cleanup has not run, so the group stays full.
+  for (const key of names(50)) await put(key);
+  expect([left(), replica.collections.members]).toEqual([["later"], 10_000]);
+  const { bytes } = replica;
+  Object.assign(memory, { tight: false, full: false, overfull: false });
+  leader.cleanUp();
+  while (replica.tombstones > 0) replica.dropTombstones(leader.sequence);
+  expect(replica.collections.members).toBe(5_000);
+  expect(bytes - replica.bytes).toBeGreaterThan(5_000 * 64);
+  Object.assign(memory, { tight: true, full: true });
+  await put("more");
+  expect(left()).toEqual([]);
+});
+
+test("a collection that expires frees its members", async () => {
+  const leader = new ViewLeader();
+  await fill(leader, "s", 5_000);
+  await leader.finish(leader.redis({ do: "renew", key: "s", ttlMs: 1_000 }));
+  leader.nowMs += 2_000;
+  leader.cleanUp();
+  expect([leader.replica.keys, leader.replica.collections.members]).toEqual([0, 0]);
+});
