@@ -3,10 +3,17 @@
  * share these types.
  */
 
+/** The fields that are present if a key holds a collection, which Redis commands write. */
+export interface CollectionInfo {
+  readonly type?: "hash" | "set" | "zset" | "list" | "stream";
+  /** The number of members. */
+  readonly size?: number;
+}
+
 /** A key with its value. */
-export interface Entry<Value = unknown> {
+export interface Entry<Value = unknown> extends CollectionInfo {
   readonly key: string;
-  /** A JSON value; raw bytes are a `Uint8Array`. */
+  /** A JSON value; raw bytes are a `Uint8Array`. Undefined if `type` is set. */
   readonly value: Value;
   /** An opaque string. The versions of a key only increase. */
   readonly version: string;
@@ -66,10 +73,10 @@ export interface Settled {
 }
 
 /** A key in a listing without values. */
-export interface KeyInfo {
+export interface KeyInfo extends CollectionInfo {
   readonly key: string;
   readonly version: string;
-  /** The size of the value as it is stored. */
+  /** The size of the value as it is stored, or of all members. */
   readonly bytes: number;
   /** The remaining time to live, such as `30s`. Absent if the key does not expire. */
   readonly ttl?: string;
@@ -79,7 +86,7 @@ export interface KeyInfo {
 export interface PrefixUsage {
   readonly prefix: string;
   readonly keys: number;
-  /** The bytes of the keys and their values, without overhead, in one replica. */
+  /** The bytes of the keys, values and members, without overhead, in one replica. */
   readonly bytes: number;
 }
 

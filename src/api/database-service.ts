@@ -19,6 +19,7 @@ export function databaseService(service: KeyService, database: number): KeyServi
       return found instanceof Promise ? found.then(shown) : shown(found);
     },
     readLinearizable: (key, timing) => service.readLinearizable(stored(key), timing).then(shown),
+    readSource: (keys) => service.readSource?.(keys.map(stored)),
     holds: (key, version) => service.holds(stored(key), version),
     settle: (request, timing) => service.settle({ ...request, key: stored(request.key) }, timing),
   };

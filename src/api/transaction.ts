@@ -55,6 +55,8 @@ export interface Transaction {
    * transaction's version, and with it one round of replication.
    */
   readonly unversioned?: boolean | undefined;
+  /** Fails with `wrong_type` if a result would be a collection, which HTTP can't return. */
+  readonly valuesOnly?: boolean | undefined;
   /** Limits the total size of the values that it reads and writes, instead of the default. */
   readonly bytesMax?: number | undefined;
   /** If it writes nothing, makes `acks` count the followers that have all writes up to here. */

@@ -1,8 +1,10 @@
 /** Prints keys as a table with their versions, remaining TTLs and values. */
+import type { CollectionInfo } from "../api/answers.ts";
+import { describeCollection } from "../base/collection-words.ts";
 import { count, printable, printTable, showKey, showTtl } from "./output.ts";
 
 /** One entry, as returned by a node. */
-export interface ShownEntry {
+export interface ShownEntry extends CollectionInfo {
   readonly key: string;
   readonly value?: unknown;
   /** Set instead of `value` for raw bytes. */
@@ -30,8 +32,9 @@ export function printEntries(entries: readonly ShownEntry[]): void {
   printTable(["KEY", "VERSION", ...(hasTtls ? ["TTL"] : []), "VALUE"], rows);
 }
 
-function showValue({ value, base64, version, deleted }: ShownEntry): string {
+function showValue({ value, base64, version, deleted, type, size = 0 }: ShownEntry): string {
   if (deleted) return "(deleted)";
+  if (type !== undefined) return `(${describeCollection(type, size)})`;
   if (version === null) return "";
   if (base64 !== undefined) return `(${count(Buffer.from(base64, "base64").length, "raw byte")})`;
   // A batch response omits the values that were written.

@@ -1,12 +1,13 @@
 /** `kvnode get`: reads one key. */
 
 import { type Command, Option } from "commander";
+import { type CollectionKind, describeCollection } from "../base/collection-words.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { memberTexts } from "../base/json-text.ts";
+import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { requestAtLeader } from "./at-leader.ts";
-import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { addDatabaseOption } from "./database.ts";
-import { pathOfKey, refusal, withQuery } from "./node-client.ts";
+import { pathOfKey, type Reply, refusal, withQuery } from "./node-client.ts";
 import {
   count,
   onClosedOutput,
@@ -20,6 +21,9 @@ import {
 interface GetOptions extends ClientOptions {
   readonly level?: string;
   readonly raw?: boolean;
+  readonly limit?: number;
+  readonly after?: string;
+  readonly all?: boolean;
 }
 
 /** Registers the command. */
@@ -29,7 +33,8 @@ export function addGet(program: Command): void {
     .summary("read a key")
     .description(
       "Reads a key and prints its value as JSON, exactly as it was written. Raw bytes are " +
-        "printed as base64. In a terminal, it also shows the version and the remaining TTL.",
+        "printed as base64, and the members of a collection as one line of JSON each. In a " +
+        "terminal, it also shows the version and the remaining TTL.",
     )
     .argument("<key>", "the key, 1 to 1,024 bytes (put -- before a key that starts with -)")
     .addOption(
@@ -40,6 +45,9 @@ export function addGet(program: Command): void {
       ).choices(["local", "linearizable"]),
     )
     .option("--raw", "print a string without quotes, and raw bytes unencoded")
+    .option("--limit <count>", "the number of members per page (default: 100)", parseCount(1, 1000))
+    .option("--after <cursor>", "start at this page of a collection")
+    .option("--all", "print all pages of a collection")
     .action(get);
   addDatabaseOption(command);
   addClientOptions(command, [
@@ -48,22 +56,46 @@ export function addGet(program: Command): void {
     "kvnode get greeting --level linearizable",
     "kvnode get greeting --raw",
     "kvnode get photo --raw > photo.jpg",
+    "kvnode get queue --all",
   ]);
 }
 
 async function get(key: string, options: GetOptions): Promise<void> {
-  const { level } = options;
-  const path = withQuery(pathOfKey(key), level === undefined ? {} : { level });
   const client = clientOf(options);
-  const reply = await requestAtLeader(client, { path });
+  const { level, limit } = options;
   onClosedOutput("fail");
-  if (options.json) printLine(reply.text.trim());
-  if (reply.status === 404 && reply.body.error === "not_found") {
-    throw new CommandError(`There is no key ${showKey(key)} at ${client.url}.`, EXIT.no);
+  for (let { after } = options; ; ) {
+    const query = { ...(level && { level }), ...(limit && { limit: String(limit) }) };
+    const path = withQuery(pathOfKey(key), after === undefined ? query : { ...query, after });
+    const reply = await requestAtLeader(client, { path });
+    if (options.json) printLine(reply.text.trim());
+    if (reply.status === 404 && reply.body.error === "not_found") {
+      throw new CommandError(`There is no key ${showKey(key)} at ${client.url}.`, EXIT.no);
+    }
+    if (!reply.ok) throw refusal(reply);
+    const { type, next } = reply.body;
+    if (!options.json) (type === undefined ? printValue : printMembers)(reply, options);
+    if (!options.all || typeof next !== "string") return;
+    after = next;
   }
-  if (!reply.ok) throw refusal(reply);
-  if (options.json) return;
-  const { value, base64, version, node, ttl } = reply.body;
+}
+
+function printMembers(reply: Reply, { raw, all }: GetOptions): void {
+  const { type, size, next } = reply.body;
+  if (raw) {
+    const message = "The key holds a collection, which has no raw value; omit --raw.";
+    throw new CommandError(message, EXIT.no);
+  }
+  const terminal = process.stdout.isTTY;
+  const lines = elementTexts(memberTexts(reply.text).get("members") ?? "[]");
+  if (lines.length > 0) printLine((terminal ? lines.map(printable) : lines).join("\n"));
+  const what = describeCollection(type as CollectionKind, Number(size));
+  if (next === null && terminal) printNote(`${what}, ${showVersion(reply)}`);
+  if (next !== null && !all) printNote(`${what}; more: --after ${next} or --all`);
+}
+
+function printValue(reply: Reply, options: GetOptions): void {
+  const { value, base64 } = reply.body;
   const terminal = process.stdout.isTTY;
   const bytes = typeof base64 === "string" ? Buffer.from(base64, "base64") : undefined;
   if (bytes !== undefined && options.raw && !terminal) {
@@ -76,7 +108,11 @@ async function get(key: string, options: GetOptions): Promise<void> {
   // Escape control characters for a terminal, but leave output to a file or pipe unchanged.
   printLine(terminal ? printable(String(text ?? "null")) : String(text ?? "null"));
   if (!terminal) return;
-  const expiry = typeof ttl === "string" ? `, ${showTtl(ttl)} left` : "";
   const kind = bytes === undefined ? "" : `${count(bytes.length, "raw byte")} in base64, `;
-  printNote(`${kind}version ${version} at ${node}${expiry}`);
+  printNote(kind + showVersion(reply));
+}
+
+function showVersion({ body: { version, node, ttl } }: Reply): string {
+  const expiry = typeof ttl === "string" ? `, ${showTtl(ttl)} left` : "";
+  return `version ${version} at ${node}${expiry}`;
 }

@@ -2,7 +2,7 @@
 
 import type { SlowLogPage } from "../api/activity.ts";
 import { LAST_DATABASE, parseDatabase } from "../base/databases.ts";
-import { invalid, KvnodeError } from "./errors.ts";
+import { invalid, KvnodeError, wrongType } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";
 import type { Answer, Call } from "./exchange.ts";
 import { bodyOf } from "./json.ts";
@@ -26,6 +26,8 @@ import type {
   KeyInfo,
   KeyOptions,
   ListOptions,
+  Member,
+  MembersOptions,
   Operation,
   PutOptions,
   Result,
@@ -36,7 +38,7 @@ import type {
   WatchOptions,
   Written,
 } from "./types.ts";
-import { isBytes, sentOperation, withBytes } from "./values.ts";
+import { isBytes, memberOf, sentOperation, withBytes } from "./values.ts";
 import { watchKeys } from "./watch.ts";
 
 export interface ConnectOptions extends Credentials {
@@ -72,21 +74,28 @@ export class Client {
     this.#requests = new Requests(this.#nodes, this.#timeoutMs, db);
   }
 
-  /** Reads a key. Returns undefined if it does not exist. */
+  /** Reads a key. Returns undefined if it does not exist. A collection has no `value`. */
   async get<Value = unknown>(
     key: string,
     { level = "linearizable" }: GetOptions = {},
   ): Promise<Entry<Value> | undefined> {
-    const path = pathOf(key);
-    const call = `${path}${path.includes("?") ? "&" : "?"}level=${level}`;
-    try {
-      const answer = await this.#requests.send({ method: "GET", path: call, repeatable: true });
-      return entryOf<Value>(answer);
-    } catch (error) {
-      // A 404 without `key` means that the endpoint does not exist.
-      const isAbsent = error instanceof KvnodeError && error.code === "not_found";
-      if (isAbsent && error.details.key !== undefined) return undefined;
-      throw error;
+    const answer = await this.#read(key, `level=${level}`);
+    return answer && entryOf<Value>(answer);
+  }
+
+  /**
+   * Yields the members of a collection, or nothing if the key does not exist. Pages are fetched on
+   * demand, so the members are not a snapshot.
+   */
+  async *members(key: string, options: MembersOptions = {}): AsyncGenerator<Member, void> {
+    const { level = "linearizable", pageSize = 100 } = options;
+    for (let after = ""; ; ) {
+      const page = await this.#read(key, `level=${level}&limit=${pageSize}${after}`);
+      if (page === undefined) return;
+      if (page.type === undefined) throw wrongType(key, "a value; read it with get");
+      yield* (page.members as Answer[]).map(memberOf);
+      if (page.next === null) return;
+      after = `&after=${page.next}`;
     }
   }
 
@@ -242,6 +251,19 @@ export class Client {
     return (await this.#requests.send(call)) as unknown as SlowLogPage;
   }
 
+  async #read(key: string, query: string): Promise<Answer | undefined> {
+    const path = pathOf(key);
+    const call = `${path}${path.includes("?") ? "&" : "?"}${query}`;
+    try {
+      return await this.#requests.send({ method: "GET", path: call, repeatable: true });
+    } catch (error) {
+      // A 404 without `key` means that the endpoint does not exist.
+      const isAbsent = error instanceof KvnodeError && error.code === "not_found";
+      if (isAbsent && error.details.key !== undefined) return undefined;
+      throw error;
+    }
+  }
+
   #change(operation: Operation, options: KeyOptions): Promise<BatchAnswer> {
     const preconditions = options.if;
     const conditions =
@@ -295,7 +317,8 @@ function keyOf(operation: Operation): string {
 }
 
 function entryOf<Value>(answer: Answer): Entry<Value> {
-  const { node: _, warning: __, ...entry } = withBytes(answer) as Entry<Value> & Answer;
+  const { node, warning, offset, members, next, ...entry } = withBytes(answer) as Entry<Value> &
+    Answer;
   return entry as Entry<Value>;
 }
 

@@ -60,6 +60,12 @@ export function invalid(message: string): KvnodeError {
   return new KvnodeError({ code: "invalid_request", message, outcome: "refused" });
 }
 
+/** The error for a key that `holds` another type than the call needs. */
+export function wrongType(key: string, holds: string): KvnodeError {
+  const message = `The key ${JSON.stringify(key)} holds ${holds}.`;
+  return new KvnodeError({ code: "wrong_type", message, outcome: "refused", details: { key } });
+}
+
 /** Error codes for which a retry may succeed. */
 const TRANSIENT: ReadonlySet<ClientErrorCode> = new Set([
   ...(["not_leader", "not_enough_replicas", "recovering", "overloaded", "storage_failed"] as const),

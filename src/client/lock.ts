@@ -2,7 +2,7 @@
  * A lock is a key with a TTL, which its holder creates and keeps renewing. If the holder dies, the
  * key expires. Each holder's version is higher than that of all earlier holders.
  */
-import { KvnodeError } from "./errors.ts";
+import { KvnodeError, wrongType } from "./errors.ts";
 import { Lease } from "./lease.ts";
 import { type Duration, jittered, msOf, pause, TIMER_MS_MAX } from "./time.ts";
 import type { Batch, BatchAnswer } from "./types.ts";
@@ -65,6 +65,9 @@ export async function takeLock(
       if (performance.now() >= endMs) throw lock.signal.reason;
     } catch (error) {
       const isTaken = error instanceof KvnodeError && error.code === "condition_failed";
+      if (isTaken && error.details.type !== undefined) {
+        throw wrongType(name, "a collection; use another name for the lock");
+      }
       if (!isTaken || performance.now() >= endMs) throw error;
     }
     await pause(Math.min(jittered(POLL_MS), Math.max(0, endMs - performance.now())));

@@ -2,10 +2,12 @@
  * The client's argument and result types. Field names match the HTTP API, so the descriptions at
  * `/swagger` apply here too.
  */
+import type { CollectionInfo } from "../api/answers.ts";
 import type { Duration } from "./time.ts";
 
 export type {
   BatchAnswer,
+  CollectionInfo,
   Confirmed,
   Deleted,
   Entry,
@@ -98,6 +100,30 @@ export interface GetOptions {
   readonly level?: "linearizable" | "local";
 }
 
+export interface MembersOptions extends GetOptions {
+  /** The most members per request, from 1 to 1,000. Further pages are fetched automatically. */
+  readonly pageSize?: number;
+}
+
+/** Bytes are a string if they are UTF-8. */
+export type Bytes = string | Uint8Array;
+
+/** A member of a collection. Its fields depend on the collection's type. */
+export interface Member {
+  /** In a hash. */
+  readonly field?: Bytes;
+  /** In a hash or list. */
+  readonly value?: Bytes;
+  /** In a set or sorted set. */
+  readonly member?: Bytes;
+  /** In a sorted set. It may be infinite. */
+  readonly score?: number;
+  /** In a stream. */
+  readonly id?: string;
+  /** In a stream: names and values, in turn. */
+  readonly fields?: readonly Bytes[];
+}
+
 export interface ListOptions {
   readonly prefix?: string;
   /** Start after this key. */
@@ -149,9 +175,9 @@ export interface WatchOptions {
 }
 
 /** A key that was written or deleted. */
-export interface Change<Value = unknown> {
+export interface Change<Value = unknown> extends CollectionInfo {
   readonly key: string;
-  /** Absent if the key was deleted. */
+  /** Absent if the key was deleted, or if `type` is set. */
   readonly value?: Value;
   readonly version: string;
   readonly ttl?: string;

@@ -1,5 +1,5 @@
 /** Encodes and decodes raw bytes, which the API carries in a `base64` field instead of `value`. */
-import type { Operation } from "./types.ts";
+import type { Bytes, Member, Operation } from "./types.ts";
 
 /** The fields of a response that hold a key's value. */
 interface ValueFields {
@@ -26,6 +26,21 @@ export function sentOperation(operation: Operation): object {
 export function withBytes<Answer extends ValueFields>(answer: Answer): Omit<Answer, "base64"> {
   const { base64, ...others } = answer;
   return typeof base64 === "string" ? { ...others, value: fromBase64(base64) } : others;
+}
+
+/** Decodes the bytes and the score of a member in the API's format. */
+export function memberOf({ score, fields, ...others }: Record<string, unknown>): Member {
+  const member = Object.entries(others).map(([name, json]) => [name, bytesOf(json)]);
+  const scored = score === "inf" ? Infinity : score === "-inf" ? -Infinity : score;
+  return {
+    ...Object.fromEntries(member),
+    ...(scored !== undefined && { score: scored }),
+    ...(Array.isArray(fields) && { fields: fields.map(bytesOf) }),
+  };
+}
+
+function bytesOf(json: unknown): Bytes {
+  return typeof json === "string" ? json : fromBase64((json as { base64: string }).base64);
 }
 
 function toBase64(bytes: Uint8Array): string {

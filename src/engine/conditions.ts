@@ -1,11 +1,13 @@
 /** Checks a transaction's preconditions. A key that has expired counts as absent. */
+
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Condition } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import { isSameJson } from "../base/same-json.ts";
 import type { Replica } from "../entries/replica.ts";
-import { toJson } from "../entries/value.ts";
+import { isCollection, summaryOf, toJson } from "../entries/value.ts";
 import { formatVersion } from "../entries/version.ts";
+import { wrongType } from "./collections/collection.ts";
 import type { Item, View } from "./view.ts";
 
 /** Throws `condition_failed` unless all hold. The view must contain no uncommitted writes. */
@@ -18,6 +20,7 @@ export function checkConditions(
   for (const condition of conditions) {
     const { key, value } = condition;
     const item = value === undefined ? view.live(view.outline(key)) : view.get(key);
+    if (value !== undefined && isCollection(item?.type)) throw wrongType(key);
     if (!holds(condition, item)) throw conditionFailed(key, view.get(key));
   }
 }
@@ -70,14 +73,18 @@ function hasValue(item: Item, wanted: string): boolean {
 }
 
 function conditionFailed(key: string, item: Item | undefined): KvError {
-  const json = item && toJson(item);
   const version = versionText(item);
-  const what = json === undefined ? "there is no such key" : `its current version is ${version}`;
+  const what = item === undefined ? "there is no such key" : `its current version is ${version}`;
   return refusal(
     "condition_failed",
     `The condition on the key failed: ${what}. Nothing was changed; read the key and try again.`,
-    { key, version, ...(json && { [json.raw ? "base64" : "value"]: JSON.parse(json.value) }) },
+    { key, version, ...(item && (summaryOf(item) ?? valueDetail(item))) },
   );
+}
+
+function valueDetail(item: Item) {
+  const { value, raw } = toJson(item);
+  return { [raw ? "base64" : "value"]: JSON.parse(value) };
 }
 
 /** Null if the key is absent. */

@@ -10,7 +10,8 @@ import {
   type Transaction,
   type TransactionAnswer,
 } from "../api/transaction.ts";
-import { isText } from "../entries/value.ts";
+import { isCollection, isText } from "../entries/value.ts";
+import { wrongType } from "./collections/collection.ts";
 import { checkConditions } from "./conditions.ts";
 import { type Earlier, findEarlier, recordKeysOf, remember } from "./idempotency.ts";
 import type { KeyTest, Outcome, Request } from "./request.ts";
@@ -114,7 +115,7 @@ export class TransactionRequest implements Request {
   }
 
   evaluate(view: View, leader: Proposer): void {
-    const { conditions, operations, once, bytesMax } = this.#transaction;
+    const { conditions, operations, once, bytesMax, valuesOnly } = this.#transaction;
     this.#earlier = once && findEarlier(once, leader.replica);
     if (this.#earlier !== undefined) {
       this.#results = this.#earlier.results;
@@ -123,6 +124,8 @@ export class TransactionRequest implements Request {
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
     if (bytesMax !== undefined) view.touchedBytesMax = bytesMax;
     const results = runOperations(operations, view);
+    const collection = valuesOnly && results.find(({ type }) => isCollection(type));
+    if (collection) throw wrongType(collection.key);
     this.#results = results;
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);

@@ -68,11 +68,12 @@ const ONCE = optional(
 const OPTIONAL_COUNT = optional(COUNT);
 
 export const TRANSACTION: Codec<Transaction> = {
-  write(to, { conditions, operations, once, unversioned, bytesMax, holdersOf }) {
+  write(to, { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf }) {
     CONDITIONS.write(to, conditions);
     OPERATIONS.write(to, operations);
     ONCE.write(to, once);
     to.flag(unversioned === true);
+    to.flag(valuesOnly === true);
     OPTIONAL_COUNT.write(to, bytesMax);
     OPTIONAL_COUNT.write(to, holdersOf);
   },
@@ -81,6 +82,7 @@ export const TRANSACTION: Codec<Transaction> = {
     operations: OPERATIONS.read(from),
     once: ONCE.read(from),
     unversioned: from.flag(),
+    valuesOnly: from.flag() || undefined,
     bytesMax: OPTIONAL_COUNT.read(from),
     holdersOf: OPTIONAL_COUNT.read(from),
   }),

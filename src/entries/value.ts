@@ -11,8 +11,10 @@
  * Bytes are held as a *byte string*, with one Latin-1 character per byte. The runtime stores such a
  * string as those bytes, and creates one much faster than a buffer.
  */
+
 import { fromByteString, isAscii, toByteString, utf8Length } from "../base/utf8.ts";
 import { type JsonValue, toBytes } from "../base/value-bytes.ts";
+import { parseMetadata } from "./collections/metadata.ts";
 
 /** The value of a key of these types is its metadata; see collections/metadata.ts. */
 export const COLLECTION_TYPES = ["hash", "set", "zset", "list", "stream"] as const;
@@ -36,9 +38,15 @@ export interface PresentValue extends Value {
   readonly value: string;
 }
 
-/** The value as HTTP shows it. A missing value is `null`. */
+/** What HTTP shows of a collection in place of its metadata. Undefined for other values. */
+export function summaryOf({ value = "", type }: Partial<Value>) {
+  return isCollection(type) ? { type, size: parseMetadata(value).size } : undefined;
+}
+
+/** The value as HTTP shows it. A missing value is `null`, and a collection is its summary. */
 export function toJson({ value = "null", type }: Partial<Value>): JsonValue {
   if (type === undefined) return { value };
+  if (isCollection(type)) return { value: JSON.stringify(summaryOf({ value, type })) };
   const text = type === "string" ? fromByteString(value) : undefined;
   return text === undefined
     ? { value: `"${btoa(value)}"`, raw: true }

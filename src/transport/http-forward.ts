@@ -82,7 +82,8 @@ function readListPage(body: string, database: number): ListPage {
     const fields = memberTexts(item);
     const bytes = fields.get("bytes");
     const entry = readEntry(fields);
-    return bytes === undefined ? entry : { ...entry, value: "", valueBytes: Number(bytes) };
+    const isWhole = bytes === undefined || fields.has("type");
+    return isWhole ? entry : { ...entry, value: "", valueBytes: Number(bytes) };
   });
   const prefixes: string[] = JSON.parse(members.get("prefixes") ?? "[]");
   const page = {

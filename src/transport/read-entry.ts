@@ -1,7 +1,9 @@
 /** Parses an entry in the HTTP API's format, given the JSON text of each member. */
+
 import type { FoundEntry } from "../api/service.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
-import { valueIn } from "../entries/value.ts";
+import { collectionId, formatMetadata } from "../entries/collections/metadata.ts";
+import { type CollectionType, type Value, valueIn } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 
 export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
@@ -11,11 +13,18 @@ export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const node = members.has("node") ? { node: text("node") } : {};
   return {
     key: text("key"),
-    ...valueIn(members),
+    ...(members.has("type") ? collectionIn(members) : valueIn(members)),
     ...readVersion(text("version")),
     ...expiry,
     ...node,
   };
+}
+
+/** HTTP does not reveal a collection's ID, so this metadata is only good for showing it again. */
+function collectionIn(members: ReadonlyMap<string, string>): Value {
+  const type: CollectionType = JSON.parse(members.get("type") ?? "");
+  const [size, bytes] = [Number(members.get("size")), Number(members.get("bytes") ?? 0)];
+  return { type, value: formatMetadata({ id: collectionId(type, 0, 0), size, bytes, extra: "" }) };
 }
 
 /** Parses a version: `"1.42"` is epoch 1, sequence number 42. */

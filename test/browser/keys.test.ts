@@ -82,6 +82,27 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     await expectAccessible(page);
   });
 
+  test("pages through a collection, follows its changes, and deletes it", async () => {
+    const redis = new RedisClient(`redis://127.0.0.1:${leader.env.REDIS_PORT}`);
+    const elements = Array.from({ length: 50 }, (_, index) => `job ${index}`);
+    await redis.send("RPUSH", ["jobs", ...elements, "<b>last</b>"]);
+    const page = await open({ key: "jobs" }, follower);
+    await page.getByRole("treeitem", { name: "jobs list, 51 elements" }).waitFor();
+    await page.getByText("1–50 of 51").waitFor();
+    await button(page, "Next").click();
+    const cells = page.getByRole("table", { name: "Members" }).getByRole("cell");
+    await untilTexts(cells, ["50", "<b>last</b>"]);
+    await redis.rpush("jobs", Buffer.from([0xff, 0]));
+    redis.close();
+    await untilTexts(cells, ["50", "<b>last</b>", "51", "hex ff 00"]);
+    for (const name of ["Edit", "Set TTL"])
+      expect(await button(page, name).isDisabled()).toBe(true);
+    await expectAccessible(page);
+    await button(page, "Delete …").click();
+    await answerDialog(page, "Delete");
+    await page.getByText("There is no such key.").waitFor();
+  });
+
   test("searches, pages, opens a key and deletes a prefix by keyboard", async () => {
     await putAll(Array.from({ length: 105 }, (_, index) => `t/many:${100 + index}`));
     await putAll(["t/other/1", "t/z"]);

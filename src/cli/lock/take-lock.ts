@@ -38,8 +38,12 @@ export async function takeLock(
       if (await lock.isFresh(signal)) return lock;
       continue;
     }
-    const { error, value } = reply.body;
+    const { error, value, type } = reply.body;
     if (error !== "condition_failed") throw errorOfReply(reply);
+    if (type !== undefined) {
+      const holds = `The key ${showKey(target.name)} holds a collection`;
+      throw new CommandError(`${holds}; use another name for the lock.`, EXIT.no);
+    }
     const holder = typeof value === "string" ? value : "another client";
     if (!isWaiting) onTaken(holder);
     isWaiting = true;

@@ -112,7 +112,9 @@ function changesIn({ event: name, data }: StreamEvent): readonly Change[] {
     case "batch":
       return elementTexts(memberTexts(data).get("changes") ?? "[]").map((text, index, all) => {
         const members = memberTexts(text);
-        const event = members.has("value") || members.has("base64") ? "put" : "delete";
+        const event = ["value", "base64", "type"].some((field) => members.has(field))
+          ? "put"
+          : "delete";
         return withMore(changeOf(event, text), index < all.length - 1);
       });
     case "catching-up":

@@ -7,16 +7,18 @@ import type { View } from "../view.ts";
 import { CALL_COMMANDS } from "./calls.ts";
 import { COUNTER_COMMANDS, type CounterOperation } from "./counters.ts";
 import { KEY_COMMANDS, type KeyOperation } from "./keys.ts";
+import { MEMBER_COMMANDS, type ReadMembers } from "./members.ts";
 import { STRING_COMMANDS, type StringOperation } from "./strings.ts";
 
 /** One step of a transaction. Steps apply in order, and a key may occur more than once. */
-export type Operation = KeyOperation | StringOperation | CounterOperation | Call;
+export type Operation = KeyOperation | StringOperation | CounterOperation | Call | ReadMembers;
 
 const COMMANDS: Commands<Operation> = {
   ...KEY_COMMANDS,
   ...STRING_COMMANDS,
   ...COUNTER_COMMANDS,
   ...CALL_COMMANDS,
+  ...MEMBER_COMMANDS,
 };
 
 /** A name's position is its byte on the wire, so only append. */
@@ -32,6 +34,7 @@ export const OPERATION_NAMES = [
   "addDecimal",
   "watch",
   "call",
+  "members",
 ] as const satisfies readonly Operation["do"][];
 
 export function commandOf(name: (typeof OPERATION_NAMES)[number]): Command<Operation> {

@@ -2,7 +2,6 @@
  * The value of a collection's own key. It names the collection's members, which are separate
  * entries (member-entry.ts), and is written again by every command that changes one.
  */
-import type { CollectionType } from "../value.ts";
 
 /** The first character of an ID. It tells how the members are encoded and ordered. */
 export const KINDS = { hash: "H", set: "S", zset: "Z", list: "L", stream: "X" } as const;
@@ -28,7 +27,7 @@ export interface Metadata {
  * The ID of the collection that a batch creates as its `index`th. A sequence number is used again
  * only if nothing is left of its batch, so no stored member ever belongs to an earlier collection.
  */
-export function collectionId(type: CollectionType, sequence: number, index: number): string {
+export function collectionId(type: keyof typeof KINDS, sequence: number, index: number): string {
   return KINDS[type] + toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
 }
 

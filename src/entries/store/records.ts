@@ -20,9 +20,11 @@ import {
   isCollectionAt,
   readBody,
   TOMBSTONE_TYPE,
+  valueIn,
   valueStartAt,
 } from "../body.ts";
 import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
+import { parseMetadata } from "../collections/metadata.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX } from "../internal-keys.ts";
 import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
@@ -173,9 +175,12 @@ export class Records {
     return at === length && length <= this.#keyLength;
   }
 
-  /** The bytes of the key and the value. */
+  /** The bytes of the key and the value, or of the key and a collection's members. */
   dataBytes(number: number): number {
     const { bytes, words } = this.#locate(number);
+    if (isCollectionAt(bytes, this.#bodyStart)) {
+      return this.#keyLength + parseMetadata(valueIn(this.body(number)) as string).bytes;
+    }
     const end = this.#offset + (words[(this.#offset >> 2) + 1] as number);
     return this.#keyLength + end - valueStartAt(bytes, this.#bodyStart);
   }

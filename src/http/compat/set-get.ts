@@ -14,6 +14,7 @@ import { writeItem } from "../kv/transactions.ts";
 import { answerLike, describeRoute, KEY_IN_PATH } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
+import { plainValueField } from "../response/transaction-text.ts";
 import {
   answering,
   type ErrorForm,
@@ -49,7 +50,7 @@ export function setGet(parts: HttpParts) {
       return jsonOf(noSuchKey(key), 404);
     }
     return jsonText(
-      `{"success":true,"found":true,"key":${quote(key)},"value":${toJson(entry).value},` +
+      `{"success":true,"found":true,"key":${quote(key)},${plainValueField(entry)},` +
         `"version":"${formatVersion(entry)}","node":${node}}`,
     );
   });
@@ -102,6 +103,7 @@ const SET_DOC = describeRoute({
 const GET_DOC = describeRoute({
   tag: COMPAT_TAGS.setGet.name,
   summary: "Read a local value with /get",
+  description: "A collection has `type` and `size` instead of `value`.",
   parameters: [KEY_IN_PATH],
   answers: {
     200: answerLike("The value.", {

@@ -5,12 +5,12 @@
 
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
-import { toJson } from "../../entries/value.ts";
 import { writeItem } from "../kv/transactions.ts";
 import { answerLike, describeRoute } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { queryOf } from "../request/query.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
+import { plainValueField } from "../response/transaction-text.ts";
 import {
   answering,
   type ErrorForm,
@@ -43,7 +43,7 @@ export function writeRead(parts: HttpParts) {
       return jsonOf(noSuchKey(key), 404);
     }
     return jsonText(
-      `{"key":${quote(key)},"value":${toJson(entry).value},"node":${node},` +
+      `{"key":${quote(key)},${plainValueField(entry)},"node":${node},` +
         `"version":${entry.sequence}}`,
     );
   });
@@ -95,6 +95,7 @@ const WRITE_DOC = describeRoute({
 const READ_DOC = describeRoute({
   tag: COMPAT_TAGS.writeRead.name,
   summary: "Read a local value with /read",
+  description: "A collection has `type` and `size` instead of `value`.",
   parameters: [
     { name: "key", in: "query", required: true, description: "The key.", example: "greeting" },
   ],

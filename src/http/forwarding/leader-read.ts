@@ -8,9 +8,11 @@ import { HttpPool } from "../../base/http-pool.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { valueIn } from "../../entries/value.ts";
 import { pathOfKey } from "../kv/keys.ts";
-import { isRaw, rawAnswer } from "../kv/raw.ts";
+import { PAGE_PARAMETERS } from "../kv/members.ts";
+import { isRaw, notRaw, rawAnswer } from "../kv/raw.ts";
 import type { HttpParts } from "../parts.ts";
 import { databaseIn } from "../request/database.ts";
+import { queryOf } from "../request/query.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 /** Wait longer than the leader's own timeout, because its error is more informative than ours. */
@@ -41,9 +43,11 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
     }
     const path = inDatabase(pathOfKey("/kv/", key), databaseIn(request.url));
     const conditions = CONDITIONS.filter((name) => request.headers.has(name));
+    const page = queryOf(request.url, PAGE_PARAMETERS);
+    const query = new URLSearchParams([["level", "linearizable"], ...page]);
     const asked = requestTo(leader, {
       method: "GET",
-      path: `${path}${path.includes("?") ? "&" : "?"}level=linearizable`,
+      path: `${path}${path.includes("?") ? "&" : "?"}${query}`,
       headers: [mark, ...conditions.map((name) => `${name}: ${request.headers.get(name)}`)],
     });
     const exchange = await pool.exchange(leader, asked, forwardTimeoutMs + MARGIN_MS);
@@ -55,14 +59,15 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): Lead
       });
     }
     const { status, head, body } = exchange;
-    if (status === 200 && isRaw(request.url)) return rawAnswerOf(body);
+    if (status === 200 && isRaw(request.url)) return rawAnswerOf(key, body);
     return new Response(status === 304 ? null : body, { status, headers: passedHeaders(head) });
   };
 }
 
 /** The leader is always asked for JSON, because the connection to it carries only text. */
-function rawAnswerOf(body: string): Response {
+function rawAnswerOf(key: string, body: string): Response {
   const fields = memberTexts(body);
+  if (fields.has("type")) throw notRaw(key);
   const stored = valueIn(fields);
   // As JSON text, the version already has the quotes of an entity tag.
   return rawAnswer(stored, fields.get("version") ?? "");

@@ -7,7 +7,7 @@ import { runInSlices, TimeSlice } from "../../base/time-slice.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
-import { STORED } from "../openapi/kv-docs.ts";
+import { STORED_OR_COLLECTION } from "../openapi/kv-docs.ts";
 import { answerLike, DATABASE_IN_QUERY, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
@@ -37,7 +37,8 @@ export function contents({ service }: HttpParts) {
         detail: describeRoute({
           tag: "cluster",
           summary: "Get a digest to compare nodes",
-          description: "Nodes with the same keys, values and versions return the same digest.",
+          description:
+            "Nodes with the same keys, values, members and versions return the same digest.",
           ...ofWorker,
           answers: {
             200: answerLike(
@@ -93,7 +94,11 @@ const DUMPED = {
     additionalProperties: {
       type: "object",
       required: ["version", "epoch"],
-      properties: { ...STORED, version: { type: "integer" }, epoch: { type: "integer" } },
+      properties: {
+        ...STORED_OR_COLLECTION,
+        version: { type: "integer" },
+        epoch: { type: "integer" },
+      },
     },
   },
   example: { greeting: { value: "hello", version: 42, epoch: 1 } },

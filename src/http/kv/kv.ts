@@ -2,33 +2,22 @@
 
 import { Elysia } from "elysia";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
-import { KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { formatVersion } from "../../entries/version.ts";
-import { createLeaderRead } from "../forwarding/leader-read.ts";
 import type { Fetch } from "../metrics/requests.ts";
 import { DELETE_DOC, GET_DOC, PUT_DOC } from "../openapi/kv-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { databaseIn } from "../request/database.ts";
-import { acceptsVersion, namesTag } from "../request/entity-tags.ts";
 import { strictQuery } from "../request/query.ts";
-import {
-  errorAnswer,
-  NO_STORE,
-  quote,
-  REVALIDATE,
-  taggedText,
-  toKvError,
-} from "../response/answers.ts";
-import { ttlField, valueField } from "../response/transaction-text.ts";
+import { errorAnswer, quote, toKvError } from "../response/answers.ts";
 import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
 import { createKeyWrites } from "./key-writes.ts";
 import { failWithoutKey, keyOfPath } from "./keys.ts";
-import { isRaw, rawAnswer } from "./raw.ts";
+import { PAGE_PARAMETERS } from "./members.ts";
+import { createReadAnswers } from "./read-answers.ts";
 
 const PREFIX = "/kv/";
-const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait", "db"];
+const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait", "db", ...PAGE_PARAMETERS];
 
 /** The search for a URL's path starts here, after the slashes of the scheme. */
 const ORIGIN_MIN = "https://".length;
@@ -41,7 +30,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
   const { service } = parts;
   const { put, remove } = createKeyWrites(parts);
   const ownNode = quote(service.nodeId);
-  const readAtLeader = createLeaderRead(parts);
+  const { answerFound, relayIfFollower } = createReadAnswers(parts);
   const { partitioned, readLevel } = service;
   const levelByDefault = readLevel ?? (partitioned === undefined ? "local" : "linearizable");
   const keysOf = (request: Request) => keysFor(request, parts, databaseIn(request.url));
@@ -57,9 +46,9 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     const timing = partitioned && parts.slow.timingOf(request);
     const found = keysOf(request).service.readLocal(key, timing);
     if (found instanceof Promise) {
-      return found.then((entry) => answerRead(request, key, entry, nameOf(entry?.node)));
+      return found.then((entry) => answerFound(request, key, entry, nameOf(entry?.node)));
     }
-    return answerRead(request, key, found, ownName());
+    return answerFound(request, key, found, ownName());
   }
 
   async function getLinearizable(request: Request, key: string): Promise<Response> {
@@ -68,11 +57,9 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     try {
       entry = await keysOf(request).service.readLinearizable(key, timing);
     } catch (error) {
-      if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
-      timing.start("leader", performance.now());
-      return readAtLeader(request, key).finally(() => timing.stop(performance.now()));
+      return relayIfFollower(request, key, error);
     }
-    return answerRead(request, key, entry, nameOf(entry?.node));
+    return answerFound(request, key, entry, nameOf(entry?.node));
   }
 
   /** A local read that first waits for a version or a change. */
@@ -82,7 +69,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     query: ReadonlyMap<string, string>,
   ): Promise<Response> {
     const entry = await blockingRead(request, keysOf(request), { key, query });
-    return answerRead(
+    return answerFound(
       request,
       key,
       entry,
@@ -155,45 +142,4 @@ function levelOf(query: ReadonlyMap<string, string>, byDefault: ReadLevel): Read
   const level = query.get("level") ?? byDefault;
   if (level === "local" || level === "linearizable") return level;
   throw invalidRequest("The level is unknown; use local or linearizable.", { field: "level" });
-}
-
-function answerRead(
-  request: Request,
-  key: string,
-  entry: FoundEntry | undefined,
-  node: string,
-): Response {
-  if (entry === undefined) throw notFound(key, undefined);
-  const version = formatVersion(entry);
-  if (entry.value === undefined) throw notFound(key, version);
-  const wanted = request.headers.get("if-match");
-  if (wanted !== null && !acceptsVersion(wanted, version)) throw otherVersion(key, version);
-  const known = request.headers.get("if-none-match");
-  const tag = `"${version}"`;
-  // The TTL changes while the entity tag stays the same, so a cached response would be wrong.
-  const caching = entry.ttlMs === undefined ? REVALIDATE : NO_STORE;
-  if (known !== null && namesTag(known, tag)) {
-    return new Response(null, { status: 304, headers: { etag: tag, "cache-control": caching } });
-  }
-  if (request.url.includes("?") && isRaw(request.url)) return rawAnswer(entry, tag);
-  const answer = taggedText(
-    `{"key":${quote(key)},${valueField(entry)},"version":"${version}"${ttlField(entry)},` +
-      `"node":${node}}`,
-    tag,
-  );
-  if (caching !== REVALIDATE) answer.headers.set("cache-control", caching);
-  return answer;
-}
-
-function otherVersion(key: string, version: string): KvError {
-  const message = `The key has version ${version}, which is not listed in If-Match.`;
-  return refusal("condition_failed", message, { key, version });
-}
-
-function notFound(key: string, version: string | undefined): KvError {
-  return new KvError({
-    code: "not_found",
-    message: "There is no such key.",
-    details: { key, ...(version === undefined ? {} : { version }) },
-  });
 }

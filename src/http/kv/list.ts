@@ -1,10 +1,13 @@
 /** `GET /kv?prefix=&after=&limit=&delimiter=&values=`: live keys in order, a page at a time. */
+
 import { Elysia } from "elysia";
 import type { KeyService, ListPage } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
+import { parseMetadata } from "../../entries/collections/metadata.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import type { ListOptions } from "../../entries/replica.ts";
+import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { LIST_DOC } from "../openapi/prefix-docs.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
@@ -56,13 +59,13 @@ function readOptions(url: string): ListOptions {
   };
 }
 
-function answerPage(page: ListPage, { delimiters }: ListOptions): Response {
+function answerPage(page: ListPage, { delimiters, values }: ListOptions): Response {
   const items: string[] = [];
   const prefixes: string[] = [];
   let size = 0;
   let next = page.next;
   for (const entry of page.items) {
-    const text = entry.isPrefix ? quote(entry.key) : itemText(entry);
+    const text = entry.isPrefix ? quote(entry.key) : itemText(entry, values !== false);
     (entry.isPrefix ? prefixes : items).push(text);
     size += text.length;
     if (size > PAGE_TEXT_BUDGET && entry !== page.items.at(-1)) {
@@ -76,8 +79,15 @@ function answerPage(page: ListPage, { delimiters }: ListOptions): Response {
   return jsonText(`{"items":[${items.join(",")}]${groups},"next":${nextText}${whose ?? ""}}`);
 }
 
-function itemText(entry: ReadEntry): string {
-  const { key, valueBytes } = entry;
-  const value = valueBytes === undefined ? valueField(entry) : `"bytes":${valueBytes}`;
-  return `{"key":${quote(key)},${value},"version":"${formatVersion(entry)}"${ttlField(entry)}}`;
+function itemText(entry: ReadEntry, withValue: boolean): string {
+  const about = `"version":"${formatVersion(entry)}"${ttlField(entry)}`;
+  return `{"key":${quote(entry.key)},${contentFields(entry, withValue)},${about}}`;
+}
+
+function contentFields(entry: ReadEntry, withValue: boolean): string {
+  const { value = "", type, valueBytes } = entry;
+  if (isCollection(type) && !withValue) {
+    return `${valueField(entry)},"bytes":${parseMetadata(value).bytes}`;
+  }
+  return valueBytes === undefined ? valueField(entry) : `"bytes":${valueBytes}`;
 }

@@ -1,5 +1,6 @@
 /** `?raw`: reads and writes a value as plain bytes, without a JSON envelope. */
 
+import { type KvError, refusal } from "../../base/errors.ts";
 import { toBytes } from "../../base/value-bytes.ts";
 import type { Operation } from "../../engine/types/operations.ts";
 import { toJson, type Value } from "../../entries/value.ts";
@@ -29,6 +30,12 @@ export async function rawPutOf(request: Request, parts: HttpParts): Promise<Oper
   const value = (await readRawBody(request, parts)).toString("latin1");
   const expiry = ttl === undefined ? {} : { ttlMs: ttlOf(ttl) };
   return { do: "put", key, value, type: "bytes", ...expiry };
+}
+
+/** The error for `?raw` on a collection. */
+export function notRaw(key: string): KvError {
+  const message = "The key holds a collection, which has no raw value; read it without raw.";
+  return refusal("wrong_type", message, { key });
 }
 
 /** Responds with a raw value's bytes, a string without its quotes, or any other value as JSON. */

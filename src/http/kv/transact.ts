@@ -26,7 +26,8 @@ export function transact(parts: HttpParts) {
       const body = parse(await readBody(request, limits));
       validator ??= createValidator();
       if (!validator.Check(body)) throw invalidTransaction();
-      const transaction = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
+      const asked = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
+      const transaction = { ...asked, valuesOnly: true };
       const timing = parts.slow.timingOf(request);
       const answer = await keysFor(request, parts).service.execute(transaction, timing);
       return jsonOf({ ...toOldAnswer(answer), node: answer.node ?? service.nodeId });
@@ -76,5 +77,12 @@ const DOC = describeRoute({
     example: { conditions: [], operations: [{ do: "get", key: "greeting" }], lenient: true },
   },
   answers: { 200: answerLike("Done.", { node: "leader", results: [{ key: "greeting" }] }) },
-  errors: ["invalid_request", "not_leader", "condition_failed", "too_large", "quorum_timeout"],
+  errors: [
+    "invalid_request",
+    "not_leader",
+    "condition_failed",
+    "wrong_type",
+    "too_large",
+    "quorum_timeout",
+  ],
 });

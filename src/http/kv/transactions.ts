@@ -39,7 +39,8 @@ export function executeOne(
   const conditions = conditionsOf(request, operation.key);
   const transaction = onceOf(request, { conditions, operations: [operation] });
   const { writes } = keysFor(request, parts, database);
-  return writes.execute(transaction, parts.slow.timingOf(request));
+  const asked = operation.do === "renew" ? { ...transaction, valuesOnly: true } : transaction;
+  return writes.execute(asked, parts.slow.timingOf(request));
 }
 
 /** Writes one value, honoring any preconditions and idempotency key in the request's headers. */
@@ -77,7 +78,8 @@ export function transactions(parts: HttpParts) {
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
     const { writes } = keysFor(request, parts, databaseIn(request.url));
-    const answer = await writes.execute(onceOf(request, asked), parts.slow.timingOf(request));
+    const transaction = { ...onceOf(request, asked), valuesOnly: true };
+    const answer = await writes.execute(transaction, parts.slow.timingOf(request));
     const { version, results } = answer;
     const head = `{"version":${versionText(version)},"results":[`;
     const tail = `],${confirmedFields(answer, nodeOf(answer))}}`;

@@ -1,5 +1,8 @@
 /** The OpenAPI descriptions of the single-key endpoints. */
+
 import type { Deleted, Entry, Written } from "../../api/answers.ts";
+import { COLLECTION_TYPES } from "../../entries/value.ts";
+import { PAGE_FIELDS, PAGE_IN_QUERY } from "./collection-docs.ts";
 import {
   ANY_VALUE,
   closedObject,
@@ -15,13 +18,24 @@ export const VERSION = { type: "string", description: "epoch.sequence", example:
 
 /** The fields that describe a stored value. */
 export const STORED = {
-  value: { description: "Any JSON value; absent if the key holds bytes." },
+  value: { description: "Any JSON value; absent if the key holds bytes or a collection." },
   base64: {
     type: "string",
     format: "byte",
     description: "Replaces `value` if the key holds bytes.",
   },
   ttl: { type: "string", description: "The remaining time to live, if any.", example: "30s" },
+};
+
+/** Like STORED, for a response that can also show a collection. */
+export const STORED_OR_COLLECTION = {
+  ...STORED,
+  type: {
+    type: "string",
+    enum: [...COLLECTION_TYPES],
+    description: "Replaces `value` if the key holds a collection.",
+  },
+  size: { type: "integer", description: "The number of members of a collection." },
 };
 
 const WRITTEN = {
@@ -58,7 +72,7 @@ export const PUT_DOC = describeRoute({
     "to the leader. In a partitioned cluster, any worker accepts it and forwards it to the " +
     "key's primary. If a field appears twice, the last one is used. The body may be " +
     "compressed with gzip, deflate, br or zstd. With `?raw`, the body itself is stored as " +
-    "the value, byte for byte.",
+    "the value, byte for byte. It replaces a collection like any other value.",
   parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, ...PRECONDITION_HEADERS],
   body: PUT_BODY,
   answers: {
@@ -86,7 +100,7 @@ export const GET_DOC = describeRoute({
     "A `local` read returns this node's current value, which may be stale on a follower. A " +
     "`linearizable` read returns the committed value, confirmed by the group after the " +
     "request arrived. A follower forwards it to the leader, and a worker to the key's " +
-    "primary.",
+    "primary. For a collection it returns `type`, `size` and a page of `members`.",
   parameters: [
     KEY_IN_PATH,
     DATABASE_IN_QUERY,
@@ -122,6 +136,7 @@ export const GET_DOC = describeRoute({
         "quotes, or JSON.",
       example: "",
     },
+    ...PAGE_IN_QUERY,
     IF_MATCH,
     {
       name: "if-none-match",
@@ -133,10 +148,11 @@ export const GET_DOC = describeRoute({
   ],
   answers: {
     200: {
-      description: "The value and its version.",
+      description: "The value, or a page of a collection, and its version.",
       headers: ETAG,
       schema: schemaOf(READ, ["key", "version", "node"], {
-        ...STORED,
+        ...STORED_OR_COLLECTION,
+        ...PAGE_FIELDS,
         version: VERSION,
         warning: {
           type: "string",
@@ -153,6 +169,7 @@ export const GET_DOC = describeRoute({
     "invalid_request",
     "not_found",
     "condition_failed",
+    "wrong_type",
     ...UNAVAILABLE,
     "quorum_timeout",
     "leader_changed",

@@ -1,7 +1,7 @@
 /** The OpenAPI descriptions of the calls on all keys with a prefix. */
 import type { Usage } from "../../api/answers.ts";
 import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "../../api/prefixes.ts";
-import { INDETERMINATE, LISTED, STORED, UNAVAILABLE, VERSION } from "./kv-docs.ts";
+import { INDETERMINATE, LISTED, STORED_OR_COLLECTION, UNAVAILABLE, VERSION } from "./kv-docs.ts";
 import { DATABASE_IN_QUERY, describeRoute, type ParameterDoc, schemaOf } from "./openapi.ts";
 
 const PREFIX: ParameterDoc = {
@@ -65,9 +65,12 @@ export const LIST_DOC = describeRoute({
           items: {
             type: "array",
             items: schemaOf(LISTED, ["key", "version"], {
-              ...STORED,
+              ...STORED_OR_COLLECTION,
               version: VERSION,
-              bytes: { type: "integer", description: "With `values=false`: the value's size." },
+              bytes: {
+                type: "integer",
+                description: "With `values=false`: the size of the value, or of all members.",
+              },
             }),
           },
           prefixes: {
@@ -105,7 +108,9 @@ export const USAGE_DOC = describeRoute({
     200: {
       description: "The totals of all live keys with the prefix, and the largest common prefixes.",
       schema: schemaOf(USAGE, Object.keys(USAGE), {
-        bytes: { description: "The size of the keys and values in one replica, without overhead." },
+        bytes: {
+          description: "The size of the keys, values and members in one replica, without overhead.",
+        },
         prefixes: { ...PREFIXES, description: "Sorted by `bytes`, largest first." },
         truncated: { description: "Whether there are more common prefixes than `limit`." },
       }),

@@ -18,7 +18,7 @@ import {
 } from "./precondition-docs.ts";
 
 const ERRORS = [
-  ...(["invalid_request", "not_leader", "too_large", "out_of_memory"] as const),
+  ...(["invalid_request", "not_leader", "wrong_type", "too_large", "out_of_memory"] as const),
   ...PRECONDITION_ERRORS,
   ...UNAVAILABLE,
   ...INDETERMINATE,

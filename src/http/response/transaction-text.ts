@@ -4,14 +4,20 @@ import type { Result } from "../../api/result.ts";
 import type { TransactionAnswer } from "../../api/transaction.ts";
 import { formatDuration } from "../../base/duration.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
-import { toJson, type Value } from "../../entries/value.ts";
+import { isCollection, toJson, type Value } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import { quote } from "./answers.ts";
 
-/** Returns `"value": …`, or `"base64": …` for bytes that are not text. */
+/** Returns the field `value`, `base64` for bytes that are not text, or `type` and `size`. */
 export function valueField(stored: Value): string {
   const { value, raw } = toJson(stored);
+  if (isCollection(stored.type)) return value.slice(1, -1);
   return `"${raw ? "base64" : "value"}":${value}`;
+}
+
+/** Like `valueField`, for the compatibility endpoints, which return base64 as `value`. */
+export function plainValueField(stored: Value): string {
+  return isCollection(stored.type) ? valueField(stored) : `"value":${toJson(stored).value}`;
 }
 
 /** Longer TTLs are reported in whole seconds. */

@@ -100,7 +100,8 @@ const WATCH_DOC = describeRoute({
     "write. Between `catching-up` and the next `caught-up`, writes may be merged and the " +
     "state may be incomplete. `reset` is followed by the full state. `after` (or " +
     "`Last-Event-ID`) takes an event ID from any node, or `now`. A worker reports changes " +
-    "in the whole cluster. A node that is cut off ends the stream.",
+    "in the whole cluster. A node that is cut off ends the stream. A change of a collection " +
+    "is a `put` with `type` and `size` instead of `value`.",
   parameters: [
     { name: "prefix", in: "query", description: "Only keys with this prefix.", example: "user:" },
     DATABASE_IN_QUERY,

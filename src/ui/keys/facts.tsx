@@ -1,5 +1,7 @@
 /** The type, size, version and TTL of a key. */
+
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { countMembers } from "../../base/collection-words.ts";
 import { size } from "../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Button } from "../parts/button.tsx";
@@ -18,18 +20,19 @@ export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
   const { value, version, expiresAt } = props.entry;
   const { tree } = usePlace();
   const partition = usePartitionOf(props.name);
-  const measured = useMemo(() => sizeOf(value), [value]);
+  const measured = useMemo(() => (value.type === "collection" ? 0 : sizeOf(value)), [value]);
   // Only a listing tells whether a string is stored with quotes, as HTTP does and Redis does not.
   const bytes = (value.type === "string" && tree.bytesOf(props.name)) || measured;
+  const isCollection = value.type === "collection";
   return (
     <dl class="keys-facts">
       <div>
         <dt>Type</dt>
-        <dd>{TYPE_NAMES[value.type]}</dd>
+        <dd>{TYPE_NAMES[isCollection ? value.kind : value.type]}</dd>
       </div>
       <div>
         <dt>Size</dt>
-        <dd>{size(bytes)}</dd>
+        <dd>{isCollection ? countMembers(value.kind, value.size) : size(bytes)}</dd>
       </div>
       <div>
         <dt>Version</dt>
@@ -44,7 +47,7 @@ export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
       <div>
         <dt>TTL</dt>
         <dd>
-          <Ttl expiresAt={expiresAt} onSet={props.onSetTtl} />
+          <Ttl expiresAt={expiresAt} isFixed={isCollection} onSet={props.onSetTtl} />
         </dd>
       </div>
     </dl>
@@ -59,7 +62,13 @@ function usePartitionOf(key: string): number | undefined {
   return usePoll<{ partition: number }>(path, Number.POSITIVE_INFINITY).data?.partition;
 }
 
-function Ttl({ expiresAt, onSet }: { expiresAt: number | undefined; onSet: SetTtl }) {
+interface TtlProps {
+  readonly expiresAt: number | undefined;
+  readonly isFixed: boolean;
+  readonly onSet: SetTtl;
+}
+
+function Ttl({ expiresAt, isFixed, onSet }: TtlProps) {
   const now = useNow(expiresAt !== undefined);
   const [isOpen, setOpen] = useState(false);
   const input = useRef<HTMLInputElement>(null);
@@ -72,6 +81,7 @@ function Ttl({ expiresAt, onSet }: { expiresAt: number | undefined; onSet: SetTt
       <Button
         small
         needs="write"
+        disabled={isFixed && !isOpen}
         label={isOpen ? "Cancel" : label}
         onClick={() => setOpen(!isOpen)}
       >

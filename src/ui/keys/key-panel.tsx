@@ -1,10 +1,12 @@
 /** One key: its value, version and TTL, and the actions on it. */
+
 import { Button } from "../parts/button.tsx";
 import { Answer, type Note } from "../parts/note.tsx";
 import { emptyDraft, useDraft } from "./drafts.ts";
 import { Editor } from "./editor.tsx";
 import type { Entry } from "./entry.ts";
 import { Facts } from "./facts.tsx";
+import { MembersView } from "./members-view.tsx";
 import { Panel } from "./panel.tsx";
 import { ReadSource } from "./read-source.tsx";
 import { typedOf } from "./typed.ts";
@@ -21,6 +23,7 @@ export function KeyPanel({ name }: { readonly name: string }) {
   const { read, reload, note, setNote, written, remove, setTtl } = useKey(name);
   const [draft, setDraft] = useDraft(name);
   const entry = read?.entry;
+  const isCollection = entry?.value.type === "collection";
   const edit = (original: Entry) => {
     const typed = typedOf(original.value);
     setNote(typed ? undefined : TOO_LARGE);
@@ -32,7 +35,7 @@ export function KeyPanel({ name }: { readonly name: string }) {
   };
   const actions = draft === undefined && entry && (
     <>
-      <Button small needs="write" onClick={() => edit(entry)}>
+      <Button small needs="write" disabled={isCollection} onClick={() => edit(entry)}>
         Edit
       </Button>
       <Button small look="danger" needs="write" onClick={remove}>
@@ -58,6 +61,11 @@ export function KeyPanel({ name }: { readonly name: string }) {
             return written("Saved.", reply);
           }}
         />
+      ) : entry?.value.type === "collection" ? (
+        <>
+          <p class="hint">Only Redis commands can change a collection or its TTL.</p>
+          <MembersView key={entry.value.kind} name={name} version={entry.version} />
+        </>
       ) : entry ? (
         <ValueView value={entry.value} label="Value" />
       ) : entry === null ? (

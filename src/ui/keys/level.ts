@@ -2,10 +2,12 @@
  * One open level of the tree. After a change it is listed again instead of patched: an event does
  * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
  */
+import type { CollectionKind } from "../../base/collection-words.ts";
 import type { Ask, Reply } from "../net/reply.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
 import { Refresher } from "./refresher.ts";
+import type { Collection } from "./values.ts";
 
 export interface Usage {
   readonly keys: number;
@@ -24,6 +26,7 @@ export type Child =
       readonly path: string;
       readonly bytes: number;
       readonly expiresAt: number | undefined;
+      readonly collection?: Collection;
     };
 
 export interface LevelParts {
@@ -35,8 +38,16 @@ export interface LevelParts {
   readonly onChange: () => void;
 }
 
+interface Item {
+  readonly key: string;
+  readonly bytes: number;
+  readonly ttl?: string;
+  readonly type?: CollectionKind;
+  readonly size?: number;
+}
+
 interface Page {
-  readonly items: readonly { key: string; bytes: number; ttl?: string }[];
+  readonly items: readonly Item[];
   readonly prefixes: readonly string[];
   readonly next: string | null;
 }
@@ -159,8 +170,9 @@ export class Level {
 
 function childrenOf({ items, prefixes }: Page): Child[] {
   const children: Child[] = prefixes.map((path) => ({ kind: "prefix", path }));
-  for (const { key, bytes, ttl } of items) {
-    children.push({ kind: "key", path: key, bytes, expiresAt: expiryOf(ttl) });
+  for (const { key, bytes, ttl, type, size = 0 } of items) {
+    const more = type && { collection: { type: "collection", kind: type, size } as const };
+    children.push({ kind: "key", path: key, bytes, expiresAt: expiryOf(ttl), ...more });
   }
   return children.sort((a, b) => (a.path < b.path ? -1 : 1));
 }

@@ -59,7 +59,7 @@ export function ReadSource({ name, read }: { readonly name: string; readonly rea
             Compare nodes
           </Button>
         )}
-        {read.entry && (
+        {read.entry && read.entry.value.type !== "collection" && (
           <a
             class="keys-link"
             href={inDatabase(pathOfKey(reads, name, "raw"), database)}

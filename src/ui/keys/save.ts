@@ -3,11 +3,11 @@ import { count, duration } from "../../base/words.ts";
 import type { Ask, Call, Reply } from "../net/reply.ts";
 import { type Entry, readKey } from "./entry.ts";
 import { pathOfKey } from "./paths.ts";
-import type { Value } from "./values.ts";
+import type { Plain } from "./values.ts";
 
 export interface Save {
   readonly key: string;
-  readonly value: Value;
+  readonly value: Plain;
   /** The version to replace. Null if the key must not exist. */
   readonly version: string | null;
   /** A duration, or empty to keep the key's TTL. */

@@ -1,4 +1,5 @@
 /** One line of the tree. */
+import { describeCollection } from "../../base/collection-words.ts";
 import { count, size } from "../../base/words.ts";
 import { explain } from "../net/reply.ts";
 import type { Row } from "./key-tree.ts";
@@ -43,6 +44,11 @@ function contentOf({ row, now, onDelete }: TreeRowProps) {
       return (
         <>
           <Name {...row} />{" "}
+          {row.collection && (
+            <span class="keys-figure keys-kind">
+              {describeCollection(row.collection.kind, row.collection.size)}
+            </span>
+          )}{" "}
           {row.expiresAt !== undefined && (
             <span class="keys-figure">{`${timeLeft(row.expiresAt - now)} left`}</span>
           )}{" "}

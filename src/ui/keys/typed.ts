@@ -2,21 +2,23 @@
 import { count } from "../../base/words.ts";
 import { fromHex, toHex } from "./hex.ts";
 import { compactJson, formatJson, whyNotJson } from "./json-format.ts";
-import { fromJson, type Value } from "./values.ts";
+import { fromJson, type Plain, type Value } from "./values.ts";
 import { shorten } from "./wording.ts";
 
 /** What the user has typed, and how to interpret it. `auto` works like `kvnode put`. */
 export interface Typed {
-  readonly as: Value["type"] | "auto";
+  readonly as: Plain["type"] | "auto";
   readonly text: string;
 }
 
 /** A browser takes seconds to lay out a text area with more characters. */
 export const EDITABLE_MAX = 1_100_000;
 
-/** The editor's text for a value, or undefined if it is too large to edit. */
+/** The editor's text for a value, or undefined if it is a collection or too large. */
 export function typedOf(value: Value): Typed | undefined {
   switch (value.type) {
+    case "collection":
+      return undefined;
     case "string":
       if (value.text.length > EDITABLE_MAX) return undefined;
       // A text area turns every carriage return into a line feed.
@@ -37,7 +39,7 @@ export function typedOf(value: Value): Typed | undefined {
  * The value to store, or why the input is invalid. The editor's indentation is not stored, unless
  * the `original` had line breaks too.
  */
-export function takeValue({ as, text }: Typed, original?: Value): Value | { problem: string } {
+export function takeValue({ as, text }: Typed, original?: Value): Plain | { problem: string } {
   if (as === "string") return { type: "string", text };
   if (as === "bytes") {
     const bytes = fromHex(text);
@@ -56,7 +58,7 @@ export function takeValue({ as, text }: Typed, original?: Value): Value | { prob
 }
 
 /** Describes what will be stored: `the number 7`, `the string “hello”`, `an object`. */
-export function describeValue(value: Value): string {
+export function describeValue(value: Plain): string {
   switch (value.type) {
     case "string":
       return value.text === "" ? "an empty string" : `the string “${shorten(value.text, 40)}”`;

@@ -5,7 +5,7 @@ import { Button } from "../parts/button.tsx";
 import { useWidth } from "../parts/use-width.ts";
 import { hexDump } from "./hex.ts";
 import { formatJson, splitAtNames, whyNotJson } from "./json-format.ts";
-import type { Value } from "./values.ts";
+import { previewOf, type Value } from "./values.ts";
 
 /** The characters shown at first, and added by each Show more. */
 const STEP = 32_768;
@@ -57,13 +57,15 @@ export function ValueView({ value, label }: { readonly value: Value; readonly la
 
 /** Whether it is a JSON object or array. Redis clients store those as strings. */
 function holdsDocument(value: Value): boolean {
-  if (value.type === "bytes" || !/^\s*[[{]/.test(value.text)) return false;
+  if (!("text" in value) || !/^\s*[[{]/.test(value.text)) return false;
   return value.type === "json" || whyNotJson(value.text) === undefined;
 }
 
 function show(value: Value, how: { most: number; formats: boolean; isWide: boolean }): Shown {
   const { most, formats, isWide } = how;
   switch (value.type) {
+    case "collection":
+      return { content: previewOf(value), isCut: false };
     case "string":
     case "json": {
       if (value.text === "") return { content: <i class="quiet">empty string</i>, isCut: false };

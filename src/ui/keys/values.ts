@@ -1,22 +1,42 @@
 /** The types of values. To add one, extend `Value`; the compiler then names each switch. */
+import { type CollectionKind, describeCollection } from "../../base/collection-words.ts";
 import { count } from "../../base/words.ts";
 import { type Bytes, fromBase64, toHex } from "./hex.ts";
 import { shorten } from "./wording.ts";
 
-export type Value =
+/** A value that the console can edit. */
+export type Plain =
   | { readonly type: "string"; readonly text: string }
   /** Any other JSON, exactly as it was written. */
   | { readonly type: "json"; readonly text: string }
   | { readonly type: "bytes"; readonly bytes: Bytes };
 
-export const TYPE_NAMES: Readonly<Record<Value["type"], string>> = {
+/** A collection without its members. */
+export interface Collection {
+  readonly type: "collection";
+  readonly kind: CollectionKind;
+  readonly size: number;
+}
+
+export type Value = Plain | Collection;
+
+export const TYPE_NAMES: Readonly<Record<Plain["type"] | CollectionKind, string>> = {
   string: "String",
   json: "JSON",
   bytes: "Bytes",
+  hash: "Hash",
+  set: "Set",
+  zset: "Sorted set",
+  list: "List",
+  stream: "Stream",
 };
 
 /** Reads the value from the members of a response or event. Undefined for a delete. */
 export function valueIn(members: ReadonlyMap<string, string>): Value | undefined {
+  const kind = members.get("type");
+  if (kind !== undefined) {
+    return { type: "collection", kind: JSON.parse(kind), size: Number(members.get("size")) };
+  }
   const base64 = members.get("base64");
   if (base64 !== undefined) return { type: "bytes", bytes: fromBase64(JSON.parse(base64)) };
   const json = members.get("value");
@@ -24,13 +44,13 @@ export function valueIn(members: ReadonlyMap<string, string>): Value | undefined
 }
 
 /** The value that valid JSON without surrounding white space stands for. */
-export function fromJson(json: string): Value {
+export function fromJson(json: string): Plain {
   if (json.startsWith('"')) return { type: "string", text: JSON.parse(json) };
   return { type: "json", text: json };
 }
 
 /** The size in bytes. That of a string does not include quotes or escapes. */
-export function sizeOf(value: Value): number {
+export function sizeOf(value: Plain): number {
   switch (value.type) {
     case "string":
     case "json":
@@ -47,6 +67,8 @@ export function previewOf(value: Value): string {
       return JSON.stringify(shorten(value.text, 200));
     case "json":
       return shorten(value.text, 200);
+    case "collection":
+      return `(${describeCollection(value.kind, value.size)})`;
     case "bytes": {
       const more = value.bytes.length > 16 ? " …" : "";
       return `${count(value.bytes.length, "byte")}: ${toHex(value.bytes.subarray(0, 16))}${more}`;

@@ -26,6 +26,7 @@ const TRANSACTION_EXAMPLE: Transaction = {
     { do: "increment", key, by: "-9223372036854775808", safe: false },
     { do: "addDecimal", key, by: "0.1" },
     { do: "watch", key },
+    { do: "members", key, position: "\xff\0", skip: 2, limit: 100 },
     {
       ...{ do: "call", key, keys: [key], args: ["1", "\xff"], writes: true },
       ...{ protocol: 3, database: 15, grant: { name: "app", role: "write", prefix: "é" } },
@@ -34,6 +35,7 @@ const TRANSACTION_EXAMPLE: Transaction = {
   ],
   once: { idempotencyKey: "id", alias: '"id"', fingerprint: "f" },
   unversioned: true,
+  valuesOnly: true,
   bytesMax: 1_000,
   holdersOf: 3,
 };

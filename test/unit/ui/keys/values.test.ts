@@ -7,7 +7,7 @@ import { fromHex, hexDump, toHex } from "../../../../src/ui/keys/hex.ts";
 import { compactJson, formatJson, splitAtNames } from "../../../../src/ui/keys/json-format.ts";
 import { ancestorsOf, commonPrefix, pathOfKey } from "../../../../src/ui/keys/paths.ts";
 import { describeValue, EDITABLE_MAX, takeValue, typedOf } from "../../../../src/ui/keys/typed.ts";
-import { fromJson, previewOf, type Value, valueIn } from "../../../../src/ui/keys/values.ts";
+import { fromJson, type Plain, previewOf, valueIn } from "../../../../src/ui/keys/values.ts";
 import { countdown, timeLeft } from "../../../../src/ui/keys/wording.ts";
 
 const SEEDED = { seed: 1 };
@@ -116,7 +116,7 @@ describe("typed input", () => {
     expect(takeValue({ text, as })).toEqual({ problem: expect.stringMatching(/JSON.*\w/) });
   });
 
-  test.each<Value>([
+  test.each<Plain>([
     { type: "json", text: '{"b": 1.10, "a":[ ]}' },
     { type: "string", text: "7" },
     { type: "string", text: "one\r\ntwo" },

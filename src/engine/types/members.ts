@@ -1,0 +1,98 @@
+/**
+ * A page of any collection's members, for `GET /kv/{key}`. Pages follow the collection's order, and
+ * a cursor is a position in that order, so it is valid at every node and after other writes.
+ */
+import { BYTE_STRING, COUNT, constant, fields } from "../../base/codec.ts";
+import {
+  type Member,
+  memberKey,
+  PREFIX_LENGTH,
+  prefixOf,
+  sortKeyOf,
+} from "../../entries/collections/member-entry.ts";
+import { memberToJson } from "../../entries/collections/member-json.ts";
+import { parseMetadata } from "../../entries/collections/metadata.ts";
+import { isCollection } from "../../entries/value.ts";
+import { Collection } from "../collections/collection.ts";
+import { type Commands, KEY } from "../command.ts";
+import { absent } from "../results.ts";
+import type { View } from "../view.ts";
+
+/** A page ends early once its names and values have this many bytes. */
+const PAGE_BYTES_MAX = 1024 * 1024;
+/** A cursor must fit in a URL, but a sorted set's position includes the whole member. */
+const POSITION_LENGTH_MAX = 512;
+
+/** Where a page starts: `skip` members after this position; see Collection.rank. */
+export interface Cursor {
+  readonly position: string;
+  readonly skip: number;
+}
+
+/**
+ * Its result's value is the JSON text of `{"offset", "members", "next"}`. There is none unless the
+ * key holds a collection.
+ */
+export interface ReadMembers extends Cursor {
+  readonly do: "members";
+  readonly key: string;
+  readonly limit: number;
+}
+
+export const MEMBER_COMMANDS: Commands<ReadMembers> = {
+  members: {
+    readOnly: true,
+    run(operation, view) {
+      const result = absent(operation.key);
+      result.value = pageText(operation, view);
+      return result;
+    },
+    codec: fields({
+      do: constant("members"),
+      key: KEY,
+      position: BYTE_STRING,
+      skip: COUNT,
+      limit: COUNT,
+    }),
+  },
+};
+
+/** Returns undefined if the text is not the `next` of a page. */
+export function parseCursor(text: string): Cursor | undefined {
+  const [, skip, hex = ""] = /^(\d{1,15})\.((?:[\da-f]{2})*)$/.exec(text) ?? [];
+  if (skip === undefined) return undefined;
+  const position = hex.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16)));
+  return { position, skip: Number(skip) };
+}
+
+export function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
+  const item = view.live(view.outline(key));
+  if (item === undefined || !isCollection(item.type)) return undefined;
+  const collection = new Collection(view, key, item.type);
+  const { length } = collection;
+  const offset = Math.min(length, collection.rank(position) + skip);
+  const members = [];
+  let bytes = 0;
+  let next: string | null = null;
+  for (let rank = offset; rank < length && next === null; rank++) {
+    const member = collection.at(rank);
+    if (members.length < limit && bytes < PAGE_BYTES_MAX) {
+      members.push(memberToJson(item.type, member));
+      bytes += member.name.length + member.value.length;
+    } else {
+      const start = positionOf(member, item.value).slice(0, POSITION_LENGTH_MAX);
+      next = formatCursor({ position: start, skip: rank - collection.rank(start) });
+    }
+  }
+  return JSON.stringify({ offset, members, next });
+}
+
+function formatCursor({ position, skip }: Cursor): string {
+  const hex = position.replace(/./gs, (byte) => byte.charCodeAt(0).toString(16).padStart(2, "0"));
+  return `${skip}.${hex}`;
+}
+
+function positionOf(member: Member, metadata: string): string {
+  const key = memberKey(prefixOf(parseMetadata(metadata).id), member.name);
+  return sortKeyOf(key, member).slice(PREFIX_LENGTH);
+}

@@ -1,0 +1,82 @@
+/** The page of members that `GET /kv/{key}` returns for a collection. */
+import type { FoundEntry, KeyService } from "../../api/service.ts";
+import type { Timing } from "../../api/timing.ts";
+import { KvError } from "../../base/errors.ts";
+import { pageText, parseCursor, type ReadMembers } from "../../engine/types/members.ts";
+import { View } from "../../engine/view.ts";
+import { storedKey } from "../../entries/databases.ts";
+import { formatVersion } from "../../entries/version.ts";
+import { invalidRequest } from "../request/body.ts";
+import { databaseIn } from "../request/database.ts";
+import { queryOf } from "../request/query.ts";
+import { readLimit } from "./range-query.ts";
+
+export const PAGE_PARAMETERS = ["limit", "after"];
+
+/** A key as it was at one moment. */
+export interface Paged {
+  readonly entry: FoundEntry | undefined;
+  /** The JSON text of the page. Undefined if the key no longer holds a collection. */
+  readonly page: string | undefined;
+}
+
+/**
+ * Reads the members of a collection that a read has found. A version names one state of all
+ * members, so the local replica serves them if it has that version and no gaps, whatever the read's
+ * level. Otherwise the leader reads the key again, and may find a newer state.
+ */
+export async function readMembers(
+  url: string,
+  service: KeyService,
+  entry: FoundEntry,
+  timing: Timing,
+): Promise<Paged> {
+  const operation = operationOf(url, entry.key);
+  const page = pageHere(service, entry, operation, databaseIn(url));
+  return page === undefined ? await readAtLeader(service, operation, timing) : { entry, page };
+}
+
+function operationOf(url: string, key: string): ReadMembers {
+  const query = queryOf(url, PAGE_PARAMETERS);
+  const after = query.get("after");
+  const cursor = after === undefined ? { position: "", skip: 0 } : parseCursor(after);
+  if (cursor === undefined) {
+    throw invalidRequest("The parameter after must be the next field of an earlier page.", {
+      field: "after",
+    });
+  }
+  return { do: "members", key, ...cursor, limit: readLimit(query.get("limit")) };
+}
+
+function pageHere(service: KeyService, entry: FoundEntry, asked: ReadMembers, database: number) {
+  try {
+    const source = service.readSource?.([entry.key]);
+    if (source === undefined) return undefined;
+    const view = new View(source);
+    const key = storedKey(database, entry.key);
+    const version = view.outline(key)?.clientVersion;
+    if (version === undefined || formatVersion(version) !== formatVersion(entry)) return undefined;
+    return pageText({ ...asked, key }, view);
+  } catch (error) {
+    // A node whose replica can't be read yet still forwards linearizable reads.
+    if (error instanceof KvError && error.code === "recovering") return undefined;
+    throw error;
+  }
+}
+
+async function readAtLeader(service: KeyService, asked: ReadMembers, timing: Timing) {
+  const { key } = asked;
+  const transaction = { conditions: [], operations: [{ do: "get", key } as const, asked] };
+  const { results, node } = await service.execute(transaction, timing).catch(failAsRead);
+  const [found, members] = results;
+  if (!found?.version) return { entry: undefined, page: undefined };
+  const { value, type, ttlMs, version } = found;
+  const entry = { key, value, type, ttlMs, ...version, ...(node !== undefined && { node }) };
+  return { entry, page: members?.value };
+}
+
+/** A transaction's errors are worded for writes. */
+function failAsRead(error: unknown): never {
+  if (!(error instanceof KvError) || error.outcome !== "indeterminate") throw error;
+  throw new KvError({ code: error.code, message: "The leader did not respond; retry the read." });
+}

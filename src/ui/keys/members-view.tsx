@@ -1,0 +1,115 @@
+/** The members of a collection, a page at a time. */
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { Button } from "../parts/button.tsx";
+import { Answer, failureNote, type Note } from "../parts/note.tsx";
+import { Table } from "../parts/table.tsx";
+import { isAbsent } from "./entry.ts";
+import {
+  type Cell,
+  cellsOf,
+  HEADINGS,
+  type MemberPage,
+  PIECES_MAX,
+  type Piece,
+} from "./members.ts";
+import { pathOfKey } from "./paths.ts";
+import { usePlace } from "./place.ts";
+import { Refresher } from "./refresher.ts";
+
+const PAGE_MEMBERS = 50;
+
+export function MembersView(props: { readonly name: string; readonly version: string }) {
+  /** The cursors that led to this page. */
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const after = cursors.at(-1);
+  const { shown, failure } = usePage(props.name, props.version, after);
+  if (shown === undefined) {
+    return failure ? <Answer note={failure} /> : <p class="keys-empty">Loading …</p>;
+  }
+  const { type, size, offset, members, next } = shown.page;
+  const [first, last, total] = [offset + 1, offset + members.length, size].map((number) =>
+    number.toLocaleString("en-US"),
+  );
+  return (
+    <div class="keys-members">
+      <Table key={shown.after} label="Members" headings={HEADINGS[type]} class={`keys-${type}`}>
+        {members.map((member, at) => (
+          <tr key={at}>
+            {cellsOf(type, member, offset + at).map((cell, column) => (
+              <td key={column}>{contentOf(cell)}</td>
+            ))}
+          </tr>
+        ))}
+      </Table>
+      <Answer note={failure} />
+      <div class="keys-line">
+        <span class="hint keys-wide">
+          {members.length === 0 ? "No members here." : `${first}–${last} of ${total}`}
+        </span>
+        <Button
+          small
+          disabled={after === undefined}
+          onClick={() => setCursors(cursors.slice(0, -1))}
+        >
+          Previous
+        </Button>
+        <Button
+          small
+          disabled={next === null || shown.after !== after}
+          onClick={() => next !== null && setCursors([...cursors, next])}
+        >
+          Next
+        </Button>
+      </div>
+    </div>
+  );
+}
+
+/** Reads the page again when the key's version changes. The last page stays until then. */
+function usePage(key: string, version: string, after: string | undefined) {
+  const { ask, reads, level } = usePlace();
+  const [shown, setShown] = useState<{ page: MemberPage; after: string | undefined }>();
+  const [failure, setFailure] = useState<Note>();
+  const refresher = useMemo(() => {
+    const query = `level=${level}&limit=${PAGE_MEMBERS}${after ? `&after=${after}` : ""}`;
+    async function run(signal: AbortSignal): Promise<void> {
+      const reply = await ask({ path: pathOfKey(reads, key, query), signal });
+      if (signal.aborted) return;
+      // If the key is gone or has become a value, the panel is about to show that.
+      setFailure(reply.ok || isAbsent(reply) ? undefined : failureNote(reply));
+      if (reply.body.members) setShown({ page: reply.body as unknown as MemberPage, after });
+      if (reply.status === 0 || reply.status >= 500) made.soon();
+    }
+    const restMs = (tookMs: number) => Math.min(3_000, Math.max(300, 3 * tookMs));
+    const made = new Refresher({ run, restMs, isLive: () => true });
+    return made;
+  }, [ask, key, reads, level, after]);
+  useLayoutEffect(() => () => refresher.stop(), [refresher]);
+  useLayoutEffect(() => refresher.soon(), [refresher, version]);
+  return { shown, failure };
+}
+
+function contentOf(cell: Cell) {
+  if (cell.length === 1) return textOf(cell[0]);
+  const pairs = Math.min(cell.length, PIECES_MAX) / 2;
+  return (
+    <>
+      {Array.from({ length: pairs }, (_, at) => (
+        <div key={at}>
+          <span class="keys-field">{textOf(cell[2 * at])}</span> {textOf(cell[2 * at + 1])}
+        </div>
+      ))}
+      {cell.length > PIECES_MAX && "…"}
+    </>
+  );
+}
+
+function textOf(piece: Piece | undefined) {
+  if (!piece?.text) return <i class="quiet">empty</i>;
+  if (!piece.isHex) return piece.text;
+  return (
+    <>
+      <i class="quiet">hex</i> {piece.text}
+    </>
+  );
+}
