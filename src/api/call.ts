@@ -31,4 +31,6 @@ export interface Call {
   readonly script: CalledScript | undefined;
   /** Limits the commands of a script. Undefined if access control is off. */
   readonly grant: Grant | undefined;
+  /** Set if the command does not run. The reply is its pinned arguments instead, as JSON. */
+  readonly pins?: boolean | undefined;
 }

@@ -20,6 +20,8 @@ export function databaseService(service: KeyService, database: number): KeyServi
     },
     readLinearizable: (key, timing) => service.readLinearizable(stored(key), timing).then(shown),
     readSource: (keys) => service.readSource?.(keys.map(stored)),
+    // A call names its database itself.
+    block: (wait) => service.block(wait),
     holds: (key, version) => service.holds(stored(key), version),
     settle: (request, timing) => service.settle({ ...request, key: stored(request.key) }, timing),
   };

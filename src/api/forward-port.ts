@@ -17,6 +17,7 @@ import type {
   ReadLevel,
 } from "./service.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
+import type { Wait, WaitAnswer, Waiting } from "./wait.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
 /** The path for links and handshakes between nodes. */
@@ -47,8 +48,20 @@ export interface KeyForward {
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
 }
 
+/** Like Sent. `heardAtMs` is when the other node was last known to hold the wait. */
+export type SentWait =
+  | Exclude<Sent<WaitAnswer>, { kind: "lost" }>
+  | { readonly kind: "lost"; readonly heardAtMs: number };
+
+export interface ForwardedWait extends Waiting<SentWait> {
+  /** Like `cancel`, but ends it at once, as `lost` if it was sent. */
+  abandon(): void;
+}
+
 /** Forwards every kind of request. */
 export interface ForwardPort extends KeyForward {
+  /** Makes one attempt of a blocking command. It lasts while the other node responds. */
+  block(to: string, wait: Wait): ForwardedWait;
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
   usagePage(to: string, step: UsageStep): Promise<Sent<UsagePage>>;

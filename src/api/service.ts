@@ -27,6 +27,7 @@ import type { ReadSource } from "./proposer.ts";
 import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
 import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
+import type { Wait, Waiting } from "./wait.ts";
 import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
 import type { WriteTrace } from "./write-trace.ts";
 
@@ -128,6 +129,11 @@ export interface KvService {
    * quorum. The error's outcome tells whether a failed transaction may have been applied.
    */
   execute(transaction: Transaction, timing?: Timing): Promise<TransactionAnswer>;
+  /**
+   * Leader only (else `not_leader`). Runs a blocking command. A service that forwards keeps it
+   * blocked through any change of the leader, and never takes two elements for it.
+   */
+  block(wait: Wait): Waiting;
   /**
    * Leader only (else `not_leader`). Determines the final outcome of a request. `key` is any key
    * that the request used.
@@ -232,6 +238,7 @@ export interface WriteMeter {
 export type KeyService = Writes &
   Pick<
     KvService,
+    | "block"
     | "readLocal"
     | "peekLocal"
     | "readSource"

@@ -11,13 +11,14 @@ import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/entry.ts";
+import type { Waiters } from "./blocking/waiters.ts";
 import type { ByKey } from "./by-key.ts";
 import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 import { checkOldFeatures } from "./old-features.ts";
-import type { KeyTest, Outcome, Request } from "./request.ts";
+import { type KeyTest, type Outcome, type Request, rejectOrThrow } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
@@ -42,6 +43,7 @@ export interface BatchParts {
   readonly queues: KeyQueues;
   readonly interpreter: Interpreter;
   readonly cleanup: Cleanup;
+  readonly waiters: Waiters;
 }
 
 export class Batch implements Waiter, KeyTest, OpenBatch {
@@ -111,6 +113,7 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
       error = thrown;
     }
+    if (request.staysOut && error === undefined) return true;
     if (view.discovered !== undefined && error === undefined) {
       const awaited = this.#awaited(view.discovered, request);
       request.readsAlso?.(awaited);
@@ -180,7 +183,7 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
     if (INJECTED_BUG === "undeclared-unchecked") return [];
     let own: ReadonlySet<string> | undefined;
     return [...discovered].filter((key) => {
-      if (!this.passes(key)) return true;
+      if (!this.passes(key) || this.#parts.waiters.ready.has(key)) return true;
       if (this.#writes?.get(key) !== undefined || !this.#parts.queues.has(key)) return false;
       own ??= new Set(request.keys());
       return !own.has(key);
@@ -202,6 +205,7 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
     }
     this.#evictBytes += evictBytes;
     this.#pending?.endRequest(true);
+    this.#parts.waiters.written(view.writes.items);
     if (this.#writes === undefined) {
       this.#writes = view.writes;
     } else {
@@ -229,6 +233,16 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
 
 function removesMember({ key, value }: Write): boolean {
   return value === undefined && isMemberKey(key);
+}
+
+/** Like `add`, but a refusal fails only the request. */
+export function addOrReject(batch: Batch, request: Request): boolean {
+  try {
+    return batch.add(request);
+  } catch (error) {
+    rejectOrThrow(request, error);
+    return true;
+  }
 }
 
 /** The error for a request that changed nothing, whatever happens to its batch. */

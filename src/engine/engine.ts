@@ -14,16 +14,19 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../api/transaction.ts";
+import type { Wait, Waiting } from "../api/wait.ts";
 import { type KvError, refusal } from "../base/errors.ts";
-import { InvariantError } from "../base/invariant.ts";
 import type { Entry } from "../entries/entry.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";
-import { Batch, type BatchParts } from "./batch.ts";
+import { addOrReject, Batch, type BatchParts } from "./batch.ts";
+import { Serving } from "./blocking/serving.ts";
+import { Waiters } from "./blocking/waiters.ts";
 import { Cleanup } from "./collections/cleanup.ts";
 import { Eviction } from "./eviction.ts";
 import { Expiry } from "./expiry.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { MemoryGuard } from "./memory-guard.ts";
+import { needsUpgrade } from "./old-features.ts";
 import type { Request } from "./request.ts";
 import { SettleRequest } from "./settle-request.ts";
 import { StoredClock } from "./stored-clock.ts";
@@ -43,6 +46,8 @@ class LeaderEngine implements Engine {
   readonly #expiry: Expiry;
   readonly #queues = new KeyQueues();
   readonly #parts: BatchParts;
+  readonly #waiters: Waiters;
+  readonly #serving: Serving;
   /** The tickets that are first in all their queues, and wait for a commit or a pause to end. */
   #blocked: Ticket[] = [];
   /** Deadlines up to this time have passed. */
@@ -55,7 +60,11 @@ class LeaderEngine implements Engine {
     this.evictor = new Eviction(leader, this.#queues);
     this.#guard = new MemoryGuard(leader, this.evictor);
     const [clock, guard, queues] = [this.#clock, this.#guard, this.#queues];
-    this.#parts = { leader, clock, guard, queues, interpreter, cleanup: new Cleanup(leader) };
+    const waiters = new Waiters(leader, (request) => this.#submit(request));
+    const cleanup = new Cleanup(leader);
+    this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters };
+    this.#waiters = waiters;
+    this.#serving = new Serving(this.#parts, this.#advance);
   }
 
   get busy(): boolean {
@@ -70,6 +79,11 @@ class LeaderEngine implements Engine {
     const request = new TransactionRequest(transaction, this.#leader, recovery, timing);
     this.#submit(request);
     return request.answer;
+  }
+
+  block(wait: Wait): Waiting {
+    if (!this.#leader.upgraded) throw needsUpgrade("Blocking commands");
+    return this.#waiters.start(wait);
   }
 
   settle(inDoubt: InDoubtRequest, timing?: Timing): Promise<Settled> {
@@ -92,13 +106,15 @@ class LeaderEngine implements Engine {
   }
 
   committed(): void {
-    if (this.#blocked.length > 0) this.#advance();
+    if (this.#blocked.length + this.#waiters.ready.size > 0) this.#advance();
     this.#guard.retry();
   }
 
   tick(): void {
     this.#expiry.sweep();
     this.#parts.cleanup.step();
+    // The request for which a key is held may have timed out.
+    if (this.#waiters.ready.size > 0) this.#advance();
     this.#guard.retry();
   }
 
@@ -115,6 +131,8 @@ class LeaderEngine implements Engine {
     this.#expiry.stop();
     this.#parts.cleanup.stop();
     this.#blocked = [];
+    this.#serving.stop();
+    this.#waiters.end(error);
     for (const { request } of this.#queues.clear()) request.reject(error());
   }
 
@@ -125,6 +143,7 @@ class LeaderEngine implements Engine {
     const overtakes =
       INJECTED_BUG === "blind-overtakes" && request.readsOnly({ passes: () => false });
     if ((isFirst || overtakes) && this.#isReady(request, batch) && batch.add(request)) {
+      this.#serving.serve(batch);
       batch.propose();
       return;
     }
@@ -135,7 +154,7 @@ class LeaderEngine implements Engine {
   }
 
   #isReady(request: Request, batch: Batch): boolean {
-    if (!request.readsOnly(batch)) return false;
+    if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
     return !request.runsScript || this.#parts.interpreter.admitsScript(this.#advance);
   }
 
@@ -147,6 +166,7 @@ class LeaderEngine implements Engine {
   }
 
   readonly #advance = (): void => {
+    this.#serving.resume();
     const blocked = this.#blocked;
     this.#blocked = [];
     for (const ticket of blocked) this.#run(ticket);
@@ -172,23 +192,14 @@ class LeaderEngine implements Engine {
       request.timing?.stop(this.#leader.monotonicMs());
       const isDone = isReady && addOrReject(batch, request);
       this.#queues.remove(ticket, first);
+      this.#serving.serve(batch);
       if (isDone) continue;
-      if (isLate) request.reject(request.readsOnly(batch) ? scriptsBusy() : undecided());
+      const isPaused = isLate && request.runsScript && request.readsOnly(batch);
+      if (isLate) request.reject(isPaused ? scriptsBusy() : undecided());
       // Moving to the end of all its queues keeps two requests from waiting for each other.
       else this.#enqueue(request, deadlineMs);
     }
     batch.propose();
-  }
-}
-
-/** Returns false if the request must wait for further keys. */
-function addOrReject(batch: Batch, request: Request): boolean {
-  try {
-    return batch.add(request);
-  } catch (error) {
-    if (error instanceof InvariantError) throw error;
-    request.reject(error);
-    return true;
   }
 }
 

@@ -8,6 +8,7 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Cancel } from "../base/clock.ts";
 import type { Write } from "../entries/entry.ts";
+import { isPopKey, popCutoffFor } from "./blocking/pop-record.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import {
   isRecordKey,
@@ -34,10 +35,12 @@ export interface ExpiryParts {
 
 export class Expiry {
   readonly #parts: ExpiryParts;
+  readonly #startedAtMs: number;
   #cancelNext: Cancel | undefined;
 
   constructor(parts: ExpiryParts) {
     this.#parts = parts;
+    this.#startedAtMs = parts.leader.monotonicMs();
   }
 
   /** Called periodically. */
@@ -49,7 +52,9 @@ export class Expiry {
     }
     const clockMs = leader.clockMs();
     const forgetUpTo = this.#forgetUpTo(requestClockMs(clockMs, leader.downtime));
-    const records = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, REMOVED_AT_ONCE));
+    const internal = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, REMOVED_AT_ONCE));
+    const records = internal.filter(({ key }) => !isPopKey(key));
+    const pops = this.#forgetPops(internal.filter(({ key }) => isPopKey(key)));
     const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, REMOVED_AT_ONCE));
     if (INJECTED_BUG === "cutoff-apart" && records.length > 0) {
       leader.propose([clock.store(this.#forgottenMs(records))], undefined);
@@ -61,7 +66,7 @@ export class Expiry {
     for (const tombstone of keys) {
       leader.propose([tombstone], undefined);
     }
-    if (records.length + keys.length >= REMOVED_AT_ONCE) {
+    if (records.length + pops + keys.length >= REMOVED_AT_ONCE) {
       this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
         this.#cancelNext = undefined;
         this.sweep();
@@ -71,6 +76,15 @@ export class Expiry {
 
   stop(): void {
     this.#cancelNext?.();
+  }
+
+  /** A new leader first lets the nodes repeat their waits, however long there was no leader. */
+  #forgetPops(tombstones: readonly Write[]): number {
+    const { leader } = this.#parts;
+    const isNew = leader.monotonicMs() - this.#startedAtMs < REMEMBERED_MS_MIN;
+    if (tombstones.length === 0 || isNew) return 0;
+    leader.propose([popCutoffFor(tombstones, leader.replica), ...tombstones], undefined);
+    return tombstones.length;
   }
 
   /**

@@ -11,6 +11,7 @@ import type { Write } from "../entries/entry.ts";
 import { isInternal } from "../entries/internal-keys.ts";
 import { ENTRY_BYTES, type Replica } from "../entries/replica.ts";
 import { isCollection } from "../entries/value.ts";
+import { isPopKey } from "./blocking/pop-record.ts";
 import type { ByKey } from "./by-key.ts";
 
 /** Shorter values count as this long, which is enough for any 64-bit counter. */
@@ -37,6 +38,8 @@ export function growthOf(
   for (const write of writes) {
     // Members are counted through their collection's metadata.
     if (isMemberKey(write.key)) continue;
+    // The record of a pop is no larger than what the pop removes.
+    if (isPopKey(write.key)) continue;
     if (isInternal(write.key)) {
       recordBytes += bytesOf(write);
     } else if (write.clientVersion === undefined) {

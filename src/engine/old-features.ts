@@ -10,7 +10,8 @@ export function checkOldFeatures(writes: readonly Write[]): void {
   if (writes.some(({ type }) => isCollection(type))) throw needsUpgrade("Collections");
 }
 
-function needsUpgrade(feature: string): KvError {
+/** `feature` is a plural. */
+export function needsUpgrade(feature: string): KvError {
   return refusal(
     "upgrade_first",
     `${feature} need this release on every node; upgrade or start the remaining nodes.`,

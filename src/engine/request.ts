@@ -2,6 +2,7 @@
 
 import type { Proposer } from "../api/proposer.ts";
 import type { Timing } from "../api/timing.ts";
+import { InvariantError } from "../base/invariant.ts";
 import type { Version } from "../entries/version.ts";
 import type { View } from "./view.ts";
 
@@ -32,10 +33,18 @@ export interface Request {
   isPlain(): boolean;
   /** Runs it against the view. Throws a refusal if it must not be applied. */
   evaluate(view: View, leader: Proposer): void;
+  /** Set if its evaluation decided nothing, because it is blocked or was canceled. */
+  readonly staysOut?: boolean;
   resolve(outcome: Outcome): void;
   reject(error: unknown): void;
 }
 
 export interface KeyTest {
   passes(key: string): boolean;
+}
+
+/** Fails a request with what its evaluation threw, unless that must crash the node. */
+export function rejectOrThrow(request: Request, error: unknown): void {
+  if (error instanceof InvariantError) throw error;
+  request.reject(error);
 }

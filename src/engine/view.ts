@@ -59,6 +59,8 @@ export interface Interpreted {
   readonly reply: string;
   /** See Result. */
   readonly messages: readonly string[] | undefined;
+  /** Whether the reply is nil, which makes a blocking command wait. */
+  readonly isNil?: boolean;
 }
 
 /** What an entry counts for besides its key and value. */
@@ -82,6 +84,8 @@ export class View {
   scriptMs = 0;
   /** The keys that its scripts used without declaring them. They may be uncommitted. */
   discovered: Set<string> | undefined;
+  /** Collections under these keys appear not to exist. */
+  hidden: ReadonlySet<string> | undefined;
   /** How many digits of decimal numbers were added. */
   addedDigits = 0;
   /** How many of the following operations are skipped. */
@@ -154,6 +158,7 @@ export class View {
    * metadata may be empty, because decoding thousands of large ones would block the node.
    */
   outline(key: string): Write | undefined {
+    if (this.hidden?.has(key)) return undefined;
     return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key));
   }
 

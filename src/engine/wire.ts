@@ -1,6 +1,7 @@
 /** Encodes transactions and their answers for forwarding. Decoding validates everything. */
 import { FAILURES, type Result } from "../api/result.ts";
 import type { Condition, Once, Span, Transaction, TransactionAnswer } from "../api/transaction.ts";
+import type { Attempt, Wait } from "../api/wait.ts";
 import {
   BYTE_STRING,
   COUNT,
@@ -16,9 +17,11 @@ import {
   optional,
   TEXT,
 } from "../base/codec.ts";
+import { COLLECTION_TYPES } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { KEY, VALUE } from "./command.ts";
 import { absent } from "./results.ts";
+import { CALL_COMMANDS, KEYS } from "./types/calls.ts";
 import { commandOf, OPERATION_NAMES, type Operation } from "./types/operations.ts";
 
 const OPERATION_NAME = oneOf(OPERATION_NAMES);
@@ -165,4 +168,31 @@ export const ANSWER: Codec<TransactionAnswer> = {
     span: SPAN.read(from),
     node: undefined,
   }),
+};
+
+const ATTEMPT = optional(
+  fields<Attempt>({ slot: NAME, serial: COUNT, resumes: FLAG, doubtMs: optional(NUMBER) }),
+);
+const COLLECTION_TYPE = oneOf(COLLECTION_TYPES);
+const TIMEOUT = optional(NUMBER);
+
+export const WAIT: Codec<Wait> = {
+  write(to, { call, awaited, type, timeoutMs, attempt }) {
+    CALL_COMMANDS.call.codec.write(to, call);
+    KEYS.write(to, awaited);
+    COLLECTION_TYPE.write(to, type);
+    TIMEOUT.write(to, Number.isFinite(timeoutMs) ? timeoutMs : undefined);
+    ATTEMPT.write(to, attempt);
+  },
+  read(from) {
+    const call = CALL_COMMANDS.call.codec.read(from);
+    const awaited = KEYS.read(from);
+    const keys = new Set(call.keys);
+    if (call.script || awaited.length === 0 || !awaited.every((key) => keys.has(key))) {
+      throw new FrameError("a wait is malformed");
+    }
+    const type = COLLECTION_TYPE.read(from);
+    const timeoutMs = TIMEOUT.read(from) ?? Number.POSITIVE_INFINITY;
+    return { call, awaited, type, timeoutMs, attempt: ATTEMPT.read(from) };
+  },
 };

@@ -32,7 +32,7 @@ export class Counts {
   hits = 0;
   misses = 0;
   receivedBytes = 0;
-  /** The number of clients currently blocked in WAIT. */
+  /** The number of clients currently blocked, in WAIT or on keys. */
   blocked = 0;
   /** The bytes currently buffered, which `pendingBytes` limits. */
   heldBytes = 0;
@@ -143,6 +143,8 @@ export class Client implements Session {
   quits = false;
   /** The client has stopped sending, and may have disconnected. */
   ended = false;
+  /** Set while it is blocked on keys. Cancels the wait. */
+  unblock: (() => void) | undefined;
   /** Set by its first SUBSCRIBE or related command. */
   subscriber: Subscriber | undefined;
   readonly #openMailbox: () => Mailbox;

@@ -34,6 +34,11 @@ export class CommandTimer {
     this.#isPipeline = plan instanceof Pipeline;
   }
 
+  /** Called if the command in progress blocks, so that its time says nothing. */
+  discard(): void {
+    this.#args = undefined;
+  }
+
   /** Does nothing if no command is in progress. */
   end(reply: Reply, nowMs: number): void {
     const args = this.#args;

@@ -106,6 +106,7 @@ export class Connection {
   /** Called when the client stops sending. Commands already received still run, as in Redis. */
   ended(): void {
     this.client.ended = true;
+    this.client.unblock?.();
     this.#resume();
   }
 
@@ -168,6 +169,7 @@ export class Connection {
       }
       this.#busy = true;
       if (reply instanceof Promise) {
+        if (client.unblock !== undefined) this.#timer.discard();
         reply.then(this.#answered, this.#failed);
       } else {
         this.#plan = reply;
@@ -264,8 +266,9 @@ export class Connection {
     const { counts, pendingBytes } = client.server;
     const waitingBytes = this.#parser.heldBytes;
     this.#hold(waitingBytes + client.heldBytes);
-    const mayBorrow =
-      this.#outbox.blocked && client.admitted && counts.heldBytes < pendingBytes / 2;
+    // A paused socket would not report that a blocked client has disconnected.
+    const isHeldUp = this.#outbox.blocked || client.unblock !== undefined;
+    const mayBorrow = isHeldUp && client.admitted && counts.heldBytes < pendingBytes / 2;
     const pauses = !isIdle && waitingBytes > READ_AHEAD_BYTES && !mayBorrow;
     if (pauses === this.#paused || this.#closed) return;
     this.#paused = pauses;

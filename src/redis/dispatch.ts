@@ -5,6 +5,7 @@
 
 import { beyondPrefix, checkRole, checkScope } from "../security/scope.ts";
 import { toKey } from "./arguments.ts";
+import { block } from "./blocked.ts";
 import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
 import { checkWhileSubscribed } from "./commands/pubsub.ts";
@@ -48,6 +49,8 @@ export function dispatch(
       const reply = command.run?.(args, client) ?? "";
       return reply instanceof Promise ? reply.catch(errorReply) : reply;
     }
+    const timeoutMs = command.blocks?.(args);
+    if (timeoutMs !== undefined) return block(command, args, timeoutMs, client);
     if (command.local && client.reads.waits(resume)) {
       // It is counted when it is dispatched again.
       client.server.counts.commands -= 1;
@@ -115,7 +118,8 @@ function merge(first: Plan, args: Args, client: Client, following: Parser): Pipe
 
 function planOf(args: Args, client: Client): Plan | undefined {
   try {
-    return admit(commandOf(args), args, client).plan?.(args, client);
+    const command = admit(commandOf(args), args, client);
+    return command.blocks?.(args) === undefined ? command.plan?.(args, client) : undefined;
   } catch {
     // The command fails again when its turn comes, and gets its error reply then.
     return undefined;

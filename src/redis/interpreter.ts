@@ -4,7 +4,7 @@ import { refusal } from "../base/errors.ts";
 import type { Interpreted, Interpreter, View } from "../engine/view.ts";
 import { commandOf } from "./commands/table.ts";
 import { errorReply, failsOneCommand } from "./errors.ts";
-import { type Reply, toBytes } from "./reply.ts";
+import { isNil, type Reply, toBytes } from "./reply.ts";
 import { runScript } from "./scripts/run.ts";
 import type { ScriptParts } from "./scripts/session.ts";
 
@@ -23,10 +23,15 @@ function evaluate(call: Call, view: View, { server }: ScriptParts): Interpreted 
     if (command.evaluate === undefined) {
       throw refusal("invalid_request", `${command.typed} can't be forwarded; upgrade all nodes.`);
     }
-    reply = command.evaluate(args, { server, protocol, database, token: undefined }, view);
+    const session = { server, protocol, database, token: undefined };
+    if (call.pins) {
+      const pinned = command.pinned?.(args, session, view) ?? args;
+      return { reply: JSON.stringify(pinned), messages: undefined };
+    }
+    reply = command.evaluate(args, session, view);
   } catch (error) {
     if (!failsOneCommand(error)) throw error;
     reply = errorReply(error);
   }
-  return { reply: toBytes(reply), messages: undefined };
+  return { reply: toBytes(reply), messages: undefined, isNil: isNil(reply) };
 }

@@ -265,9 +265,14 @@ export class Keyspace {
   }
 
   #changed(answer: TransactionAnswer, beganAtMs: number): TransactionAnswer {
+    this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, answer.acks);
+    return this.served(answer);
+  }
+
+  /** Makes later reads, and WAIT, cover a request. Unlike a write, a blocked one is not timed. */
+  served(answer: TransactionAnswer): TransactionAnswer {
     const { version, acks, node, results, span } = answer;
     const key = results[0]?.key || (results.find((result) => result.key !== "")?.key ?? "");
-    this.#parts.meter.writeAcknowledged(performance.now() - beganAtMs, acks);
     if (version !== null) {
       this.#wrote({ key, epoch: version.epoch, sequence: version.sequence }, acks, node);
     } else if (node === undefined) this.#reads.expect(undefined);

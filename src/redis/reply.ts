@@ -37,6 +37,10 @@ export function nil(protocol: Protocol, of: "$" | "*" = "$"): Reply {
   return protocol === 3 ? "_\r\n" : `${of}-1\r\n`;
 }
 
+export function isNil(reply: Reply): boolean {
+  return reply === "*-1\r\n" || reply === "$-1\r\n" || reply === "_\r\n";
+}
+
 export function array(items: readonly Reply[]): Reply {
   return joined([`*${items.length}\r\n`, ...items]);
 }

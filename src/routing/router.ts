@@ -19,6 +19,8 @@ export class Router {
   readonly parts: RouterParts;
   /** How many requests have been forwarded. */
   sentOn = 0;
+  /** Called by `wake`. */
+  onWake: (partition: number) => void = () => {};
   /** Leaders learned from refusals that are newer than the topology's, by partition. */
   readonly #hints = new Map<number, Route>();
   /** The requests that are waiting for a leader, by partition. */
@@ -33,6 +35,7 @@ export class Router {
     const waiting = this.#waiting.get(partition) ?? [];
     this.#waiting.delete(partition);
     for (const go of waiting) go();
+    this.onWake(partition);
   }
 
   /** Resolves after the pause, or earlier if `wake` is called. */

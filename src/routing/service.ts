@@ -12,12 +12,15 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../api/transaction.ts";
-import { keysIn } from "../api/transaction.ts";
+import { keysIn, transactionOf } from "../api/transaction.ts";
+import type { Wait, Waiting } from "../api/wait.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
+import { blockHere } from "./blocking/routed-wait.ts";
+import { RoutedWaits } from "./blocking/routed-waits.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions } from "./refusals.ts";
@@ -45,6 +48,7 @@ export class Service {
   readonly #node: Node;
   readonly #topology: Topology;
   readonly #router: Router | undefined;
+  readonly #waits: RoutedWaits | undefined;
 
   /** Without a router, it never forwards or waits: it refuses requests for another leader. */
   constructor(node: Node, topology: Topology, router?: Router) {
@@ -52,6 +56,7 @@ export class Service {
     this.#node = node;
     this.#topology = topology;
     this.#router = router;
+    this.#waits = router && new RoutedWaits(router);
   }
 
   get readLevel(): KvService["readLevel"] {
@@ -78,6 +83,14 @@ export class Service {
     },
     there: (port, to, transaction) => port.execute(to, transaction),
   };
+
+  block(wait: Wait): Waiting {
+    const partition = this.#partitionOfAll(transactionOf(wait.call));
+    if (this.#waits !== undefined) return this.#waits.start(partition, wait);
+    const leader = this.#node.groups.get(partition)?.leader;
+    if (leader === undefined) throw this.#topology.notLeader(partition);
+    return blockHere(leader, wait, this.#topology);
+  }
 
   settle(request: InDoubtRequest, timing?: Timing): Promise<Settled> {
     return this.#atLeader(

@@ -71,6 +71,10 @@ export function scopeService(service: KeyService, token: Token): KeyService {
   };
   return {
     ...scopeWrites(service, token),
+    block(wait) {
+      for (const key of wait.call.keys) checkScope(token, key);
+      return service.block(wait);
+    },
     peekLocal: (key) => service.peekLocal?.(checkScope(token, key)),
     readSource: (keys) => service.readSource?.(keys.map((key) => checkScope(token, key))),
     readLocal: (key, timing) => service.readLocal(checkScope(token, key), timing),

@@ -20,6 +20,7 @@ export function createForward(node: Node, network: Network): LeaderForward {
   return {
     ...createHttpForward(http),
     execute: (to, transaction) => caller.execute(to, transaction),
+    block: (to, wait) => caller.block(to, wait),
     settle: (to, request) => caller.settle(to, request),
     read: (to, key, level) => caller.read(to, key, level),
     close() {

@@ -12,6 +12,7 @@ export function linkedForward(options: Omit<CallerOptions, "fallback">) {
   const caller = new Caller({ ...options, fallback });
   return {
     execute: caller.execute.bind(caller),
+    block: caller.block.bind(caller),
     settle: caller.settle.bind(caller),
     read: caller.read.bind(caller),
     close: () => caller.close(),

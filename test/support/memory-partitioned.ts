@@ -117,6 +117,7 @@ export class WorkerPlace {
       this.answersLost ? answer.catch(() => {}).then(() => new Promise<T>(() => {})) : answer;
     return {
       execute: (transaction) => lose(here.execute(transaction)),
+      block: (wait) => here.block(wait),
       settle: (request) => lose(here.settle(request)),
       readLinearizable: (key) => lose(here.readLinearizable(key)),
       readLocal: (key) => lose(Promise.resolve(here.readLocal(key))),

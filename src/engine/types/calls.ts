@@ -20,7 +20,7 @@ import { DATABASES } from "../../entries/databases.ts";
 import { type Commands, KEY } from "../command.ts";
 import { absent } from "../results.ts";
 
-const KEYS = list(KEY, 5);
+export const KEYS = list(KEY, 5);
 const ARGS = list(BYTE_STRING, 4);
 const PROTOCOL = oneOf([2, 3]);
 const SOURCE = optional(BYTE_STRING);
@@ -70,6 +70,7 @@ export const CALL_COMMANDS: Commands<Call> = {
         DATABASE.write(to, call.database);
         SCRIPT.write(to, call.script);
         GRANT.write(to, call.grant);
+        FLAG.write(to, call.pins === true);
       },
       read(from) {
         const keys = KEYS.read(from);
@@ -83,6 +84,7 @@ export const CALL_COMMANDS: Commands<Call> = {
           database: DATABASE.read(from),
           script: SCRIPT.read(from),
           grant: GRANT.read(from),
+          pins: FLAG.read(from) || undefined,
         };
       },
     },

@@ -160,7 +160,8 @@ function list(_: Args, { server, token, protocol }: Client): Reply {
 function lineOf(client: Client): string {
   const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
   const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
-  const flags = (subscriber?.count ? "P" : "") + (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
+  const waits = (subscriber?.count ? "P" : "") + (client.unblock ? "b" : "");
+  const flags = waits + (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
   const fields = {
     ...{ id, addr: address },
     ...{ age: secondsSince(client.connectedAtMs), idle: secondsSince(client.activeAtMs) },

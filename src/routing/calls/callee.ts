@@ -69,6 +69,7 @@ export class Callee {
       from,
       slowLog: options.slowLog,
       run: (method, request, timing) => method.run(options, request, timing),
+      block: (wait) => options.service.block(wait),
       errorOf: (thrown, method) =>
         thrown instanceof KvError ? thrown : this.#unexpected(thrown, method),
       held: () => this.#limitHeld(incoming),
@@ -88,7 +89,7 @@ export class Callee {
   }
 
   /** As on the HTTP port, a bug fails only its request, unless it has violated an invariant. */
-  #unexpected(thrown: unknown, { name }: Method): KvError {
+  #unexpected(thrown: unknown, { name }: Pick<Method, "name">): KvError {
     const { clock, logger } = this.#options;
     if (thrown instanceof InvariantError) {
       clock.endOfTurn(() => {

@@ -2,7 +2,7 @@
  * Forwards requests on keys over call links: one for each node, opened when it is first needed. It
  * is separate from the replication link, so that large answers never delay a heartbeat.
  */
-import type { KeyForward, Sent } from "../../api/forward-port.ts";
+import type { ForwardedWait, KeyForward, Sent } from "../../api/forward-port.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
 import type {
@@ -11,6 +11,7 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../../api/transaction.ts";
+import type { Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
 import { callHello } from "../../replication/links/builds.ts";
 import type { Network } from "../../replication/links/network.ts";
@@ -45,6 +46,13 @@ export class Caller implements KeyForward {
 
   execute(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>> {
     return this.#call(to, EXECUTE, transaction);
+  }
+
+  block(to: string, wait: Wait): ForwardedWait {
+    const link = this.#links.get(to) ?? this.#dial(to);
+    const forwarded = link.block(wait);
+    if (this.#closed) link.retire();
+    return forwarded;
   }
 
   settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>> {

@@ -1,12 +1,14 @@
 /** The serving end of one call link. It starts calls in order, and replies as they finish. */
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { Timing } from "../../api/timing.ts";
+import type { Wait, Waiting } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { Link, LinkEvents } from "../../replication/links/network.ts";
 import type { PeerMessage } from "../../replication/messages.ts";
 import { BatchStream } from "./batch-stream.ts";
+import { IncomingWaits } from "./incoming-waits.ts";
 import type { Method } from "./methods.ts";
 import { type Reply, readCall, UNANSWERED_MAX, writeReply } from "./records.ts";
 import { addSlowCall, type CallingNode } from "./slow-calls.ts";
@@ -21,8 +23,9 @@ export interface IncomingCallsOptions {
   readonly slowLog: SlowLog | undefined;
   /** Runs a call. It may throw synchronously. */
   run(method: Method, request: unknown, timing: Timing | undefined): unknown;
+  block(wait: Wait): Waiting;
   /** Converts what a call threw to the error that the caller gets. */
-  errorOf(thrown: unknown, method: Method): KvError;
+  errorOf(thrown: unknown, method: Pick<Method, "name">): KvError;
   /** Called when a piece of a large batch has arrived. */
   held(): void;
   closed(): void;
@@ -31,12 +34,15 @@ export interface IncomingCallsOptions {
 export class IncomingCalls implements LinkEvents {
   readonly #options: IncomingCallsOptions;
   readonly #stream: BatchStream;
+  readonly #waits: IncomingWaits;
   readonly #cancelCheck: Cancel;
   /** The replies that wait to be encoded, from `#nextReply` on. */
   #replies: (Reply | undefined)[] = [];
   #nextReply = 0;
   /** The number of the last call that was started. */
   #lastStarted = 0;
+  /** How many calls have started whose reply has not been encoded. */
+  #unanswered = 0;
   #running = 0;
   /** Whether anything has happened since the last check for silence. */
   #active = true;
@@ -49,6 +55,11 @@ export class IncomingCalls implements LinkEvents {
       write: (to) => this.#write(to),
       read: (from) => this.#read(from),
     });
+    this.#waits = new IncomingWaits({
+      ...{ link, clock, block: options.block },
+      errorOf: (thrown) => options.errorOf(thrown, { name: "block" }),
+      reply: (reply) => this.#reply(reply),
+    });
     this.#cancelCheck = clock.every(SILENCE_MS, () => this.#checkSilence());
   }
 
@@ -60,6 +71,7 @@ export class IncomingCalls implements LinkEvents {
   message(message: PeerMessage): void {
     const { link, held } = this.#options;
     this.#active = true;
+    this.#waits.heard();
     if (message.type === "calls") {
       this.#stream.receive(message);
       if (!message.last) held();
@@ -73,6 +85,7 @@ export class IncomingCalls implements LinkEvents {
   /** Starts no more calls, and tells the caller so. It closes the link after the last reply. */
   stop(): void {
     this.#stopped = true;
+    this.#waits.stop();
     this.#reply({ kind: "stopping", id: this.#lastStarted });
   }
 
@@ -82,18 +95,24 @@ export class IncomingCalls implements LinkEvents {
 
   closed(): void {
     this.#stopped = true;
+    this.#waits.stop();
     this.#cancelCheck();
     this.#options.closed();
   }
 
   #read(from: ByteReader): void {
-    const { id, method, request } = readCall(from);
+    const record = readCall(from);
+    if ("kind" in record) {
+      this.#waits.read(record);
+      return;
+    }
+    const { id, method, request } = record;
     if (this.#stopped) return;
-    const unanswered = this.#running + this.#replies.length - this.#nextReply;
-    if (id <= this.#lastStarted || unanswered >= UNANSWERED_MAX) {
+    if (id <= this.#lastStarted || this.#unanswered >= UNANSWERED_MAX) {
       throw new FrameError("calls are out of order or too many");
     }
     this.#lastStarted = id;
+    this.#unanswered += 1;
     this.#running += 1;
     const { run, errorOf, slowLog, clock } = this.#options;
     const timing = slowLog?.borrow();
@@ -138,6 +157,8 @@ export class IncomingCalls implements LinkEvents {
       this.#replies = this.#replies.slice(this.#nextReply);
       this.#nextReply = 0;
     }
+    if (reply.kind === "served" || reply.kind === "failed") this.#waits.answered();
+    else if (reply.kind !== "stopping") this.#unanswered -= 1;
     writeReply(to, reply);
     return true;
   }

@@ -27,7 +27,7 @@ import { checkRequestId, checkTransaction } from "./checks.ts";
 /** What the callee needs of its node's service. */
 export type CalledService = Pick<
   KvService,
-  "execute" | "settle" | "readLocal" | "readLinearizable"
+  "execute" | "block" | "settle" | "readLocal" | "readLinearizable"
 >;
 
 export interface Target {

@@ -2,15 +2,18 @@
  * The calling end of one call link. Calls are numbered and sent in order, and answered in any
  * order. A call that ends without a reply is `unsent` only if the peer certainly did not run it.
  */
-import type { Sent } from "../../api/forward-port.ts";
+import type { ForwardedWait, Sent } from "../../api/forward-port.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
+import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
+import { needsUpgrade } from "../../engine/old-features.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
 import { protocolOf } from "../../replication/links/builds.ts";
 import type { Link, Network } from "../../replication/links/network.ts";
 import type { HelloMessage, PeerMessage } from "../../replication/messages.ts";
 import { BatchStream } from "./batch-stream.ts";
+import { OutgoingWaits } from "./outgoing-waits.ts";
 import { type Invocation, readReply, UNANSWERED_MAX, writeCall } from "./records.ts";
 
 /** An unused link is closed after this time, well before the callee would close it. */
@@ -47,6 +50,7 @@ export class OutgoingCalls {
   readonly #options: OutgoingCallsOptions;
   readonly #link: Link;
   readonly #stream: BatchStream;
+  readonly #blocked: OutgoingWaits;
   readonly #dialedAtMs: number;
   /** The calls without a result, by number. Their deadlines are in the same order. */
   readonly #calls = new SequenceWindow<Call>(0);
@@ -75,6 +79,8 @@ export class OutgoingCalls {
       write: (to) => this.#write(to),
       read: (from) => this.#read(from),
     });
+    const changed = () => this.#stream.flushSoon();
+    this.#blocked = new OutgoingWaits({ link: this.#link, clock, timeoutMs, changed });
     this.#cancelSweep = clock.after(Math.min(timeoutMs, SWEEP_MS_MAX), () => this.#sweep());
   }
 
@@ -88,17 +94,23 @@ export class OutgoingCalls {
     this.#stream.flushSoon();
   }
 
-  /** Takes no more calls, and closes the link when those it has are finished. */
+  block(wait: Wait): ForwardedWait {
+    return this.#blocked.add(wait);
+  }
+
+  /** Takes no more calls, cancels its waits, and closes the link when all are finished. */
   retire(): void {
     if (!this.#retired) {
       this.#retired = true;
       this.#options.retired();
+      this.#blocked.cancelAll();
     }
     this.#closeIfFinished();
   }
 
   #message(message: PeerMessage): void {
     this.#heardAtMs = this.#options.clock.nowMs();
+    this.#blocked.heard(this.#heardAtMs);
     const isGreeted = this.#node !== undefined;
     if (message.type === "calls" && isGreeted) {
       this.#stream.receive(message);
@@ -117,6 +129,7 @@ export class OutgoingCalls {
     this.#link.protocol = protocolOf(peer);
     if (this.#link.protocol === OLD_PROTOCOL) {
       this.#endAfter(0, this.#options.fallBack);
+      this.#blocked.endAll({ kind: "error", error: needsUpgrade("Blocking commands") });
       this.retire();
     } else {
       this.#node = peer.node;
@@ -133,7 +146,8 @@ export class OutgoingCalls {
     // Calls that timed out before they were sent are skipped.
     const id = Math.max(this.#lastSent + 1, this.#calls.first);
     const call = this.#calls.get(id);
-    if (call === undefined || this.#waits || this.#unanswered === UNANSWERED_MAX) return false;
+    if (this.#waits) return false;
+    if (call === undefined || this.#unanswered === UNANSWERED_MAX) return this.#blocked.write(to);
     this.#lastSent = id;
     this.#unanswered += 1;
     writeCall(to, id, call);
@@ -142,6 +156,11 @@ export class OutgoingCalls {
 
   #read(from: ByteReader): void {
     const reply = readReply(from, this.#node as string);
+    if (reply.kind === "served" || reply.kind === "failed") {
+      this.#blocked.replied(reply);
+      if (reply.kind === "failed" && reply.error.code === "not_leader") this.#redialIfOld();
+      return;
+    }
     if (reply.id > this.#lastSent) throw new FrameError("a reply to a call that was not sent");
     if (reply.kind === "stopping") {
       this.#endAfter(reply.id, () => UNSENT);
@@ -181,7 +200,8 @@ export class OutgoingCalls {
       oldest.resolve(calls.first <= this.#lastSent ? LOST : UNSENT);
       calls.delete(calls.first);
     }
-    const isUnused = oldest === undefined && (this.#retired || nowMs - this.#heardAtMs >= IDLE_MS);
+    const isEmpty = oldest === undefined && this.#blocked.size === 0;
+    const isUnused = isEmpty && (this.#retired || nowMs - this.#heardAtMs >= IDLE_MS);
     if (isSilent || isUnused) {
       this.#link.close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
@@ -191,13 +211,15 @@ export class OutgoingCalls {
   }
 
   #closeIfFinished(): void {
-    if (this.#retired && this.#calls.size === 0) this.#link.close("no longer needed");
+    const isEmpty = this.#calls.size + this.#blocked.size === 0;
+    if (this.#retired && isEmpty) this.#link.close("no longer needed");
   }
 
   #closed(): void {
     this.#cancelSweep();
     this.#endAfter(this.#lastSent, () => UNSENT);
     this.#endAfter(0, () => LOST);
+    this.#blocked.endAll();
     this.retire();
   }
 

@@ -1,14 +1,31 @@
 /**
  * Encodes the records of a batch. Each starts with the number of its call and a tag. In a call, the
- * tag is the method's, and the request follows. An answer has its method's tag too.
+ * tag is the method's, and the request follows. An answer has its method's tag too. Waits have
+ * numbers and tags of their own.
  */
-import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
+
+import type { Wait, WaitAnswer } from "../../api/wait.ts";
+import { type ByteReader, type ByteWriter, FrameError, optional } from "../../base/codec.ts";
 import { errorIn, type KvError } from "../../base/errors.ts";
+import { ANSWER, WAIT } from "../../engine/wire.ts";
 import { METHODS, type Method } from "./methods.ts";
 
 /** The most calls on one link that have been sent but not answered. */
 export const UNANSWERED_MAX = 1_024;
 
+/** The most waits on one link. They do not count as calls. */
+export const WAITS_MAX = 100_000;
+/** A link with waits is pinged this often per timeout, and closed after as many silent intervals. */
+export const PINGS_MISSED_MAX = 4;
+/** The bounds of that timeout. */
+const SILENCE_MS = { min: 100, max: 3_600_000 };
+
+const WAIT_ANSWER = optional(ANSWER);
+
+/** A wait, or its answer. */
+const WAITS = 252;
+/** The cancellation of a wait, or its error. */
+const WAIT_ENDS = 253;
 const ERROR = 254;
 const STOPPING = 255;
 
@@ -18,7 +35,19 @@ export interface Invocation {
   readonly request: unknown;
 }
 
-export type Reply = { readonly id: number } & (
+export type WaitRecord = { readonly id: number } & (
+  | { readonly kind: "wait"; readonly wait: Wait; readonly silenceMs: number }
+  | { readonly kind: "cancel" }
+);
+
+export type WaitReply = { readonly id: number } & (
+  | { readonly kind: "served"; readonly answer: WaitAnswer }
+  | { readonly kind: "failed"; readonly error: KvError }
+);
+
+export type Reply = WaitReply | CallReply;
+
+type CallReply = { readonly id: number } & (
   | { readonly kind: "answer"; readonly method: Method; readonly answer: unknown }
   | { readonly kind: "error"; readonly error: KvError }
   /** The callee will never start a call with a higher number than `id`. */
@@ -31,10 +60,30 @@ export function writeCall(to: ByteWriter, id: number, { method, request }: Invoc
   method.request.write(to, request);
 }
 
-/** Throws FrameError if the bytes are not a call. */
-export function readCall(from: ByteReader): Invocation & { readonly id: number } {
+/** `silenceMs` is how long the callee keeps the wait without hearing from the caller. */
+export function writeWait(to: ByteWriter, id: number, wait: Wait, silenceMs: number): void {
+  to.count(id);
+  to.byte(WAITS);
+  WAIT.write(to, wait);
+  to.count(silenceMs);
+}
+
+export function writeCancel(to: ByteWriter, id: number): void {
+  to.count(id);
+  to.byte(WAIT_ENDS);
+}
+
+/** Throws FrameError if the bytes are not a caller's record. */
+export function readCall(from: ByteReader): (Invocation & { readonly id: number }) | WaitRecord {
   const id = from.count();
-  const method = methodOf(from.byte());
+  const tag = from.byte();
+  if (tag === WAIT_ENDS) return { kind: "cancel", id };
+  if (tag === WAITS) {
+    const wait = WAIT.read(from);
+    const silenceMs = Math.min(Math.max(from.number(), SILENCE_MS.min), SILENCE_MS.max);
+    return { kind: "wait", id, wait, silenceMs };
+  }
+  const method = methodOf(tag);
   return { id, method, request: method.request.read(from) };
 }
 
@@ -43,9 +92,12 @@ export function writeReply(to: ByteWriter, reply: Reply): void {
   if (reply.kind === "answer") {
     to.byte(reply.method.tag);
     reply.method.answer.write(to, reply.answer);
-  } else if (reply.kind === "error") {
+  } else if (reply.kind === "served") {
+    to.byte(WAITS);
+    WAIT_ANSWER.write(to, reply.answer);
+  } else if (reply.kind === "error" || reply.kind === "failed") {
     const { code, message, outcome, details } = reply.error;
-    to.byte(ERROR);
+    to.byte(reply.kind === "error" ? ERROR : WAIT_ENDS);
     to.text(JSON.stringify({ error: code, message, outcome, ...details }));
   } else {
     to.byte(STOPPING);
@@ -58,6 +110,11 @@ export function readReply(from: ByteReader, node: string): Reply {
   const tag = from.byte();
   if (tag === STOPPING) return { kind: "stopping", id };
   if (tag === ERROR) return { kind: "error", id, error: readError(from.text()) };
+  if (tag === WAIT_ENDS) return { kind: "failed", id, error: readError(from.text()) };
+  if (tag === WAITS) {
+    const answer = WAIT_ANSWER.read(from);
+    return { kind: "served", id, answer: answer && { ...answer, node } };
+  }
   const method = methodOf(tag);
   return { kind: "answer", id, method, answer: method.servedBy(method.answer.read(from), node) };
 }

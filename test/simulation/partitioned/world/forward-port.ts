@@ -77,6 +77,7 @@ export function createCallee(world: Surroundings, process: WorkerProcess): Calle
     ...{ node: worker.node, clock, maxValueBytes: 2 ** 26 },
     service: {
       execute: (transaction) => world.execute(process, here, transaction),
+      block: (wait) => here.block(wait),
       settle: (request) => here.settle(request),
       readLocal: (key) => here.readLocal(key),
       readLinearizable: (key) => here.readLinearizable(key),

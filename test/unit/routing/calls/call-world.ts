@@ -34,11 +34,14 @@ export class CallWorld extends VirtualWorld {
   open = 0;
   /** Runs each transaction that reaches the callee. */
   serve: (transaction: Transaction) => Promise<TransactionAnswer> = async () => DONE;
+  /** Starts each wait that reaches the callee. */
+  block: CalledService["block"] = () => ({ answer: Promise.resolve(DONE), cancel() {} });
   readonly service: CalledService = {
     execute: (transaction) => {
       this.ran.push(keyOf(transaction));
       return this.serve(transaction);
     },
+    block: (wait) => this.block(wait),
     settle: async () => ({ outcome: "void" }),
     readLocal: () => undefined,
     readLinearizable: async () => undefined,

@@ -1,0 +1,229 @@
+/** One attempt of a blocking command at this leader, from its arrival to its answer. */
+import type { Proposer } from "../../api/proposer.ts";
+import { TOUCHED_BYTES_MAX } from "../../api/touched-bytes.ts";
+import type { Attempt, Wait, WaitAnswer, Waiting } from "../../api/wait.ts";
+import type { Cancel } from "../../base/clock.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import type { KeyTest, Outcome, Request } from "../request.ts";
+import { REMEMBERED_MS, requestClockMs } from "../request-record.ts";
+import { absent } from "../results.ts";
+import type { View } from "../view.ts";
+import { decodePop, encodePop, popCutoffMs, popKeyOf } from "./pop-record.ts";
+
+/** A timer with a longer delay would fire at once. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
+/** What a request needs of the lists that it waits in. */
+export interface WaitLists {
+  park(request: WaitRequest): void;
+  unpark(request: WaitRequest): void;
+  /** Queues it like a new request. */
+  submit(request: WaitRequest): void;
+  ended(request: WaitRequest): void;
+}
+
+export class WaitRequest implements Request, Waiting {
+  readonly timing = undefined;
+  readonly mayJoin = true;
+  readonly versioned = false;
+  readonly wait: Wait;
+  /** The key from which it is being served. Its other awaited keys are ignored, as in Redis. */
+  readyKey: string | undefined;
+  readonly #leader: Proposer;
+  readonly #lists: WaitLists;
+  readonly #answer = Promise.withResolvers<WaitAnswer>();
+  /** Undefined if it takes nothing, or has no ID. */
+  readonly #recordKey: string | undefined;
+  readonly #from: number;
+  readonly #deadlineMs: number;
+  /** While it is `deciding`, its reply is fixed and waits for a commit. */
+  #state: "queued" | "parked" | "deciding" | "ended" = "queued";
+  #wasParked = false;
+  #timedOut: boolean;
+  /** Empty if it timed out. */
+  #reply = "";
+  #decidedAtMs = 0;
+  #cancelTimer: Cancel | undefined;
+
+  constructor(wait: Wait, leader: Proposer, lists: WaitLists) {
+    this.wait = wait;
+    this.#leader = leader;
+    this.#lists = lists;
+    this.#recordKey = wait.attempt && wait.call.writes ? popKeyOf(wait.attempt) : undefined;
+    this.#from = leader.commitWatermark;
+    this.#deadlineMs = leader.monotonicMs() + wait.timeoutMs;
+    this.#timedOut = wait.timeoutMs === 0;
+  }
+
+  get answer(): Promise<WaitAnswer> {
+    return this.#answer.promise;
+  }
+
+  get isParked(): boolean {
+    return this.#state === "parked";
+  }
+
+  get staysOut(): boolean {
+    return this.#state === "parked" || this.#state === "ended";
+  }
+
+  keys(): readonly string[] {
+    const { keys } = this.wait.call;
+    const used = this.readyKey === undefined ? keys : keys.filter((key) => !this.#isIgnored(key));
+    return this.#recordKey === undefined ? used : [...used, this.#recordKey];
+  }
+
+  readsOnly(test: KeyTest): boolean {
+    return this.#state === "ended" || this.keys().every((key) => test.passes(key));
+  }
+
+  isPlain(): boolean {
+    return false;
+  }
+
+  evaluate(view: View): void {
+    if (this.#state === "ended") return;
+    view.touchedBytesMax = TOUCHED_BYTES_MAX;
+    const earlier = this.#wasParked ? undefined : this.#recorded(view);
+    const reply = earlier ?? (this.#wasParked && this.#timedOut ? "" : this.#try(view));
+    if (reply === undefined && !this.#timedOut) {
+      this.#park();
+      return;
+    }
+    if (this.#state === "parked") this.#lists.unpark(this);
+    this.#state = "deciding";
+    this.#reply = reply ?? "";
+    this.#decidedAtMs = this.#leader.monotonicMs();
+    // With a record, an earlier attempt that is still on its way can take nothing.
+    if (earlier === undefined && (view.writes.items.length > 0 || this.#isInDoubt)) {
+      this.#record(view);
+    }
+  }
+
+  resolve({ version, acks, required }: Outcome): void {
+    if (!this.#end()) return;
+    if (this.#reply === "") {
+      this.#answer.resolve(undefined);
+      return;
+    }
+    const { epoch, sequence } = this.#leader;
+    const result = absent(this.wait.call.key);
+    result.value = this.#reply;
+    result.type = "string";
+    const span = version === null ? { from: this.#from, to: { epoch, sequence } } : undefined;
+    this.#answer.resolve({ version, results: [result], acks, required, span });
+  }
+
+  reject(error: unknown): void {
+    if (!this.#end()) return;
+    if (!(error instanceof KvError) || error.status <= 500) {
+      this.#answer.reject(error);
+      return;
+    }
+    // The router needs these for the next attempt.
+    const { code, message, outcome } = error;
+    const ageMs = outcome === "indeterminate" ? this.#leader.monotonicMs() - this.#decidedAtMs : 0;
+    const details = { ...error.details, wasBlocked: this.#wasParked, ageMs };
+    this.#answer.reject(new KvError({ code, message, details, ...(outcome && { outcome }) }));
+  }
+
+  cancel(): void {
+    if (this.#state === "queued" || this.#state === "parked") this.reject(WITHDRAWN);
+  }
+
+  get #isInDoubt(): boolean {
+    return this.#recordKey !== undefined && this.wait.attempt?.doubtMs !== undefined;
+  }
+
+  #isIgnored(key: string): boolean {
+    const { awaited } = this.wait;
+    return key !== this.readyKey && awaited.includes(key);
+  }
+
+  /** Returns the reply that an earlier attempt got. Throws if that can't be known. */
+  #recorded(view: View): string | undefined {
+    if (this.#recordKey === undefined) return undefined;
+    const { serial, doubtMs } = this.wait.attempt as Attempt;
+    const value = view.getMember(this.#recordKey);
+    const record = value === undefined ? undefined : decodePop(value);
+    if (record?.serial === serial) return record.reply;
+    if (record !== undefined && record.serial > serial) throw WITHDRAWN;
+    // An older record shows that this wait has never overwritten it.
+    if (record !== undefined || doubtMs === undefined) return undefined;
+    const { replica, downtime } = this.#leader;
+    if (requestClockMs(view.clockMs, downtime) - doubtMs > popCutoffMs(replica)) return undefined;
+    throw forgotten();
+  }
+
+  /** Runs the command. Returns undefined if it found nothing. */
+  #try(view: View): string | undefined {
+    const { call, awaited, type, attempt } = this.wait;
+    if (this.readyKey !== undefined) {
+      if (awaited.length > 1) view.hidden = new Set(awaited.filter((key) => key !== this.readyKey));
+    } else if (attempt?.resumes) {
+      view.hidden = new Set(awaited.filter((key) => view.live(view.outline(key))?.type !== type));
+    }
+    const { reply, isNil } = view.interpreter.run(call, view);
+    view.touchedBytes += reply.length;
+    return isNil ? undefined : reply;
+  }
+
+  #record(view: View): void {
+    if (this.#recordKey === undefined) return;
+    const value = encodePop({ serial: (this.wait.attempt as Attempt).serial, reply: this.#reply });
+    const nowMs = requestClockMs(view.clockMs, this.#leader.downtime);
+    view.put(this.#recordKey, { value, type: "bytes" }, Math.ceil(nowMs + REMEMBERED_MS));
+  }
+
+  #park(): void {
+    if (this.#wasParked) return;
+    this.#state = "parked";
+    this.#wasParked = true;
+    this.#lists.park(this);
+    if (Number.isFinite(this.#deadlineMs)) this.#startTimer();
+  }
+
+  #startTimer(): void {
+    const leftMs = Math.max(0, Math.ceil(this.#deadlineMs - this.#leader.monotonicMs()));
+    this.#cancelTimer =
+      leftMs > DELAY_MS_MAX
+        ? this.#leader.after(DELAY_MS_MAX, () => this.#startTimer())
+        : this.#leader.after(leftMs, () => this.#timeOut());
+  }
+
+  #timeOut(): void {
+    if (this.#state !== "parked") return;
+    if (!this.#isInDoubt) {
+      this.resolve({ version: null, acks: 0, required: 0 });
+      return;
+    }
+    this.#lists.unpark(this);
+    this.#state = "queued";
+    this.#timedOut = true;
+    this.readyKey = undefined;
+    this.#lists.submit(this);
+  }
+
+  /** Returns false if it had ended already. */
+  #end(): boolean {
+    if (this.#state === "ended") return false;
+    if (this.#state === "parked") this.#lists.unpark(this);
+    this.#state = "ended";
+    this.#cancelTimer?.();
+    this.#lists.ended(this);
+    return true;
+  }
+}
+
+const WITHDRAWN = refusal("recovering", "The wait was canceled, and took nothing; try again.");
+
+/** Its code is one that the router does not retry. */
+function forgotten(): KvError {
+  return new KvError({
+    code: "interrupted",
+    message:
+      "This node was cut off from the leader for so long that it is unknown whether an element " +
+      "was taken for this command.",
+    outcome: "indeterminate",
+  });
+}

@@ -1,0 +1,69 @@
+/** Runs a blocking command outside MULTI and scripts, where it waits. */
+import type { Call } from "../api/call.ts";
+import type { Wait } from "../api/wait.ts";
+import { KvError } from "../base/errors.ts";
+import { type Client, type Command, notAdmitted } from "./client.ts";
+import { errorReply } from "./errors.ts";
+import type { Args } from "./parser.ts";
+import { fromBytes, nil, type Reply } from "./reply.ts";
+
+/** Sets `client.unblock` until the reply is known. A `timeoutMs` of 0 means none. */
+export function block(command: Command, args: Args, timeoutMs: number, client: Client) {
+  const call = command.plan?.(args, client).operations[0] as Call;
+  if (client.ended) return hangUp(client);
+  const { type, keys = call.keys.length } = awaitedBy(args);
+  const awaited = call.keys.slice(0, keys);
+  const wait = { call, awaited, type, timeoutMs: timeoutMs || Number.POSITIVE_INFINITY };
+  return blocked(wait, command.pinned !== undefined && args.includes("$"), client);
+}
+
+/** The type that a command waits for, and on how many of its keys if not on all. */
+function awaitedBy([name = ""]: Args): Pick<Wait, "type"> & { readonly keys?: number } {
+  const lowercase = name.toLowerCase();
+  if (lowercase === "xread") return { type: "stream" };
+  if (lowercase === "blmove" || lowercase === "brpoplpush") return { type: "list", keys: 1 };
+  return { type: lowercase.startsWith("bz") ? "zset" : "list" };
+}
+
+async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply> {
+  const { counts } = client.server;
+  const revoked = client.token?.revoked;
+  const unblock = () => client.unblock?.();
+  counts.blocked += 1;
+  revoked?.addEventListener("abort", unblock);
+  try {
+    const reply = await (pins ? pinThenWait(wait, client) : replyTo(wait, client));
+    return reply === undefined ? nil(client.protocol, "*") : fromBytes(reply);
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error;
+    if (client.ended) return hangUp(client);
+    return errorReply(revoked?.aborted && error.outcome === "refused" ? notAdmitted() : error);
+  } finally {
+    client.unblock = undefined;
+    counts.blocked -= 1;
+    revoked?.removeEventListener("abort", unblock);
+  }
+}
+
+async function replyTo(wait: Wait, client: Client): Promise<string | undefined> {
+  const waiting = client.keyspace.service.block(wait);
+  client.unblock = () => waiting.cancel();
+  const answer = await waiting.answer;
+  return answer && client.keyspace.served(answer).results[0]?.value;
+}
+
+/** This node must know the pinned arguments, because it repeats them at the next leader. */
+async function pinThenWait(wait: Wait, client: Client): Promise<string | undefined> {
+  const startedAtMs = performance.now();
+  const pinned = await replyTo({ ...wait, call: { ...wait.call, pins: true } }, client);
+  if (pinned === undefined || !pinned.startsWith("[")) return pinned;
+  if (client.ended) return undefined;
+  const timeoutMs = Math.max(0, wait.timeoutMs - (performance.now() - startedAtMs));
+  return replyTo({ ...wait, timeoutMs, call: { ...wait.call, args: JSON.parse(pinned) } }, client);
+}
+
+/** As in Redis, a blocked client that stops sending is gone, and its other commands never run. */
+function hangUp(client: Client): Reply {
+  client.quits = true;
+  return "";
+}

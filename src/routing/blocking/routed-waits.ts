@@ -1,0 +1,112 @@
+/** The blocking commands of this node's clients. It names them, and moves them between leaders. */
+import type { Wait, Waiting } from "../../api/wait.ts";
+import type { Cancel } from "../../base/clock.ts";
+import type { Router } from "../router.ts";
+import { RoutedWait, type Target, type WaitRoom } from "./routed-wait.ts";
+
+/** The pause between attempts starts here, and doubles while they keep failing. */
+const FIRST_PAUSE_MS = 4;
+const PAUSE_MS_MAX = 100;
+/** Each paused wait lengthens the pause, so that thousands of them cause little load. */
+const PAUSE_MS_PER_WAIT = 0.2;
+
+export class RoutedWaits {
+  readonly #router: Router;
+  readonly #rooms = new Map<number, Room>();
+  /** A slot is reused, so that a node has as many records as it had waits at one time. */
+  readonly #freeSlots: string[] = [];
+  #slots = 0;
+  #serial = 0;
+
+  constructor(router: Router) {
+    this.#router = router;
+    router.onWake = (partition) => this.#rooms.get(partition)?.wake();
+  }
+
+  start(partition: number, wait: Wait): Waiting {
+    const router = this.#router;
+    const room = this.#rooms.get(partition) ?? new Room(router, partition, this.#freeSlots);
+    this.#rooms.set(partition, room);
+    const slot = this.#freeSlots.pop() ?? `${router.parts.node.hello.instance}/${this.#slots++}`;
+    return room.start(new RoutedWait(wait, { slot, serial: ++this.#serial }, room));
+  }
+}
+
+/** The waits of one partition. Those without an attempt in progress share one timer. */
+class Room implements WaitRoom {
+  readonly router: Router;
+  readonly partition: number;
+  readonly #freeSlots: string[];
+  /** In order of arrival, which is also the order in which they are sent again. */
+  readonly #waits = new Set<RoutedWait>();
+  readonly #paused = new Set<RoutedWait>();
+  /** The leader that `wake` saw last. */
+  #target: Target | undefined;
+  #pauseMs = FIRST_PAUSE_MS;
+  #retriedAtMs = Number.NEGATIVE_INFINITY;
+  #cancelTimer: Cancel | undefined;
+
+  constructor(router: Router, partition: number, freeSlots: string[]) {
+    this.router = router;
+    this.partition = partition;
+    this.#freeSlots = freeSlots;
+  }
+
+  start(wait: RoutedWait): Waiting {
+    this.#waits.add(wait);
+    // It does not overtake those that are waiting for a leader.
+    wait.proceed(this.#paused.size > 0 ? undefined : this.#currentTarget(), true);
+    return wait;
+  }
+
+  /** Called when the partition's leader may have changed. */
+  wake(): void {
+    const target = this.#currentTarget();
+    if (target === this.#target) return;
+    this.#target = target;
+    if (target === undefined) return;
+    for (const wait of this.#waits) wait.leaveUnless(target);
+    this.#pauseMs = FIRST_PAUSE_MS;
+    if (this.#paused.size > 0) this.#retryAfter(0);
+  }
+
+  pause(wait: RoutedWait): void {
+    this.#paused.add(wait);
+    if (this.#cancelTimer !== undefined) return;
+    const { clock, topology } = this.router.parts;
+    topology.outdated();
+    const isRepeated = clock.nowMs() - this.#retriedAtMs < 10 * PAUSE_MS_MAX;
+    if (!isRepeated) this.#pauseMs = FIRST_PAUSE_MS;
+    this.#retryAfter(this.#pauseMs);
+  }
+
+  ended(wait: RoutedWait): void {
+    this.#paused.delete(wait);
+    if (this.#waits.delete(wait)) this.#freeSlots.push(wait.slot);
+  }
+
+  #retryAfter(pauseMs: number): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = this.router.parts.clock.after(pauseMs, () => this.#retry());
+  }
+
+  #retry(): void {
+    const due = [...this.#waits].filter((wait) => this.#paused.has(wait));
+    const target = this.#currentTarget();
+    const longestMs = PAUSE_MS_MAX + (target === undefined ? 0 : PAUSE_MS_PER_WAIT * due.length);
+    this.#paused.clear();
+    this.#cancelTimer = undefined;
+    this.#retriedAtMs = this.router.parts.clock.nowMs();
+    this.#pauseMs = Math.min(2 * this.#pauseMs, Math.ceil(longestMs));
+    for (const wait of due) wait.proceed(target);
+  }
+
+  #currentTarget(): Target | undefined {
+    const { router, partition } = this;
+    const { groups, settings } = router.parts.node;
+    const leader = groups.get(partition)?.leader;
+    if (leader !== undefined && !router.isReplaced(partition, leader)) return leader;
+    const { primary } = router.route(partition);
+    return primary === settings.address ? undefined : primary;
+  }
+}
