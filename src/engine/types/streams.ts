@@ -1,9 +1,9 @@
 /** Streams: a member's name is its ID. The last ID is in the metadata, so it outlives its entry. */
 import { AFTER_ALL } from "../../entries/collections/collection-index.ts";
-import type { Member } from "../../entries/collections/member-entry.ts";
 import {
   compareIds,
   formatId,
+  fromStreamEntry,
   idOfName,
   MIN_ID,
   nameOfId,
@@ -54,10 +54,11 @@ export class Stream extends Collection {
     return compareIds(id, lastId) > 0 ? id : nextId(lastId);
   }
 
-  /** Adds a member from `fromStreamEntry`, whose ID must be greater than the last one. */
-  append({ name, value }: Member): void {
+  /** The entry's ID must be greater than the last one. */
+  append(entry: StreamEntry): void {
+    const { name, value } = fromStreamEntry(entry);
     this.set(name, value);
-    this.lastId = idOfName(name);
+    this.lastId = entry.id;
   }
 
   /** How many entries have a smaller ID, or with `orEqual`, no greater one. */

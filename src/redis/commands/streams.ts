@@ -4,7 +4,6 @@ import type { View } from "../../engine/view.ts";
 import {
   compareIds,
   formatId,
-  fromStreamEntry,
   MAX_ID,
   MIN_ID,
   nameOfId,
@@ -67,9 +66,8 @@ function add(args: Args, session: Session, view: View): Reply {
   const stream = openStream(args[1], session, view);
   if (!creates && !stream.exists) return nil(session.protocol);
   const id = newId(stream, wanted);
-  const member = fromStreamEntry({ id, fields });
-  toValue(member.value, session.server.maxValueBytes);
-  stream.append(member);
+  toValue(fields.join(""), session.server.maxValueBytes);
+  stream.append({ id, fields });
   trim(stream);
   return echoed(formatId(id));
 }

@@ -1,0 +1,40 @@
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import { memberFromJson, memberToJson } from "../../../src/entries/collections/member-json.ts";
+import {
+  compareIds,
+  fromStreamEntry,
+  nameOfId,
+  nextId,
+  type StreamId,
+  toStreamEntry,
+} from "../../../src/entries/collections/stream-entry.ts";
+
+const RUNS = { seed: 1, numRuns: 500 };
+const part = fc
+  .oneof(fc.bigInt(0n, 120n), fc.bigInt(0n, 2n ** 64n - 1n), fc.constant(2n ** 64n - 1n))
+  .map(String);
+const id = fc.record({ ms: part, sequence: part }, { noNullPrototype: true });
+const numberOf = ({ ms, sequence }: StreamId) => (BigInt(ms) << 64n) + BigInt(sequence);
+
+test("IDs and their names sort and count like 128-bit numbers", () => {
+  const property = fc.property(id, id, (one, other) => {
+    const isLess = numberOf(one) < numberOf(other);
+    expect(compareIds(one, other) < 0).toBe(isLess);
+    expect(nameOfId(one) < nameOfId(other)).toBe(isLess);
+    const next = nextId(one);
+    expect(next === undefined ? 2n ** 128n : numberOf(next)).toBe(numberOf(one) + 1n);
+  });
+  fc.assert(property, RUNS);
+});
+
+test("an entry survives as a member and as JSON", () => {
+  const bytes = fc.string({ unit: fc.constantFrom("1", ":", "\x00", "\xff") });
+  const fields = fc.array(fc.tuple(bytes, bytes), { minLength: 1 }).map((pairs) => pairs.flat());
+  const property = fc.property(id, fields, (id, fields) => {
+    const member = fromStreamEntry({ id, fields });
+    expect(toStreamEntry(member)).toEqual({ id, fields });
+    expect(memberFromJson("stream", memberToJson("stream", member), 0)).toEqual(member);
+  });
+  fc.assert(property, RUNS);
+});
