@@ -223,6 +223,8 @@ export class View {
     if (++this.#membersWritten > MEMBERS_WRITTEN_MAX) throw tooManyMembers("writes");
     if (value === undefined) this.delete(key);
     else this.put(key, { value, type: "bytes" });
+    // The keys of that many members would otherwise take a batch beyond the size of a frame.
+    this.touchedBytes += key.length;
     this.checkTouched();
   }
 

@@ -7,6 +7,7 @@
  * passes through here briefly, and a `Map` would leave a table as garbage each time it rehashed. A
  * lookup by key scans the ring, which holds only the writes that are being committed.
  */
+import { isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { compareVersions } from "./version.ts";
 
@@ -66,7 +67,8 @@ export class Recent {
     const first = this.#slots[sequence & (this.#slots.length - 1)];
     if (first === undefined) {
       this.#slots[sequence & (this.#slots.length - 1)] = put;
-    } else {
+    } else if (!isMemberKey(entry.key)) {
+      // Watchers never see members, of which a write may have 50,000. One marks its arrival.
       lastOf(first).next = put;
     }
   }

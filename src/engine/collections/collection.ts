@@ -81,10 +81,11 @@ export class Collection {
 
   /**
    * The number of members in the order, which bounds `at`. It differs from `size` only after a
-   * failover that lost writes, as with a write quorum of 0.
+   * failover that lost writes, as with a write quorum of 0. The command then corrects `size`.
    */
   get length(): number {
-    return this.#prefix === "" ? 0 : this.#order.size;
+    this.#size = this.#prefix === "" ? 0 : this.#order.size;
+    return this.#size;
   }
 
   /** What the type keeps in the metadata. Setting it creates an absent stream. */

@@ -11,7 +11,7 @@ import { listOf, lookedUp, ranksOf, reads, toCount, writes } from "./members.ts"
 
 export const LISTS: Commands = {
   llen: reads(2, (args, session, view) =>
-    integer(lookedUp(open(args, session, view), session).size),
+    integer(lookedUp(open(args, session, view), session).length),
   ),
   lindex: reads(3, (args, session, view) => {
     const list = lookedUp(open(args, session, view), session);

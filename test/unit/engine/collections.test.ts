@@ -8,6 +8,7 @@ import { List } from "../../../src/engine/types/lists.ts";
 import { MemberSet } from "../../../src/engine/types/sets.ts";
 import type { View } from "../../../src/engine/view.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
+import { Recent } from "../../../src/entries/recent.ts";
 import { SEED } from "../../support/seed.ts";
 import { ViewLeader } from "./view-leader.ts";
 
@@ -192,4 +193,26 @@ test("a collection that expires frees its members", async () => {
   leader.nowMs += 2_000;
   leader.cleanUp();
   expect([leader.replica.keys, leader.replica.collections.members]).toEqual([0, 0]);
+});
+
+test("the names of new members count toward the bytes that a request may touch", async () => {
+  const adding = new ViewLeader().run("s", (view) => {
+    view.touchedBytesMax = 10_000;
+    const set = new MemberSet(view, "s");
+    for (const name of names(101)) set.add(name.padEnd(100));
+  });
+  await expect(adding).rejects.toMatchObject({ code: "too_large" });
+});
+
+test("watchers keep a write's key and its arrival, but not all of its members", async () => {
+  const leader = new ViewLeader();
+  const recent = new Recent(0);
+  leader.replica.record(recent);
+  await fill(leader, "s", 1_000);
+  const keys = recent.write(1)?.map(({ key }) => key);
+  expect(keys).toContain("s");
+  expect(keys?.length).toBeLessThan(5);
+  await leader.finish(leader.redis({ do: "delete", key: "s" }));
+  leader.cleanUp();
+  expect(recent.write(3)?.length).toBe(1);
 });
