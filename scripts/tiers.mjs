@@ -19,6 +19,7 @@ export const SLOW_FILES = [
   "test/process/members/under-load.test.ts",
   // A group, a cluster, and several commands between them.
   "test/redis/databases.test.ts",
+  "test/redis/collections/rebuilds.test.ts",
   "test/process/runaway-scripts.test.ts",
   // Redis libraries in other languages, and through a failover.
   "test/libraries/{failover,programs}.test.ts",

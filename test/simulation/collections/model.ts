@@ -67,6 +67,16 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   HSET: (keys, key, args) => setPairs(keys, key, "hash", pairsOf(args)),
   HDEL: (keys, key, names) => change(keys, key, { type: "hash", names, added: [] }),
   HGETALL: (keys, key) => listed(itemsOf(keys, key, "hash").flatMap((item) => item.split("="))),
+  ZADD(keys, key, args) {
+    const pairs = pairsOf(args).map((pair) => pair.toReversed());
+    return setPairs(keys, key, "zset", pairs);
+  },
+  ZPOPMIN(keys, key) {
+    const [first = []] = byScore(keys, key);
+    change(keys, key, { type: "zset", names: first.slice(0, 1), added: [] });
+    return listed(first);
+  },
+  ZRANGE: (keys, key) => listed(byScore(keys, key).map(([name = ""]) => name)),
   RENAME(keys, key, [target = ""]) {
     const held = keys[key];
     if (held === undefined) throw new Failure();
@@ -115,6 +125,12 @@ function change(keys: Keys, key: string, { type, names, added }: Change): string
 function setPairs(keys: Keys, key: string, type: CollectionType, pairs: readonly string[][]) {
   const names = pairs.map(([name = ""]) => name);
   return change(keys, key, { type, names, added: pairs.map((pair) => pair.join("=")) });
+}
+
+/** The names and scores of a sorted set. The sort is stable, so equal scores stay in order. */
+function byScore(keys: Keys, key: string): string[][] {
+  const pairs = itemsOf(keys, key, "zset").map((item) => item.split("="));
+  return pairs.sort(([, one], [, other]) => Number(one) - Number(other));
 }
 
 function pairsOf(args: readonly string[]): string[][] {

@@ -5,8 +5,8 @@ import type { Operation } from "../../../src/engine/types/operations.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 
-/** Two lists, a set and a hash, until one is renamed or overwritten. */
-export const COLLECTION_KEYS = ["jobs", "active", "tags", "fields"];
+/** Two lists, a set, a hash and a sorted set, until one is renamed or overwritten. */
+export const COLLECTION_KEYS = ["jobs", "active", "tags", "fields", "due"];
 
 export interface CollectionParameters {
   /** 0 disables them. */
@@ -58,6 +58,7 @@ export function readAll(keys: readonly string[]): Transaction {
       call("LRANGE", key, "0", "-1"),
       call("SMEMBERS", key),
       call("HGETALL", key),
+      call("ZRANGE", key, "0", "-1"),
     ]),
   );
 }
@@ -70,7 +71,7 @@ export function drawRequest(drawing: Drawing): Transaction {
 }
 
 function onMembers({ random, keys, unique }: Drawing): Operation {
-  const [, , set = "", hash = ""] = keys;
+  const [, , set = "", hash = "", zset = ""] = keys;
   const list = () => pick(random, keys.slice(0, 2));
   const names = () => [...new Set([1, 2, 3].map(() => pick(random, NAMES)))];
   const elements = () => Array.from({ length: between(random, 1, 3) }, () => `e${unique()}`);
@@ -84,6 +85,8 @@ function onMembers({ random, keys, unique }: Drawing): Operation {
     () => call(pick(random, ["SADD", "SADD", "SREM"]), set, ...names()),
     () => call("HSET", hash, ...names().flatMap((name) => [name, `v${unique()}`])),
     () => pick(random, [call("HDEL", hash, ...names()), call("HGETALL", hash)]),
+    () => call("ZADD", zset, ...names().flatMap((name) => [`${between(random, 1, 9)}`, name])),
+    () => call("ZPOPMIN", zset),
   ])();
 }
 
