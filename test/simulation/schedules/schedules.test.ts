@@ -28,8 +28,11 @@ test("every injected bug has a schedule that detects it", () => {
   expect(found.toSorted()).toEqual(inGroups.toSorted());
 });
 
+const RULES = [
+  ...["backwards", "held", "lost", "linearizable", "equal", "batch", "calm", "downtime"],
+  ...["prefers", "order", "collection"],
+];
+
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {
-  expect(await play([name], finds)).toMatch(
-    /^[a-z-]+: (backwards|held|lost|linearizable|equal|batch|calm|downtime|prefers|order|collection)$/m,
-  );
+  expect(await play([name], finds)).toMatch(new RegExp(`^[a-z-]+: (${RULES.join("|")})$`, "m"));
 });

@@ -15,7 +15,7 @@ import { STREAMS } from "../../redis/collections/streams.ts";
 import { SEED } from "../../support/seed.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
-const KEYS = ["@a", "@b", "@c", "@s"];
+const KEYS = ["@a", "@b", "@c", "@s", "@set", "@lex"];
 const server = { maxValueBytes: 1_000, counts: { hits: 0, misses: 0 } };
 const REDIS = createInterpreter({ server } as ScriptParts);
 
