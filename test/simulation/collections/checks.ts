@@ -27,6 +27,8 @@ const INTERPRETER: Interpreter = {
 
 export class CollectionChecks {
   readonly keys: readonly string[];
+  /** The lists of the blocked clients. The history has the other keys. */
+  readonly blockingKeys: readonly string[];
   readonly history: History;
   readonly #broken: (rule: Rule, message: string, key?: string) => void;
   /** Every collection as a leader had it after a batch. */
@@ -36,7 +38,8 @@ export class CollectionChecks {
 
   constructor(keys: readonly string[], broken: (rule: Rule, text: string, key?: string) => void) {
     this.keys = keys;
-    this.history = new History(keys);
+    this.history = new History(keys.slice(0, -2));
+    this.blockingKeys = keys.slice(-2);
     this.#broken = broken;
   }
 

@@ -2,32 +2,13 @@
  * The collection clients of a group or partition. They send bursts of Redis commands, like a
  * pipeline. The replies are recorded at the engines (history.ts).
  */
-import type { Writes } from "../../../src/api/service.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type { Group } from "../../../src/replication/group.ts";
-import { between, createStream, pick, untilNextMs } from "../draw.ts";
-import type { ProcessGate } from "../world/process-gate.ts";
-import type { SimulatedWorld } from "../world/simulated-world.ts";
-import type { CollectionChecks } from "./checks.ts";
-import { type CollectionParameters, drawRequest, readAll } from "./workload.ts";
-
-/** A running process. */
-export interface Site {
-  readonly name: string;
-  readonly gate: ProcessGate;
-  /** Undefined if it neither executes nor forwards requests. */
-  readonly service: Pick<Writes, "execute"> | undefined;
-  /** Its replica of the collections, if it has one. */
-  readonly group: Group | undefined;
-}
-
-export interface CollectionWorld extends SimulatedWorld {
-  readonly parameters: { readonly seed: number; readonly collections: CollectionParameters };
-  readonly collections: CollectionChecks;
-  readonly sites: readonly Site[];
-}
+import { between, createStream, untilNextMs } from "../draw.ts";
+import { BlockedClients } from "./blocked-clients.ts";
+import { anySite, type CollectionWorld, type Site } from "./sites.ts";
+import { drawRequest, readAll } from "./workload.ts";
 
 const BURST_MAX = 5;
 /** How long a client waits for its replies. */
@@ -38,6 +19,7 @@ const PROGRESS_MS = 60_000;
 export class CollectionClients {
   readonly #world: CollectionWorld;
   readonly #random: Random;
+  readonly #blocked: BlockedClients;
   #unique = 0;
   #working = true;
   #inFlight = 0;
@@ -45,14 +27,17 @@ export class CollectionClients {
   constructor(world: CollectionWorld) {
     this.#world = world;
     this.#random = createStream(world.parameters.seed, "collections");
+    this.#blocked = new BlockedClients(world);
   }
 
   start(): void {
     for (let left = this.#world.parameters.collections.clients; left > 0; left--) this.#later();
+    this.#blocked.start();
   }
 
   stop(): void {
     this.#working = false;
+    this.#blocked.stop();
   }
 
   /** Sends a request once. The returned function reports whether it has succeeded. */
@@ -68,11 +53,13 @@ export class CollectionClients {
   conclude(): number {
     const world = this.#world;
     const { collections } = world;
+    this.#blocked.conclude();
     if (collections.history.isEmpty) return 0;
     let isRead = () => false;
     const hasProgress = world.pollUntil(() => {
       if (isRead()) return true;
-      if (this.#inFlight === 0) isRead = this.ask(this.#anySite(), readAll(collections.keys));
+      if (this.#inFlight === 0)
+        isRead = this.ask(anySite(this.#world, this.#random), readAll(collections.history.keys));
       return false;
     }, PROGRESS_MS);
     if (!hasProgress) world.broken("progress", "the collections could not be read");
@@ -93,16 +80,16 @@ export class CollectionClients {
     const { thinkMs, wholeShare } = parameters.collections;
     clock.after(untilNextMs(random, 1_000 / thinkMs), () => {
       if (!this.#working) return;
-      const drawing = { random, wholeShare, keys: collections.keys, unique: () => this.#unique++ };
+      const drawing = {
+        random,
+        wholeShare,
+        keys: collections.history.keys,
+        unique: () => this.#unique++,
+      };
       const length = between(random, 1, BURST_MAX);
       const burst = Array.from({ length }, () => drawRequest(drawing));
-      this.#send(this.#anySite(), burst, () => this.#later());
+      this.#send(anySite(this.#world, this.#random), burst, () => this.#later());
     });
-  }
-
-  #anySite(): Site | undefined {
-    const sites = this.#world.sites.filter(({ service }) => service !== undefined);
-    return sites.length === 0 ? undefined : pick(this.#random, sites);
   }
 
   #send(site: Site | undefined, burst: Transaction[], done: (isAnswered: boolean) => void): void {

@@ -23,11 +23,11 @@ interface State {
 }
 
 export class History {
-  readonly #keys: readonly string[];
+  readonly keys: readonly string[];
   readonly #arrivals: Arrival[] = [];
 
   constructor(keys: readonly string[]) {
-    this.#keys = keys;
+    this.keys = keys;
   }
 
   get isEmpty(): boolean {
@@ -78,11 +78,11 @@ export class History {
   }
 
   #concerns(transaction: Transaction): boolean {
-    return this.#keys.includes(transaction.operations[0]?.key ?? "");
+    return this.keys.includes(transaction.operations[0]?.key ?? "");
   }
 
   #stateText({ keys, lost }: State): string {
-    const texts = this.#keys.map((key) => {
+    const texts = this.keys.map((key) => {
       const held = keys[key];
       const value = held && `${held.type} [${held.items}]${held.hasTtl ? " with a TTL" : ""}`;
       return `${key} = ${value ?? "absent"}${lost.includes(key) ? " after a lost write" : ""}`;

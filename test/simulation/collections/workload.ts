@@ -5,8 +5,11 @@ import type { Operation } from "../../../src/engine/types/operations.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 
-/** Two lists, a set, a hash and a sorted set, until one is renamed or overwritten. */
-export const COLLECTION_KEYS = ["jobs", "active", "tags", "fields", "due"];
+/**
+ * Two lists, a set, a hash and a sorted set, until one is renamed or overwritten. The last two are
+ * the lists of the blocked clients.
+ */
+export const COLLECTION_KEYS = ["jobs", "active", "tags", "fields", "due", "queue", "taken"];
 
 export interface CollectionParameters {
   /** 0 disables them. */
@@ -15,14 +18,18 @@ export interface CollectionParameters {
   readonly thinkMs: number;
   /** The fraction of operations on a whole key, such as DEL, SET, RENAME and a TTL. */
   readonly wholeShare: number;
+  /** Whether there are blocked clients too. */
+  readonly blocks: boolean;
 }
 
 export function drawCollections(seed: number): CollectionParameters {
   const random = createStream(seed, "collection parameters");
+  const clients = chance(random, 0.6) ? 0 : between(random, 1, 3);
   return {
-    clients: chance(random, 0.6) ? 0 : between(random, 1, 3),
+    clients,
     thinkMs: logUniform(random, 30, 300),
     wholeShare: pick(random, [0.03, 0.15, 0.4]),
+    blocks: clients > 0 && chance(random, 0.6),
   };
 }
 
@@ -34,7 +41,7 @@ export interface Drawing {
   unique(): number;
 }
 
-const TWO_KEYS = ["RPOPLPUSH", "RENAME", "COPY"];
+const TWO_KEYS = ["RPOPLPUSH", "BRPOPLPUSH", "RENAME", "COPY"];
 const NAMES = ["a", "b", "c", "d", "e", "f"];
 
 /** A Redis command as the port hands it to the engine. */

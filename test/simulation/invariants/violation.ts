@@ -23,6 +23,7 @@ export const RULES = {
   order: "requests for a hot key or collection take effect exactly, and in order of arrival",
   collection: "a node shows a collection only as a leader had it, and as its metadata describes it",
   orphans: "after the faults heal, all replicas have the same members, and each belongs to a key",
+  blocked: "a blocked client is served, and no element is given out twice or taken for nobody",
   names: "a version never names two values of a key",
   clock: "a TTL rests on a recent clock that is committed or in the same batch",
   once: "a request with an idempotency key is applied at most once, and never after it is voided",

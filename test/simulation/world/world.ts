@@ -6,7 +6,7 @@ import { KvError } from "../../../src/base/errors.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import type { GroupService } from "../../support/group-service.ts";
 import { CollectionChecks } from "../collections/checks.ts";
-import type { Site } from "../collections/clients.ts";
+import type { Site } from "../collections/sites.ts";
 import { COLLECTION_KEYS } from "../collections/workload.ts";
 import { createStream } from "../draw.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";

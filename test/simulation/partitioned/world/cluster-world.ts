@@ -10,7 +10,7 @@ import type { Transaction, TransactionAnswer } from "../../../../src/api/transac
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";
-import type { Site } from "../../collections/clients.ts";
+import type { Site } from "../../collections/sites.ts";
 import { COLLECTION_KEYS } from "../../collections/workload.ts";
 import { createStream } from "../../draw.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";

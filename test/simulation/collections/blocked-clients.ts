@@ -1,0 +1,178 @@
+/**
+ * Clients that block on one list while others push to it. They time out, disconnect, or wait
+ * without end, and their nodes repeat a wait whose reply was lost. When a waiter is served depends
+ * on timing, so these requests are not replayed. Instead, each element is accounted for.
+ */
+import type { Call } from "../../../src/api/call.ts";
+import type { TransactionAnswer } from "../../../src/api/transaction.ts";
+import { KvError } from "../../../src/base/errors.ts";
+import type { Random } from "../../../src/base/random.ts";
+import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
+import { anySite, type CollectionWorld, type Site } from "./sites.ts";
+import { call, requestOf } from "./workload.ts";
+
+interface Sent {
+  readonly does: "push" | "pop" | "move" | "read";
+  readonly site: Site;
+  /** The elements that it pushes, or that it was given. */
+  elements: readonly string[];
+  outcome: "ok" | "refused" | "unknown" | undefined;
+  cancel?(): void;
+}
+
+const BLOCKED_MAX = 6;
+/** The time limit for each of the final checks. */
+const PROGRESS_MS = 60_000;
+
+export class BlockedClients {
+  readonly #world: CollectionWorld;
+  readonly #random: Random;
+  readonly #queue: string;
+  /** The list that elements are moved to. Nothing removes them from it. */
+  readonly #taken: string;
+  readonly #sent: Sent[] = [];
+  #unique = 0;
+  #working = true;
+
+  constructor(world: CollectionWorld) {
+    this.#world = world;
+    this.#random = createStream(world.parameters.seed, "blocked clients");
+    [this.#queue = "", this.#taken = ""] = world.collections.blockingKeys;
+  }
+
+  start(): void {
+    if (this.#world.parameters.collections.blocks) this.#later();
+  }
+
+  stop(): void {
+    this.#working = false;
+  }
+
+  /** After recovery, ends all waits and accounts for the elements. */
+  conclude(): void {
+    const world = this.#world;
+    if (this.#sent.length === 0) return;
+    const isServed = () => this.#blocked().length === 0 || this.#read(this.#queue).length === 0;
+    if (!world.pollUntil(isServed, PROGRESS_MS)) {
+      world.broken("blocked", "a client is still blocked although its list has elements");
+    }
+    for (const sent of this.#blocked()) sent.site.gate.run(() => sent.cancel?.());
+    if (!world.pollUntil(() => this.#blocked().length === 0, PROGRESS_MS)) {
+      world.broken("blocked", "a wait has not ended although its client has disconnected");
+    }
+    const fault = findFault(this.#sent, this.#read(this.#queue, this.#taken));
+    if (fault !== undefined) world.broken("blocked", fault);
+  }
+
+  #later(): void {
+    const { clock, parameters } = this.#world;
+    clock.after(untilNextMs(this.#random, 2_000 / parameters.collections.thinkMs), () => {
+      if (!this.#working) return;
+      const site = anySite(this.#world, this.#random);
+      const blocks = chance(this.#random, 0.65);
+      if (site && !blocks) this.#push(site);
+      else if (site && this.#blocked().length < BLOCKED_MAX) this.#block(site);
+      this.#later();
+    });
+  }
+
+  #push(site: Site): void {
+    const length = between(this.#random, 1, 2);
+    const elements = Array.from({ length }, () => `e${this.#unique++}`);
+    const request = requestOf(call("RPUSH", this.#queue, ...elements));
+    this.#send({ does: "push", site, elements, outcome: undefined }, (to) => to.execute(request));
+  }
+
+  #block(site: Site): void {
+    const [random, queue] = [this.#random, this.#queue];
+    const does = pick(random, ["pop", "move"] as const);
+    const args = does === "pop" ? ["BLPOP", queue, "0"] : ["BRPOPLPUSH", queue, this.#taken, "0"];
+    const timeoutMs = chance(random, 0.5) ? Infinity : logUniform(random, 1, 2_000);
+    const sent: Sent = { does, site, elements: [], outcome: undefined };
+    this.#send(sent, (service) => {
+      const wait = { call: call(...args) as Call, awaited: [queue], timeoutMs };
+      const waiting = service.block({ ...wait, type: "list" });
+      sent.cancel = () => waiting.cancel();
+      return waiting.answer;
+    });
+    if (chance(random, 0.7)) return;
+    const disconnect = () => site.gate.run(() => sent.cancel?.());
+    this.#world.clock.after(logUniform(random, 0.1, 1_000), disconnect);
+  }
+
+  /** Reads these lists atomically, and retries until that succeeds. */
+  #read(...keys: string[]): readonly string[] {
+    const world = this.#world;
+    const request = requestOf(...keys.map((key) => call("LRANGE", key, "0", "-1")));
+    let read: Sent | undefined;
+    const isRead = world.pollUntil(() => {
+      if (read?.outcome === "ok") return true;
+      const site = read && isOpen(read) ? undefined : anySite(world, this.#random);
+      if (site === undefined) return false;
+      read = { does: "read", site, elements: [], outcome: undefined };
+      this.#send(read, (service) => service.execute(request));
+      return false;
+    }, PROGRESS_MS);
+    if (!isRead) world.broken("progress", "the lists of the blocked clients could not be read");
+    return read?.elements ?? [];
+  }
+
+  #send(sent: Sent, perform: (to: Service) => Promise<TransactionAnswer | undefined>): void {
+    const { name, gate, service } = sent.site;
+    this.#sent.push(sent);
+    const ask = async () => {
+      try {
+        const answer = await perform(service as Service);
+        if (!gate.alive) return;
+        sent.outcome = "ok";
+        if (sent.does !== "push") sent.elements = elementsIn(answer);
+      } catch (error) {
+        if (!gate.alive) return;
+        const isExpected = error instanceof KvError && error.status !== 500;
+        sent.outcome = isExpected && error.outcome === "refused" ? "refused" : "unknown";
+        if (!isExpected) this.#world.unexpectedError(name, error);
+      }
+    };
+    gate.run(() => void ask());
+  }
+
+  #blocked(): Sent[] {
+    return this.#sent.filter((sent) => isWait(sent) && isOpen(sent));
+  }
+}
+
+type Service = NonNullable<Site["service"]>;
+
+function elementsIn(answer: TransactionAnswer | undefined): string[] {
+  return answer?.results.flatMap(({ value }) => value?.match(/^e\d+/gm) ?? []) ?? [];
+}
+
+function isOpen({ outcome, site }: Sent): boolean {
+  return outcome === undefined && site.gate.alive;
+}
+
+function isWait({ does }: Sent): boolean {
+  return does === "pop" || does === "move";
+}
+
+/** `stored` has the elements that both lists hold in the end. */
+function findFault(all: readonly Sent[], stored: readonly string[]): string | undefined {
+  const elementsOf = (kind: Sent["does"], ...outcomes: Sent["outcome"][]) =>
+    all.flatMap((one) => (one.does === kind && outcomes.includes(one.outcome) ? one.elements : []));
+  const [popped, moved] = [elementsOf("pop", "ok"), elementsOf("move", "ok")];
+  const found = [...popped, ...stored];
+  const isRepeated = (element: string, at: number, list: string[]) => list.indexOf(element) < at;
+  const twice = found.find(isRepeated) ?? moved.find(isRepeated);
+  if (twice !== undefined) return `${twice} was given out twice, or is also still in a list`;
+  const pushed = new Set(elementsOf("push", "ok", "unknown", undefined));
+  const refused = found.find((element) => !pushed.has(element));
+  if (refused !== undefined) return `${refused} exists although its push was refused`;
+  const unmoved = moved.find((element) => !stored.includes(element));
+  if (unmoved !== undefined) return `${unmoved} was moved, but is in neither list`;
+  const lost = elementsOf("push", "ok").filter((element) => !found.includes(element));
+  const inDoubt = all.filter(
+    (one) => one.does === "pop" && (one.outcome ?? "unknown") === "unknown",
+  );
+  if (lost.length <= inDoubt.length) return undefined;
+  return `no client was given ${lost.join(", ")}, and only ${inDoubt.length} pops are in doubt`;
+}

@@ -1,0 +1,31 @@
+/** What the collection clients need of a group or a cluster. */
+import type { KvService } from "../../../src/api/service.ts";
+import type { Random } from "../../../src/base/random.ts";
+import type { Group } from "../../../src/replication/group.ts";
+import { pick } from "../draw.ts";
+import type { ProcessGate } from "../world/process-gate.ts";
+import type { SimulatedWorld } from "../world/simulated-world.ts";
+import type { CollectionChecks } from "./checks.ts";
+import type { CollectionParameters } from "./workload.ts";
+
+/** A running process. */
+export interface Site {
+  readonly name: string;
+  readonly gate: ProcessGate;
+  /** Undefined if it neither executes nor forwards requests. */
+  readonly service: Pick<KvService, "execute" | "block"> | undefined;
+  /** Its replica of the collections, if it has one. */
+  readonly group: Group | undefined;
+}
+
+export interface CollectionWorld extends SimulatedWorld {
+  readonly parameters: { readonly seed: number; readonly collections: CollectionParameters };
+  readonly collections: CollectionChecks;
+  readonly sites: readonly Site[];
+}
+
+/** Picks one of those that take requests. */
+export function anySite({ sites }: CollectionWorld, random: Random): Site | undefined {
+  const serving = sites.filter(({ service }) => service !== undefined);
+  return serving.length === 0 ? undefined : pick(random, serving);
+}
