@@ -236,7 +236,7 @@ module.exports = {
       from: { path: inside("ui") },
       to: [
         inside("ui"),
-        "^src/base/(arrays|databases|json-text|words|duration|order-statistic)\\.ts$",
+        "^src/base/(arrays|databases|json-text|words|collection-words|duration|order-statistic)\\.ts$",
         "^src/api/quorum-risk\\.ts$",
         "^node_modules/preact/",
       ],

@@ -2,6 +2,7 @@
  * A page of any collection's members, for `GET /kv/{key}`. Pages follow the collection's order, and
  * a cursor is a position in that order, so it is valid at every node and after other writes.
  */
+import type { ReadSource } from "../../api/proposer.ts";
 import { BYTE_STRING, COUNT, constant, fields } from "../../base/codec.ts";
 import {
   type Member,
@@ -13,10 +14,11 @@ import {
 import { memberToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { isCollection } from "../../entries/value.ts";
+import { formatVersion, type Version } from "../../entries/version.ts";
 import { Collection } from "../collections/collection.ts";
 import { type Commands, KEY } from "../command.ts";
 import { absent } from "../results.ts";
-import type { View } from "../view.ts";
+import { View } from "../view.ts";
 
 /** A page ends early once its names and values have this many bytes. */
 const PAGE_BYTES_MAX = 1024 * 1024;
@@ -65,7 +67,15 @@ export function parseCursor(text: string): Cursor | undefined {
   return { position, skip: Number(skip) };
 }
 
-export function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
+/** The operation's result at a replica without gaps. Undefined if the key has another version. */
+export function pageAt(version: Version, operation: ReadMembers, source: ReadSource) {
+  const view = new View(source);
+  const own = view.outline(operation.key)?.clientVersion;
+  const isSame = own !== undefined && formatVersion(own) === formatVersion(version);
+  return isSame ? pageText(operation, view) : undefined;
+}
+
+function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
   const item = view.live(view.outline(key));
   if (item === undefined || !isCollection(item.type)) return undefined;
   const collection = new Collection(view, key, item.type);

@@ -2,10 +2,8 @@
 import type { FoundEntry, KeyService } from "../../api/service.ts";
 import type { Timing } from "../../api/timing.ts";
 import { KvError } from "../../base/errors.ts";
-import { pageText, parseCursor, type ReadMembers } from "../../engine/types/members.ts";
-import { View } from "../../engine/view.ts";
+import { pageAt, parseCursor, type ReadMembers } from "../../engine/types/members.ts";
 import { storedKey } from "../../entries/databases.ts";
-import { formatVersion } from "../../entries/version.ts";
 import { invalidRequest } from "../request/body.ts";
 import { databaseIn } from "../request/database.ts";
 import { queryOf } from "../request/query.ts";
@@ -51,12 +49,7 @@ function operationOf(url: string, key: string): ReadMembers {
 function pageHere(service: KeyService, entry: FoundEntry, asked: ReadMembers, database: number) {
   try {
     const source = service.readSource?.([entry.key]);
-    if (source === undefined) return undefined;
-    const view = new View(source);
-    const key = storedKey(database, entry.key);
-    const version = view.outline(key)?.clientVersion;
-    if (version === undefined || formatVersion(version) !== formatVersion(entry)) return undefined;
-    return pageText({ ...asked, key }, view);
+    return source && pageAt(entry, { ...asked, key: storedKey(database, entry.key) }, source);
   } catch (error) {
     // A node whose replica can't be read yet still forwards linearizable reads.
     if (error instanceof KvError && error.code === "recovering") return undefined;

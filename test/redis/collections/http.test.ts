@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { connect } from "../../../src/client/connect.ts";
 import { call } from "../../support/call.ts";
-import { EventReader } from "../../support/event-stream.ts";
+import { EventReader, type ServerEvent } from "../../support/event-stream.ts";
 import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
@@ -30,6 +30,16 @@ async function pagesOf(node: GroupNode, path: string) {
 const membersOf = async (node: GroupNode, path: string) =>
   (await pagesOf(node, path)).flatMap(({ members }) => members);
 
+/** Reads until this many keys have changed, and returns their changes in key order. */
+async function changesOf(watch: EventReader, keys: number) {
+  const changes = new Map<string, ServerEvent["data"]>();
+  while (changes.size < keys) {
+    const { data } = await watch.next();
+    for (const change of data.changes ?? [data]) if (change.key) changes.set(change.key, change);
+  }
+  return [...changes.keys()].sort().map((key) => changes.get(key));
+}
+
 describe("a leader and a follower", () => {
   let leader: GroupNode;
   let follower: GroupNode;
@@ -37,6 +47,19 @@ describe("a leader and a follower", () => {
 
   beforeAll(async () => {
     ({ leader, follower } = await nodes.pair({ WRITE_QUORUM: "1" }));
+  });
+
+  // It comes first, because the digest includes members that await cleanup.
+  test("members are no keys, and leave with their prefix or TTL", async () => {
+    const status = async () => (await get(follower, "/status")).body;
+    const digest = async () => (await get(follower, "/digest")).body;
+    const before = await digest();
+    const members = times(3_000, String);
+    await redis(leader, ["SADD", "p/set", ...members], ["RPUSH", "ending", ...members]);
+    expect([(await status()).keys, (await digest()).keys]).toEqual(times(2, () => before.keys + 2));
+    expect((await call("DELETE", `${leader.url}/kv?prefix=p/`)).body).toEqual({ deleted: 1 });
+    await redis(leader, "PEXPIRE ending 1");
+    await waitUntil(async () => Bun.deepEquals(await digest(), before), { what: "the cleanup" });
   });
 
   test.each<[string, Line, object[]]>([
@@ -54,7 +77,7 @@ describe("a leader and a follower", () => {
     ],
     ["stream", "XADD stream 5-1 f \xff", [{ id: "5-1", fields: ["f", { base64: "/w==" }] }]],
   ])("a %s is read at both nodes and levels", async (type, line, members) => {
-    await redis(leader, line, `EXPIRE ${type} 3600`);
+    await redis(leader, "MULTI", line, `EXPIRE ${type} 3600`, "EXEC");
     const { version } = (await get(leader, `/kv/${type}`)).body;
     const about = { key: type, type, size: members.length, version };
     const page = { ttl: expect.any(String), node: expect.any(String), offset: 0, next: null };
@@ -102,13 +125,16 @@ describe("a leader and a follower", () => {
   test("a waiting read and a watch report a change", async () => {
     await redis(leader, "RPUSH w/queue a");
     const watch = new EventReader(`${follower.url}/watch?prefix=w/`);
-    const [{ data } = { data: {} }] = await watch.upTo("caught-up");
+    const [data] = await changesOf(watch, 1);
     expect(data).toEqual({ key: "w/queue", type: "list", size: 1, version: expect.any(String) });
     const known = { "if-none-match": `"${data.version}"` };
     const waiting = get(follower, "/kv/w/queue?wait=1m", known);
     await redis(leader, "RPUSH w/queue b");
     expect((await waiting).body.members).toEqual([{ value: "a" }, { value: "b" }]);
-    expect(await watch.next()).toMatchObject({ event: "put", data: { type: "list", size: 2 } });
+    // Inside a gap, a change may come twice.
+    let change = data;
+    while (change.version === data.version) [change] = await changesOf(watch, 1);
+    expect(change).toMatchObject({ type: "list", size: 2 });
     watch.close();
   });
 
@@ -184,18 +210,6 @@ describe("a leader and a follower", () => {
     expect(lock.stderr).toContain("holds a collection");
   });
 
-  test("members are no keys, and leave with their prefix or TTL", async () => {
-    const status = async () => (await get(follower, "/status")).body;
-    const digest = async () => (await get(follower, "/digest")).body;
-    const before = await digest();
-    const members = times(3_000, String);
-    await redis(leader, ["SADD", "p/set", ...members], ["RPUSH", "ending", ...members]);
-    expect([(await status()).keys, (await digest()).keys]).toEqual(times(2, () => before.keys + 2));
-    expect((await call("DELETE", `${leader.url}/kv?prefix=p/`)).body).toEqual({ deleted: 1 });
-    await redis(leader, "PEXPIRE ending 1");
-    await waitUntil(async () => Bun.deepEquals(await digest(), before), { what: "the cleanup" });
-  });
-
   test("a follower that receives commands out of order never shows a gap", async () => {
     const config = { writeQuorum: 0, minDelay: "0ms", maxDelay: "50ms" };
     await redis(leader, "RPUSH ordered 0");
@@ -209,7 +223,7 @@ describe("a leader and a follower", () => {
 });
 
 test("every worker reads, lists and watches the collections of all partitions", async () => {
-  const { workers } = await nodes.cluster(directory(), { REPLICAS: "2" });
+  const { workers } = await nodes.cluster(directory(), { REPLICAS: "2", WRITE_QUORUM: "2" });
   const keys = times(8, (at) => `q${at}`);
   await redis(workers[0], ...keys.map((key) => `RPUSH ${key} a b`));
   const items = keys.map((key) => ({ key, type: "list", size: 2, version: expect.any(String) }));
@@ -225,11 +239,8 @@ test("every worker reads, lists and watches the collections of all partitions", 
     expect(sizes).toEqual(items.map((item) => ({ ...item, bytes: 18 })));
     expect((await get(worker, "/usage")).body).toMatchObject({ keys: 8, bytes: 160 });
     const watch = new EventReader(`${worker.url}/watch`);
-    const state = (await watch.upTo("caught-up")).flatMap(({ data }) => data.changes ?? data);
+    expect(await changesOf(watch, keys.length)).toEqual(items);
     watch.close();
-    expect(state.filter(({ key }) => key).sort((a, b) => a.key.localeCompare(b.key))).toEqual(
-      items,
-    );
     for (const key of keys) {
       const renewed = await call("PATCH", `${worker.url}/kv/${key}`, { ttl: "1h" });
       expect(renewed.body.error).toBe("wrong_type");
