@@ -62,7 +62,7 @@ function untilHolds(node: GroupNode, expected: Contents, what: string) {
   return waitUntil(holds, { what });
 }
 
-test("collections survive a follower's catch-up and rebuild, and a restart of all nodes", async () => {
+test("collections survive a catch-up, a rebuild, and a restart of all nodes", async () => {
   const up = async (node: GroupNode) => {
     const isReady = async () => (await fetch(`${node.url}/ready`).catch(() => undefined))?.ok;
     await waitUntil(async () => (await isReady()) === true, { what: `${node.id} to be ready` });
