@@ -260,6 +260,8 @@ module.exports = {
         "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
         "^src/api/(keys|transaction)\\.ts$",
+        // The forms of members, which backups, exports and imports read and write.
+        "^src/entries/(value|collections/(member-[a-z]+|metadata|stream-entry))\\.ts$",
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.
         "^src/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",

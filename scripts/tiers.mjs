@@ -20,6 +20,7 @@ export const SLOW_FILES = [
   // A group, a cluster, and several commands between them.
   "test/redis/databases.test.ts",
   "test/redis/collections/rebuilds.test.ts",
+  "test/redis/collections/transfer.test.ts",
   "test/process/runaway-scripts.test.ts",
   // Redis libraries in other languages, and through a failover.
   "test/libraries/{failover,programs}.test.ts",

@@ -6,6 +6,9 @@
  *   {"key":"b","value":2,"ends":9000} expires 9,000 ms after the backup started
  *   {"key":"a"}                       deleted during the backup
  *   {"db":3,"key":"a","value":1}      an entry of a database other than 0
+ *   {"in":"H…","member":{"field":"f","value":"v"}}     a member of the collection with this ID
+ *   {"in":"H…","removed":"Zg=="}                       its `shortName` in base64
+ *   {"db":0,"key":"c","type":"hash","id":"H…"}         may have "ends", and a stream "lastId"
  *   {"reset":true}                    discard all entries above
  *   {"moment":4000,"entries":3,"resets":1,"sha256":"…"}
  *
@@ -13,18 +16,28 @@
  * the state at one moment (here 4,000 ms after the start), even though writes continued. The
  * checksum in the last line covers all bytes before that line.
  *
- * Format 2 adds the lines with "db". A node that has keys only in database 0 when the backup starts
- * declares format 1, which earlier releases read. If such a line follows after all, they still
- * refuse the backup before they write anything, because `entries` does not count it.
+ * Members come in any order, before or after their key, and a list's have a "position". Those of an
+ * ID that no key has at the end are ignored.
+ *
+ * Format 2 adds the lines with "db" or "in". A store that has only strings in database 0 when the
+ * backup starts declares format 1, which earlier releases read. If such a line follows after all,
+ * they still refuse the backup before they write anything, because `entries` does not count it.
  */
 export const BACKUP_FORMAT = 2;
 
-/** The format of a backup that has only database 0. */
+/** The format of a backup that has only strings in database 0. */
 export const FIRST_BACKUP_FORMAT = 1;
+
+/** Tells the format in the response to a HEAD request too. */
+export const FORMAT_HEADER = "x-kvnode-backup-format";
 
 /** Whether a line of a backup is an entry. */
 export function isEntryLine(line: string): boolean {
   return line.startsWith('{"key":') || line.startsWith('{"db":');
+}
+
+export function isMemberLine(line: string): boolean {
+  return line.startsWith('{"in":');
 }
 
 export interface BackupHead {
@@ -39,10 +52,12 @@ export interface BackupHead {
 export interface BackupEnd {
   /** The moment that the backup represents, in ms after its start. */
   readonly moment: number;
-  /** The number of lines between the first and the last, without those that have "db". */
+  /** The number of lines between the first and the last, without those with "db" or "in". */
   readonly entries: number;
   /** The number of lines that have "db". Absent if there are none. */
   readonly others?: number;
+  /** The same for "in". */
+  readonly members?: number;
   /** How many of those lines are resets. */
   readonly resets: number;
   /** The hex checksum of all bytes before this line. */

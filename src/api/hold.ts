@@ -19,4 +19,6 @@ export interface Held {
   readonly held: boolean;
   /** The partitions that this worker leads. For a release, other members have confirmed that. */
   readonly partitions: readonly PartitionGeneration[];
+  /** For a release: the backup format that the worker's data needs, unless it is the first. */
+  readonly format?: number;
 }

@@ -28,7 +28,7 @@ import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts"
 import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { Wait, Waiting } from "./wait.ts";
-import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
+import type { Moment, ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "./watch.ts";
 import type { WriteTrace } from "./write-trace.ts";
 
 export type ReadLevel = "local" | "linearizable";
@@ -123,7 +123,7 @@ export interface KvService {
    * Leader only (else `not_leader`). Streams the full state as of one moment, no earlier than this
    * call. The state is complete at the first `caught-up`, which is the last event.
    */
-  moment(): Promise<Watch>;
+  moment(): Promise<Moment>;
   /**
    * Leader only (else `not_leader`). Applies the transaction atomically, and resolves at the write
    * quorum. The error's outcome tells whether a failed transaction may have been applied.
@@ -183,6 +183,8 @@ export interface KvService {
   counters?(): NodeCounters;
   /** Counts one database's share of the keys in `status`, whatever their number. */
   databaseStats(database: number): DatabaseStats;
+  /** The backup format that this node's replicas need. */
+  backupFormat(): number;
   /**
    * Leader only (else `not_leader`). Returns the last write trace, if any, and enables tracing for
    * the next write. Workers of a partitioned cluster do not implement it.

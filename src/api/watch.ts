@@ -17,6 +17,8 @@ export type WatchEvent =
       readonly type: "changes";
       readonly token: string;
       readonly entries: readonly ReadEntry[];
+      /** Set in a partitioned cluster. */
+      readonly partition?: number | undefined;
     };
 
 /** A special token that requests only future changes. */
@@ -44,6 +46,13 @@ export interface Watch {
   next(): Promise<readonly WatchEvent[]>;
   /** Ends the watch. */
   close(): void;
+}
+
+/** The watch that a backup is made from. */
+export interface Moment {
+  readonly watch: Watch;
+  /** The backup format that the data needed at the start. */
+  readonly format: number;
 }
 
 /** An event that a worker receives when it watches another worker's replicas. */

@@ -1,8 +1,8 @@
 /** `kvnode backup`: a point-in-time copy of every key, in one file. */
 import type { Command } from "commander";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { count, printJson, printNote } from "./output.ts";
-import { BackupCheck } from "./transfer/backup-check.ts";
+import { printJson, printNote } from "./output.ts";
+import { BackupCheck, countsOf } from "./transfer/backup-check.ts";
 import { downloadBackup } from "./transfer/open-backup.ts";
 import { isStandardOutput } from "./transfer/open-target.ts";
 import { saveAs } from "./transfer/save-as.ts";
@@ -33,8 +33,8 @@ async function backup(file: string, options: ClientOptions & StaleOptions): Prom
   await client.connect();
   const check = new BackupCheck(`The backup of ${client.url}`);
   await saveAs(file, downloadBackup(client, check, options));
-  const { entries } = check.end();
+  const { entries, members } = check.end();
   const stale = check.head?.stale;
-  if (options.json && !isStandardOutput(file)) printJson({ file, entries, stale });
-  else printNote(`Saved ${count(entries, "entry", "entries")}.`);
+  if (options.json && !isStandardOutput(file)) printJson({ file, entries, members, stale });
+  else printNote(`Saved ${countsOf(check.end())}.`);
 }

@@ -150,7 +150,8 @@ function printComparison(nodes: readonly Digested[], differences: AllDifferences
     printDifferences(`${one.node} `, found);
     if (countDifferences(found) === 0) {
       printLine(
-        `${one.node}: the keys converged during the comparison, or differ only in their epochs.`,
+        `${one.node}: the keys converged during the comparison, or differ only in their epochs ` +
+          "or in the members of collections.",
       );
     }
   }

@@ -1,7 +1,7 @@
 /** `kvnode export`: writes keys and values in formats that other programs can read. */
 
 import type { Command } from "commander";
-import { isEntryLine } from "../api/backup.ts";
+import { isEntryLine, isMemberLine } from "../api/backup.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { ForbiddenError } from "./call-errors.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
@@ -11,6 +11,7 @@ import { count, printJson, printNote } from "./output.ts";
 import { BackupCheck } from "./transfer/backup-check.ts";
 import { type BackupEntry, RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
 import { type FileFormat, formatOfName, formatOption } from "./transfer/formats.ts";
+import { GatheredMembers } from "./transfer/gathered-members.ts";
 import { linesOf } from "./transfer/lines.ts";
 import { listedEntries } from "./transfer/listed-entries.ts";
 import { downloadBackup } from "./transfer/open-backup.ts";
@@ -32,8 +33,8 @@ export function addExport(program: Command): void {
     .summary("export keys and values as CSV, TSV, JSON or JSON Lines")
     .description(
       "Writes all keys of a database at one point in time, sorted by key, to a file that kvnode " +
-        "import can read. In CSV and TSV, strings that a spreadsheet would treat as formulas " +
-        "are prefixed with an apostrophe.",
+        "import can read. Collections need JSON or JSON Lines. In CSV and TSV, strings that a " +
+        "spreadsheet would treat as formulas are prefixed with an apostrophe.",
     )
     .argument("[file]", "the file, or - for standard output", "-")
     .addOption(formatOption())
@@ -60,7 +61,7 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
   let entries: readonly StoredEntry[] = [];
   // Runs once the target is open, so that a bad path fails before the store is read.
   async function* content(format: FileFormat): AsyncGenerator<Uint8Array> {
-    entries = await readAll(client, options).catch((error: unknown) => {
+    entries = await readAll(client, options, format).catch((error: unknown) => {
       if (!(error instanceof ForbiddenError)) throw error;
       return listedEntries(client, options);
     });
@@ -75,16 +76,22 @@ async function exportAll(file: string, options: ExportOptions): Promise<void> {
 async function readAll(
   client: NodeClient,
   options: ExportOptions,
+  format: FileFormat,
 ): Promise<readonly StoredEntry[]> {
   await client.connect();
   const check = new BackupCheck(`The response of ${client.url}`);
   const entries = new Map<string, BackupEntry>();
+  const members = new GatheredMembers();
   for await (const line of linesOf(downloadBackup(client, check, options))) {
-    if (line === RESET) entries.clear();
-    else if (isEntryLine(line)) {
+    if (line === RESET) {
+      entries.clear();
+      members.clear();
+    } else if (isMemberLine(line)) {
+      if (format === "json" || format === "jsonl") members.add(line);
+    } else if (isEntryLine(line)) {
       const entry = readBackupEntry(line);
       if (entry.db !== selectedDatabase()) continue;
-      if (entry.value === undefined) entries.delete(entry.key);
+      if ((entry.value ?? entry.collection) === undefined) entries.delete(entry.key);
       else if (entry.key.startsWith(options.prefix)) entries.set(entry.key, entry);
     }
   }
@@ -93,7 +100,9 @@ async function readAll(
     .flatMap((entry) => {
       const expiry = ttlAt(moment, entry);
       const { key, value = "null", raw } = entry;
-      return expiry === null ? [] : [{ key, value, ...(raw && { raw }), ...expiry }];
+      if (expiry === null) return [];
+      const contents = entry.collection && { collection: members.take(entry.collection) };
+      return [{ key, value, ...(raw && { raw }), ...contents, ...expiry }];
     })
     .sort((one, other) => (one.key < other.key ? -1 : 1));
 }

@@ -1,4 +1,4 @@
-/** `kvnode import`: writes the entries of a file, or the strings of a running Redis. */
+/** `kvnode import`: writes the entries of a file, or the keys of a running Redis. */
 
 import { type Command, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
@@ -21,7 +21,7 @@ export function addImport(program: Command): void {
     .description(
       "Imports CSV, TSV, JSON or JSON Lines, including the output of kvnode list --json, " +
         "etcdctl get -w json and consul kv export. The whole file is checked before anything is " +
-        "written. With --from, copies the strings of a running Redis and their TTLs. An " +
+        "written. With --from, copies the keys of a running Redis and their TTLs. An " +
         "interrupted import is safe to rerun.",
     )
     .argument("[file]", "the file, compressed or not, or - for standard input")

@@ -1,13 +1,14 @@
 /** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
 import type { Command } from "commander";
-import type { BackupEnd } from "../api/backup.ts";
+import { type BackupEnd, isMemberLine } from "../api/backup.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { errorOfReply, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import type { NodeClient } from "./node-client.ts";
 import { count, printable, printJson, printLine, printNote } from "./output.ts";
-import { BackupCheck } from "./transfer/backup-check.ts";
-import { RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
+import { BackupCheck, countsOf } from "./transfer/backup-check.ts";
+import { BackupCollections, type Numbered } from "./transfer/backup-collections.ts";
+import { type BackupEntry, RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
 import { BackupSource } from "./transfer/backup-source.ts";
 import { type BulkOperation, BulkWriter } from "./transfer/bulk-writer.ts";
 import { linesOf } from "./transfer/lines.ts";
@@ -45,8 +46,8 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
   const { made, stale } = check.head ?? {};
   if (stale) printNote("Warning: this backup was made with --stale and may lack some writes.");
   if (options.verify) {
-    const entries = count(end.entries, "entry", "entries");
-    if (options.json) printJson({ file, entries: end.entries, made, stale });
+    const entries = countsOf(end);
+    if (options.json) printJson({ file, entries: end.entries, members: end.members, made, stale });
     else printLine(printable(`${source.name} is a complete backup: ${entries}, made ${made}.`));
     return;
   }
@@ -93,18 +94,35 @@ async function writeAll(
   }
 }
 
-/** The operations for the lines after the last reset, in order. */
 async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerator<BulkOperation> {
+  const collections = new BackupCollections();
+  // Every collection has a line with "db".
+  if (end.others !== undefined) await collections.plan(linesIn(source, end), end.moment);
+  for await (const numbered of linesIn(source, end)) {
+    const [line] = numbered;
+    if (isMemberLine(line)) {
+      for (const operation of collections.add(numbered)) yield operation;
+      continue;
+    }
+    const entry = readBackupEntry(line);
+    if (!collections.has(entry)) yield operationOf(entry, end.moment);
+  }
+  yield* collections.end();
+}
+
+/** The lines between the last reset and the trailer. */
+async function* linesIn(source: BackupSource, end: BackupEnd): AsyncGenerator<Numbered> {
+  const last = 1 + end.entries + (end.members ?? 0);
   let [number, resets] = [0, 0];
   for await (const line of linesOf(unchanged(source, end))) {
     number += 1;
-    if (number === 1 || number > end.entries + 1) continue;
+    if (number === 1 || number > last) continue;
     if (line === RESET) resets += 1;
-    else if (resets === end.resets) yield operationOf(line, end.moment);
+    else if (resets === end.resets) yield [line, number];
   }
 }
 
-/** The second pass; throws if the file was overwritten in place since the first. */
+/** A later pass; throws if the file was overwritten in place since the first. */
 async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<Uint8Array> {
   const check = new BackupCheck(source.name);
   for await (const bytes of source.read()) {
@@ -120,8 +138,7 @@ async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<
  * A key that had expired by the time of the backup is deleted, because an earlier line may have put
  * it.
  */
-function operationOf(line: string, momentMs: number): BulkOperation {
-  const entry = readBackupEntry(line);
+function operationOf(entry: BackupEntry, momentMs: number): BulkOperation {
   const { db, key, value } = entry;
   const expiry = ttlAt(momentMs, entry);
   const isGone = value === undefined || expiry === null;

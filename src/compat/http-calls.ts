@@ -20,6 +20,7 @@ export function createHttpCalls(http: HttpSender): KeyForward {
     async execute(to, transaction) {
       const { conditions, operations } = transaction;
       if ([...conditions, ...operations].some(({ key }) => databaseOf(key) > 0)) return tooOld(to);
+      if (operations.some((operation) => operation.do === "load")) return tooOld(to);
       return sendPlain(http, to, transaction) ?? sendTransaction(http, to, transaction);
     },
     async settle(to, { ageMs, alias, ...request }) {

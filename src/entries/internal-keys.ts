@@ -30,7 +30,7 @@ export function storedPrefix(database: number, prefix: string): string {
   return storedKey(database, isReserved(prefix) ? INTERNAL_PREFIX : prefix);
 }
 
-/** As the prefix of a watch, this stands for the keys of all databases. */
+/** As the prefix of a watch, this stands for all databases and members: a backup. */
 export const EVERY_DATABASE = `${DATABASE_PREFIX}*`;
 
 /** Whether a stored prefix covers the key. It covers only client keys, of its own database. */

@@ -15,7 +15,7 @@ export interface ReadEntry extends Value, Version {
 /**
  * The number of a database to list, or `backup` for all of them. After a restart, a listing omits
  * the keys that only the node's own wall clock says have expired. A backup includes them, because
- * that clock may be wrong.
+ * that clock may be wrong. It also has members and deletes; see backup-walk.ts.
  */
 export type ReadScope = number | "backup";
 

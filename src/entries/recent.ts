@@ -7,7 +7,6 @@
  * passes through here briefly, and a `Map` would leave a table as garbage each time it rehashed. A
  * lookup by key scans the ring, which holds only the writes that are being committed.
  */
-import { isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { compareVersions } from "./version.ts";
 
@@ -18,6 +17,10 @@ interface Put {
   replaced: Entry | undefined;
   /** The next entry of the same write. */
   next: Put | undefined;
+  /** In the first entry of a write with several, the last one. */
+  last: Put | undefined;
+  /** There too, once a key is looked up, because a write may have 50,000 members. */
+  byKey?: Map<string, Put>;
 }
 
 /** The ring's size is always a power of two. */
@@ -31,6 +34,8 @@ const SLOTS_KEPT_MAX = 4_096;
 const GAP_MAX = 65_536;
 
 export class Recent {
+  /** Called with each tombstone of a key or member that the replica drops. */
+  onDropped: ((tombstone: Entry) => void) | undefined;
   #floor: number;
   #newest: number;
   #slots: (Put | undefined)[] = empty(SLOTS_MIN);
@@ -63,13 +68,14 @@ export class Recent {
       return;
     }
     this.#reach(sequence);
-    const put: Put = { entry, replaced, next: undefined };
+    const put: Put = { entry, replaced, next: undefined, last: undefined };
     const first = this.#slots[sequence & (this.#slots.length - 1)];
     if (first === undefined) {
       this.#slots[sequence & (this.#slots.length - 1)] = put;
-    } else if (!isMemberKey(entry.key)) {
-      // Watchers never see members, of which a write may have 50,000. One marks its arrival.
-      lastOf(first).next = put;
+    } else {
+      (first.last ?? first).next = put;
+      first.last = put;
+      first.byKey?.set(entry.key, put);
     }
   }
 
@@ -78,15 +84,11 @@ export class Recent {
    * Without it the entry's batch would be incomplete, and the key's earlier states wrong.
    */
   putOvertaken(entry: Entry): void {
-    for (const later of this.#above(entry.sequence)) {
-      if (later.entry.key === entry.key) {
-        const { replaced } = later;
-        if (replaced === undefined || compareVersions(replaced, entry) < 0) {
-          later.replaced = entry;
-          this.put(entry, replaced);
-        }
-        return;
-      }
+    const later = this.#firstAbove(entry.sequence, entry.key);
+    const replaced = later?.replaced;
+    if (later !== undefined && (replaced === undefined || compareVersions(replaced, entry) < 0)) {
+      later.replaced = entry;
+      this.put(entry, replaced);
     }
   }
 
@@ -105,12 +107,8 @@ export class Recent {
 
   /** The key's entry as of this sequence number, given its `current` one. */
   at(key: string, sequence: number, current: Entry | undefined): Entry | undefined {
-    for (const { entry, replaced } of this.#above(sequence)) {
-      if (entry.key === key) {
-        return replaced;
-      }
-    }
-    return current;
+    const later = this.#firstAbove(sequence, key);
+    return later === undefined ? current : later.replaced;
   }
 
   /** Yields the entries, as of this sequence number, of the keys that have changed since. */
@@ -148,6 +146,16 @@ export class Recent {
       : this.#slots[sequence & (this.#slots.length - 1)];
   }
 
+  /** The key's oldest entry above this sequence number. */
+  #firstAbove(sequence: number, key: string): Put | undefined {
+    for (let at = Math.max(sequence, this.#floor) + 1; at <= this.#newest; at++) {
+      const first = this.#at(at);
+      const found = first && findIn(first, key);
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
   /** Yields all entries above this sequence number, oldest first. */
   *#above(sequence: number): Generator<Put> {
     for (let at = Math.max(sequence, this.#floor) + 1; at <= this.#newest; at++) {
@@ -174,12 +182,15 @@ export class Recent {
   }
 }
 
-function lastOf(first: Put): Put {
-  let last = first;
-  while (last.next !== undefined) {
-    last = last.next;
+function findIn(first: Put, key: string): Put | undefined {
+  if (first.entry.key === key) return first;
+  if (first.next !== undefined && first.byKey === undefined) {
+    first.byKey = new Map();
+    for (let put: Put | undefined = first.next; put !== undefined; put = put.next) {
+      first.byKey.set(put.entry.key, put);
+    }
   }
-  return last;
+  return first.byKey?.get(key);
 }
 
 function empty(slots: number): (Put | undefined)[] {

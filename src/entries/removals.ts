@@ -3,7 +3,6 @@
  * watcher that was briefly disconnected does.
  */
 import type { Entry } from "./entry.ts";
-import { isInternal } from "./internal-keys.ts";
 
 /** The limits on the number of deletes and the UTF-16 units of their keys: about 1 MiB in all. */
 const KEPT = 10_000;
@@ -29,9 +28,6 @@ export class Removals {
 
   /** Adds a tombstone that is being dropped. They are dropped in sequence order. */
   add(tombstone: Entry): void {
-    if (isInternal(tombstone.key)) {
-      return;
-    }
     this.#entries.push(tombstone);
     this.#units += tombstone.key.length;
     while (this.#entries.length > KEPT + DROPPED || this.#units > KEPT_UNITS) {

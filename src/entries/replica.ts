@@ -11,6 +11,7 @@
 
 import { type BodyBytes, isCollectionAt, readBody, valueStartAt } from "./body.ts";
 import { CollectionIndex } from "./collections/collection-index.ts";
+import { isMemberKey } from "./collections/member-entry.ts";
 import { DatabaseCounts, type DatabaseStats } from "./database-counts.ts";
 import { databaseOf } from "./databases.ts";
 import type { Digest } from "./digest.ts";
@@ -68,6 +69,8 @@ export class Replica {
   /** Every access to the store or an index must call `flush` first. */
   readonly #buffer = new WriteBuffer();
   readonly #removals = new Removals();
+  /** Separate, so that a busy queue does not make watchers of keys start again. */
+  readonly #memberRemovals = new Removals();
   /** Set while watchers need the recent history. */
   #recent: Recent | undefined;
 
@@ -103,6 +106,16 @@ export class Replica {
   /** The deletes with after < sequence ≤ upTo whose tombstones were dropped, oldest first. */
   removed(after: number, upTo: number): Entry[] {
     return this.#removals.between(after, upTo);
+  }
+
+  /** Like `forgotten`, including the deletes of members. */
+  get forgottenWithMembers(): number {
+    return Math.max(this.forgotten, this.#memberRemovals.floor);
+  }
+
+  /** Like `removed`, followed by the deletes of members. */
+  removedWithMembers(after: number, upTo: number): Entry[] {
+    return [...this.removed(after, upTo), ...this.#memberRemovals.between(after, upTo)];
   }
 
   /** Starts recording replaced entries in `recent`, or stops if it is undefined. */
@@ -399,7 +412,7 @@ export class Replica {
       const tombstone = this.#store.entry(number);
       dropped.push(tombstone.key);
       last = tombstone.sequence;
-      this.#removals.add(unpacked(tombstone));
+      this.#remember(unpacked(tombstone));
     }
     for (const key of dropped) {
       this.forget(key);
@@ -408,6 +421,14 @@ export class Replica {
       this.raiseHorizon(last);
     }
     return dropped;
+  }
+
+  #remember(dropped: Entry): void {
+    const isMember = isMemberKey(dropped.key);
+    if (isMember || !isInternal(dropped.key)) {
+      (isMember ? this.#memberRemovals : this.#removals).add(dropped);
+      this.#recent?.onDropped?.(dropped);
+    }
   }
 
   /** A digest of all live entries. It scans all of them. */

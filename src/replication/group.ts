@@ -13,6 +13,7 @@ import type { GroupChange, StorageError } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
 import { SharedSlice } from "../base/time-slice.ts";
+import { walkForBackup } from "../entries/backup-walk.ts";
 import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import { storedKey } from "../entries/databases.ts";
@@ -207,10 +208,12 @@ export class Group implements Participant {
   /** Yields this replica's live entries; see KvService.entries. */
   *entries(scope: ReadScope = 0): Generator<ReadEntry | undefined> {
     const { replica } = this;
-    const entries =
-      scope === "backup"
-        ? readAll(replica.all(), this.#clockMs)
-        : readAll(replica.walk({ prefix: storedKey(scope, ""), after: null }), this.#hiddenUpToMs);
+    if (scope === "backup") {
+      yield* walkForBackup(replica, this.#clockMs);
+      return;
+    }
+    const range = { prefix: storedKey(scope, ""), after: null };
+    const entries = readAll(replica.walk(range), this.#hiddenUpToMs);
     for (const entry of entries) {
       yield entry.value === undefined ? undefined : entry;
     }

@@ -1,5 +1,6 @@
 /** Totals and scans over all of a node's replicas. */
 
+import { BACKUP_FORMAT, FIRST_BACKUP_FORMAT } from "../api/backup.ts";
 import type { KeysDigest, ListPage, NodeCounters } from "../api/service.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import { ALL_DATABASES } from "../entries/databases.ts";
@@ -35,6 +36,18 @@ export function databaseStatsOf({ groups }: Node, database: number): DatabaseSta
     total.totalTtlMs += totalTtlMs;
   }
   return total;
+}
+
+/** See KvService.backupFormat. */
+export function backupFormatOf({
+  groups,
+}: {
+  readonly groups: ReadonlyMap<number, Group>;
+}): number {
+  const isPlain = (group: Group) =>
+    group.replica.collections.keys === 0 &&
+    ALL_DATABASES.every((database) => database === 0 || group.databaseStats(database).keys === 0);
+  return groups.values().every(isPlain) ? FIRST_BACKUP_FORMAT : BACKUP_FORMAT;
 }
 
 /** See KvService.digest. */

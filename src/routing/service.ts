@@ -24,7 +24,7 @@ import { RoutedWaits } from "./blocking/routed-waits.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions } from "./refusals.ts";
-import { databaseStatsOf, entriesOf } from "./replicas.ts";
+import { backupFormatOf, databaseStatsOf, entriesOf } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
 import type { Topology } from "./topology.ts";
@@ -171,6 +171,10 @@ export class Service {
   entries(scope?: ReadScope): Iterable<ReadEntry | undefined> {
     this.#topology.checkReadable();
     return entriesOf(this.#node, scope);
+  }
+
+  backupFormat(): number {
+    return backupFormatOf(this.#node);
   }
 
   databaseStats(database: number): DatabaseStats {

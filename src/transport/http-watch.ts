@@ -4,6 +4,7 @@ import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "../api/w
 import { streamFrom } from "../base/http-stream.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import type { ReadEntry } from "../entries/reading.ts";
 import { readEntry } from "./read-entry.ts";
 
 /** The other worker sends a keep-alive every 2 s. */
@@ -81,8 +82,17 @@ function readEvent(line: string): ReplicaEvent {
     type: "changes",
     partition: Number(members.get("partition")),
     position: Number(members.get("position")),
-    entries: items.map((item) => readEntry(memberTexts(item))),
+    entries: items.map(readItem),
   };
+}
+
+/** A backup gets a collection's metadata as it is stored. */
+function readItem(text: string): ReadEntry {
+  const members = memberTexts(text);
+  const type = members.get("metadataOf");
+  return type === undefined
+    ? readEntry(members)
+    : { ...readEntry(members), type: JSON.parse(type) };
 }
 
 /** Awaits the promise, and closes the connection if that takes longer than the limit. */

@@ -1,4 +1,5 @@
 /** Pauses or resumes writes to the partitions that this worker leads. */
+import { FIRST_BACKUP_FORMAT } from "../api/backup.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { PartitionGeneration } from "../api/status.ts";
 import type { Clock } from "../base/clock.ts";
@@ -6,6 +7,7 @@ import { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
+import { backupFormatOf } from "../routing/replicas.ts";
 import type { WriteGate } from "./write-gate.ts";
 
 const POLL_INTERVAL_MS = 1;
@@ -28,7 +30,9 @@ export async function holdHere(options: HoldOptions, { id, does }: HoldCall): Pr
   // If this worker still leads a partition, no other worker has led it since the hold.
   const confirmed = await Promise.all(led.map(isConfirmed));
   const held = gate.release(id);
-  return { held, partitions: led.filter((_, index) => confirmed[index]).map(generationFor) };
+  const partitions = led.filter((_, index) => confirmed[index]).map(generationFor);
+  const format = backupFormatOf(options.node);
+  return { held, partitions, ...(format > FIRST_BACKUP_FORMAT && { format }) };
 }
 
 type Led = readonly [partition: number, leader: GroupLeader];

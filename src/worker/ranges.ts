@@ -3,18 +3,25 @@
 import type { ForwardPort } from "../api/forward-port.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { UsageOptions, UsageStep } from "../api/prefixes.ts";
-import type { ReplicasWatch, ReplicasWatchOptions, Watch, WatchOptions } from "../api/watch.ts";
+import type {
+  Moment,
+  ReplicasWatch,
+  ReplicasWatchOptions,
+  Watch,
+  WatchOptions,
+} from "../api/watch.ts";
 import { refusal } from "../base/errors.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Node } from "../replication/node.ts";
 import { cutOffError } from "../replication/watching/contact.ts";
 import { measureUsage } from "../routing/prefixes/usage.ts";
+import { backupFormatOf } from "../routing/replicas.ts";
 import type { Router } from "../routing/router.ts";
 import type { Ranges } from "../routing/service.ts";
 import { holdHere } from "./hold-here.ts";
 import { listEverywhere, listLed } from "./listing.ts";
-import { refuseOldPrimaries } from "./old-primaries.ts";
+import { probePrimaries } from "./old-primaries.ts";
 import { notMember } from "./refusals.ts";
 import type { TopologyParts, WorkerTopology } from "./topology.ts";
 import { readUsage, usageOfLed } from "./usage.ts";
@@ -99,18 +106,19 @@ export function clusterRanges(parts: RangeParts) {
     return watchAt(options, partitions, workersWith);
   }
 
-  async function moment(): Promise<Watch> {
+  async function moment(): Promise<Moment> {
     const partitions = topology.partitionsWith("");
     const primaries = () => new Set(partitions.flatMap((each) => primaryOf(each) ?? []));
     moments += 1;
     const id = `${nodeId} ${moments} ${clock.nowMs()}`;
     const others = [...primaries()].filter((each) => each !== address).sort();
-    await refuseOldPrimaries(others, forward, id);
+    const format = Math.max(await probePrimaries(others, forward, id), backupFormatOf(node));
     const watch = watchAt({ prefix: EVERY_DATABASE, after: undefined }, partitions, (partition) => {
       const primary = primaryOf(partition);
       return primary === undefined ? [] : [primary];
     });
-    return new ClusterMoment({ clock, partitions: partitions.length, id, watch, primaries, ask });
+    const options = { clock, partitions: partitions.length, id, watch, primaries, ask };
+    return { watch: new ClusterMoment(options), format };
   }
 
   async function ask(to: string, call: HoldCall): Promise<Held | undefined> {

@@ -118,21 +118,21 @@ describe.skipIf(!Bun.which("redis-server"))("an import from Redis", () => {
     await redis.mset("b/fine", "1", "b/large", "x".repeat(MAX_VALUE_BYTES), "", "1");
     await redis.mset(Buffer.from([255]), "1", "b".repeat(1_025), "1");
     await redis.set("b/far", "1", "EX", 20 * 365 * 86_400);
-    await redis.hset("b/hash", "field", "1");
+    await redis.hset("b/hash", "field", "x".repeat(MAX_VALUE_BYTES));
     const { code, stderr } = await run(urlOf(port, "2"));
     expect(code).toBe(1);
-    expect(stderr).toContain('Skipped 1 key (type hash): "b/hash"');
+    expect(stderr).toContain('Skipped 1 key (a member is larger than MAX_VALUE_BYTES): "b/hash"');
     expect(stderr).toContain("6 keys cannot be imported");
     expect(await stored("b/")).toEqual([{ key: "b/fine", value: "1" }]);
     const accepted = await run(urlOf(port, "2"), ["--skip-unsupported", "--json"]);
     expect(accepted.code).toBe(0);
     expect(Object.keys(JSON.parse(accepted.stdout).skipped).sort()).toEqual([
+      "a member is larger than MAX_VALUE_BYTES",
       "the TTL is longer than ten years",
       "the key is empty",
       "the key is not UTF-8",
       "the key is over 1024 bytes long",
       "the value is larger than MAX_VALUE_BYTES",
-      "type hash",
     ]);
   });
 

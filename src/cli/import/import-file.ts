@@ -3,8 +3,9 @@
 import { CommandError } from "../../base/exit-code.ts";
 import { type ClientOptions, clientOf } from "../client-options.ts";
 import { printNote } from "../output.ts";
-import { BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
+import { type BulkOperation, BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
 import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
+import { largestMemberOf, loadOperation, loadOperations } from "../transfer/load-operations.ts";
 import { Progress } from "../transfer/progress.ts";
 import { putText } from "../transfer/put-text.ts";
 import type { ReadOptions } from "./input-file.ts";
@@ -27,10 +28,9 @@ export async function importFile(path: string, options: FileImportOptions): Prom
   // before anything is written.
   const largest = largestOf(entries);
   try {
-    if (largest !== undefined) await writer.writeAlone({ ...largest, text: textOf(largest) });
+    if (largest !== undefined) await writeFirst(writer, largest);
     for (const entry of entries) {
-      if (entry !== largest)
-        await writer.add({ db: entry.db, key: entry.key, text: textOf(entry) });
+      if (entry !== largest?.entry) await write(writer, entry);
       progress.show(writer.written);
     }
     await writer.end();
@@ -39,23 +39,54 @@ export async function importFile(path: string, options: FileImportOptions): Prom
     progress.end(writer.written);
     printIncomplete(writer.written, entries.length);
     if (!(error instanceof TooLargeError) || largest === undefined) throw error;
+    const { entry, bytes } = largest;
     const problem =
-      `the value of ${quote(largest.key)} is larger than the node accepts; shorten it, or raise ` +
-      `MAX_VALUE_BYTES to at least ${Buffer.byteLength(largest.value)}.`;
-    throw new CommandError(wrongFile(name, problem, largest.line).message, error.exitCode);
+      `${entry.collection ? "a member" : "the value"} of ${quote(entry.key)} is larger than the ` +
+      `node accepts; shorten it, or raise MAX_VALUE_BYTES to at least ${bytes}.`;
+    throw new CommandError(wrongFile(name, problem, entry.line).message, error.exitCode);
   }
   printImported({ file: path }, progress.end(writer.written), outcome);
 }
 
-function textOf(entry: FileEntry): string {
-  return entry.deleted ? `{"delete":${JSON.stringify(entry.key)}}` : putText(entry);
+interface Largest {
+  readonly entry: FileEntry;
+  readonly bytes: number;
+  /** Set for a collection. */
+  readonly member?: string | undefined;
 }
 
-function largestOf(entries: readonly FileEntry[]): FileEntry | undefined {
-  let [largest, largestBytes] = [entries[0], 0];
+async function writeFirst(writer: BulkWriter, { entry, member }: Largest): Promise<void> {
+  const operations = operationsOf(entry);
+  if (entry.collection !== undefined && member !== undefined && operations.length > 1) {
+    const target = { ...entry, type: entry.collection.type };
+    const probe = loadOperation(target, { members: [member], isFirst: true });
+    await writer.writeAlone({ ...probe, continues: true });
+  }
+  for (const operation of operations) await writer.writeAlone(operation);
+}
+
+async function write(writer: BulkWriter, entry: FileEntry): Promise<void> {
+  const operations = operationsOf(entry);
+  // The writer may reorder batches, but the chunks of a collection must stay in order.
+  for (const operation of operations) {
+    await (operations.length === 1 ? writer.add(operation) : writer.writeAlone(operation));
+  }
+}
+
+function operationsOf(entry: FileEntry): BulkOperation[] {
+  const { db, key, deleted, collection } = entry;
+  if (collection !== undefined) return [...loadOperations(entry, collection)];
+  return [{ db, key, text: deleted ? `{"delete":${JSON.stringify(key)}}` : putText(entry) }];
+}
+
+function largestOf(entries: readonly FileEntry[]): Largest | undefined {
+  let largest: Largest | undefined;
   for (const entry of entries) {
-    const bytes = Buffer.byteLength(entry.value);
-    if (bytes > largestBytes) [largest, largestBytes] = [entry, bytes];
+    const { collection, value } = entry;
+    const { bytes, member } = collection
+      ? largestMemberOf(collection)
+      : { bytes: Buffer.byteLength(value), member: undefined };
+    if (bytes > (largest?.bytes ?? -1)) largest = { entry, bytes, member };
   }
   return largest;
 }

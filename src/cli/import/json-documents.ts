@@ -3,6 +3,8 @@
  * names ("items", "header") would become keys.
  */
 
+import { COLLECTION_TYPES } from "../../entries/value.ts";
+
 type JsonObject = Readonly<Record<string, unknown>>;
 
 export type JsonDocument =
@@ -77,7 +79,8 @@ function etcdDocument(object: JsonObject): JsonDocument | undefined {
 }
 
 function ambiguousDocument(object: JsonObject): JsonDocument | undefined {
-  if (isRecord(object) && hasOnly(object, ["key", "value", "base64", "ttl", "version"])) {
+  const fields = "members" in object ? ["type", "members", "lastId"] : ["value", "base64"];
+  if (isRecord(object) && hasOnly(object, ["key", "ttl", "version", ...fields])) {
     return refused(`this may be one entry or several keys; put [ ] around one entry, ${OR_PLAIN}`);
   }
   const field = LIST_FIELDS.find((name) => {
@@ -88,8 +91,14 @@ function ambiguousDocument(object: JsonObject): JsonDocument | undefined {
   return refused(`the entries seem to be in "${field}"; pipe it through jq .${field}, ${OR_PLAIN}`);
 }
 
-function isRecord(value: unknown): boolean {
-  return isObject(value) && "key" in value && ("value" in value || "base64" in value);
+export function isRecord(value: unknown): boolean {
+  return isObject(value) && "key" in value && hasContents(value);
+}
+
+function hasContents(object: JsonObject): boolean {
+  const isCollection = COLLECTION_TYPES.some((type) => type === object.type);
+  if (isCollection && ("members" in object || "size" in object)) return true;
+  return "value" in object || "base64" in object;
 }
 
 /** An item of a listing with `values=false`. */
@@ -99,7 +108,7 @@ function lacksValue(item: unknown): boolean {
 
 function isDumped(value: unknown): boolean {
   if (!isObject(value) || typeof value.version !== "number") return false;
-  return typeof value.epoch === "number" && ("value" in value || "base64" in value);
+  return typeof value.epoch === "number" && hasContents(value);
 }
 
 function hasOnly(object: JsonObject, names: readonly string[]): boolean {

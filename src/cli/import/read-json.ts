@@ -2,7 +2,7 @@
 import { eachElement, eachMember } from "../../base/json-text.ts";
 import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
 import { type InputFile, selectsColumns } from "./input-file.ts";
-import { isObject, type JsonDocument, recognizeDocument } from "./json-documents.ts";
+import { isObject, isRecord, type JsonDocument, recognizeDocument } from "./json-documents.ts";
 import { readRecord } from "./json-record.ts";
 import { findSyntaxProblem, tryParse } from "./json-syntax.ts";
 import { RecordEntries } from "./record-entries.ts";
@@ -80,7 +80,7 @@ export function isJsonLines(text: string, keyColumn?: string): boolean {
   if (!isObject(first)) return false;
   if (end !== -1) return /^\s*\{/.test(trimmed.slice(end));
   if (keyColumn !== undefined) return keyColumn in first;
-  return "key" in first && ("value" in first || "base64" in first);
+  return isRecord(first);
 }
 
 function addDocument(

@@ -2,6 +2,7 @@
 import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
 import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
 import { withTtlUnit } from "./check-entries.ts";
+import { COLLECTION_FIELDS, isCollectionRecord, readContents } from "./collection-record.ts";
 import { foreignEntry, foreignStoreOf, refuseKeysOnly } from "./foreign-records.ts";
 import { type InputFile, selectsColumns } from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
@@ -54,7 +55,9 @@ export class RecordEntries {
     const { fields, line } = record;
     const fail = (problem: string) => wrongFile(this.#file.name, problem, line);
     const isDelete = fields.size === (fields.has("db") ? 3 : 2) && fields.get("deleted") === "true";
+    const isCollection = isCollectionRecord(record);
     for (const name of fields.keys()) {
+      if (isCollection && COLLECTION_FIELDS.includes(name)) continue;
       if (isDelete && name === "deleted") continue;
       if (OWN_FIELDS.includes(name)) continue;
       throw fail(
@@ -68,6 +71,10 @@ export class RecordEntries {
     if (db === undefined) throw fail(`expected 0 to ${LAST_DATABASE} in the field "db".`);
     const place = { key, ...(fields.has("db") && { db }) };
     if (isDelete) return { ...place, value: "null", deleted: true, line };
+    if (isCollection) {
+      const collection = readContents(record, fail);
+      return { ...place, value: "null", collection, ...expiryOf(record, "ttl"), line };
+    }
     const [value, base64] = [fields.get("value"), fields.get("base64")];
     if ((value === undefined) === (base64 === undefined)) {
       throw fail('expected either the field "value" or, for raw bytes, "base64".');

@@ -14,20 +14,28 @@ export interface Outcome {
   readonly json: boolean | undefined;
 }
 
+export interface PreviewEntry extends StoredEntry, Pick<FileEntry, "deleted"> {
+  /** The number of members of a collection, if it does not have them all. */
+  readonly size?: number;
+}
+
 /** The result of a dry run. */
-export function printPreview(
-  first: readonly (StoredEntry & Pick<FileEntry, "deleted">)[],
-  outcome: Outcome,
-): void {
-  const shown = first.slice(0, PREVIEW_ENTRIES).map(({ key, value, raw, ttl, deleted }) => ({
-    key,
-    ...(raw ? { base64: JSON.parse(value) as string } : { value: JSON.parse(value) as unknown }),
-    ...(ttl && { ttl }),
-    ...(deleted && { deleted }),
+export function printPreview(first: readonly PreviewEntry[], outcome: Outcome): void {
+  const shown = first.slice(0, PREVIEW_ENTRIES).map((entry) => ({
+    key: entry.key,
+    ...shownValue(entry),
+    ...(entry.ttl && { ttl: entry.ttl }),
+    ...(entry.deleted && { deleted: entry.deleted }),
   }));
   if (!outcome.json) printEntries(shown.map((entry) => ({ ...entry, version: "-" })));
   const sentence = `${count(outcome.entries, "entry", "entries")}; nothing was written.`;
   print(outcome, sentence, { entries: outcome.entries, first: shown });
+}
+
+function shownValue({ value, raw, collection, size }: PreviewEntry) {
+  if (collection !== undefined)
+    return { type: collection.type, size: size ?? collection.members.length };
+  return raw ? { base64: JSON.parse(value) as string } : { value: JSON.parse(value) as unknown };
 }
 
 /** The result of an import; `source` holds the JSON field that names it. */

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { count } from "../output.ts";
 import { RESET } from "./backup-entry.ts";
 
 const LINE_FEED = 0x0a;
@@ -53,7 +54,7 @@ export class BackupCheck {
   }
 
   /**
-   * Returns the trailer line, with the lines of all databases in `entries`. Throws CommandError if
+   * Returns the trailer line, with the keys of all databases in `entries`. Throws CommandError if
    * it is missing or does not match the content.
    */
   end(): BackupEnd {
@@ -71,14 +72,14 @@ export class BackupCheck {
     }
     // The checksum does not cover the last line, whose counts decide what is restored.
     const { lines, resets } = this.#seen;
-    const { others = 0, ...counts } = end;
-    const entries = lines - 1;
+    const { others = 0 } = end;
+    const entries = lines - 1 - (end.members ?? 0);
     const fits =
       end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);
     if (!fits || end.sha256 !== this.#checksum.digest("hex")) {
       throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
-    return { ...counts, entries } as BackupEnd;
+    return { ...end, entries } as BackupEnd;
   }
 
   #readHead(bytes: Buffer): BackupHead {
@@ -98,6 +99,12 @@ export class BackupCheck {
   #wrong(what: string): CommandError {
     return new CommandError(`${this.#source} ${what}.`, EXIT.usage);
   }
+}
+
+/** Such as `4 entries and 10 members`. */
+export function countsOf({ entries, members }: BackupEnd): string {
+  const rest = members === undefined ? "" : ` and ${count(members, "member")}`;
+  return count(entries, "entry", "entries") + rest;
 }
 
 function objectIn(line: string): object | undefined {

@@ -1,6 +1,6 @@
 /**
- * The input of `kvnode restore`, which is read twice: once to check it, and once to write it. What
- * can be read only once, such as a pipe, is kept in a temporary file in between.
+ * The input of `kvnode restore`, which is read several times: first to check it, and last to write
+ * it. What can be read only once, such as a pipe, is kept in a temporary file in between.
  */
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";

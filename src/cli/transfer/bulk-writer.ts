@@ -20,10 +20,14 @@ export interface BulkOperation {
   readonly db?: number | undefined;
   readonly key: string;
   readonly text: string;
+  /** How many members of a collection it has. */
+  readonly members?: number;
+  /** It writes more of a key that is already counted in `written`. */
+  readonly continues?: boolean;
 }
 
 /** A node accepts up to 1,000 operations and 4 MiB per batch. */
-const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024 };
+const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024, members: 2_000 };
 /** The most batches in flight per lane, if all keys are distinct. */
 const LANE_IN_FLIGHT_MAX = 4;
 /** The most batches in flight overall. With more, workers get so busy that their links time out. */
@@ -33,8 +37,9 @@ const RETRY = { everyMs: 200, forMs: 30_000 };
 /** The buffered operations of one database, for one partition or for the whole group. */
 interface Lane {
   readonly db: number;
-  texts: string[];
+  operations: BulkOperation[];
   bytes: number;
+  members: number;
   /** Batches that have not been confirmed. */
   readonly inFlight: Set<Promise<void>>;
 }
@@ -64,7 +69,7 @@ export class BulkWriter {
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
   #failure: unknown;
-  /** The number of confirmed operations. */
+  /** The number of keys whose first operation is confirmed. */
   written = 0;
 
   private constructor(
@@ -87,21 +92,31 @@ export class BulkWriter {
   }
 
   /** Resolves when there is room for the next operation. */
-  async add({ db = selectedDatabase(), key, text }: BulkOperation): Promise<void> {
+  async add(operation: BulkOperation): Promise<void> {
+    const { db = selectedDatabase(), key, text, members = 0 } = operation;
     const at = `${db} ${this.#laneOf(key)}`;
-    const lane = this.#lanes.get(at) ?? { db, texts: [], bytes: 0, inFlight: new Set() };
+    const lane = this.#lanes.get(at) ?? {
+      db,
+      operations: [],
+      bytes: 0,
+      members: 0,
+      inFlight: new Set(),
+    };
     this.#lanes.set(at, lane);
     const bytes = Buffer.byteLength(text);
-    if (lane.texts.length > 0 && lane.bytes + bytes > BATCH_MAX.bytes) await this.#flush(lane);
-    lane.texts.push(text);
+    const isFull =
+      lane.bytes + bytes > BATCH_MAX.bytes || lane.members + members > BATCH_MAX.members;
+    if (lane.operations.length > 0 && isFull) await this.#flush(lane);
+    lane.operations.push(operation);
     lane.bytes += bytes;
-    if (lane.texts.length === BATCH_MAX.operations) await this.#flush(lane);
+    lane.members += members;
+    if (lane.operations.length === BATCH_MAX.operations) await this.#flush(lane);
   }
 
   /** Writes one operation now, in a batch of its own. Its failure does not stop the writer. */
-  async writeAlone({ db = selectedDatabase(), text }: BulkOperation): Promise<void> {
+  async writeAlone(operation: BulkOperation): Promise<void> {
     this.#check();
-    await this.#send(db, [text]);
+    await this.#send(operation.db ?? selectedDatabase(), [operation]);
   }
 
   /** Waits for the batches in flight, whether they succeed or not, and sends no more. */
@@ -113,7 +128,7 @@ export class BulkWriter {
   async end(): Promise<void> {
     await Promise.all(
       [...this.#lanes.values()].map(async (lane) => {
-        if (lane.texts.length > 0) await this.#flush(lane);
+        if (lane.operations.length > 0) await this.#flush(lane);
         await Promise.all(lane.inFlight);
       }),
     );
@@ -128,10 +143,11 @@ export class BulkWriter {
       await Promise.race(this.#inFlight);
     }
     this.#check();
-    const { texts } = lane;
-    lane.texts = [];
+    const { operations } = lane;
+    lane.operations = [];
     lane.bytes = 0;
-    const sent = this.#send(lane.db, texts)
+    lane.members = 0;
+    const sent = this.#send(lane.db, operations)
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -147,9 +163,9 @@ export class BulkWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #send(db: number, texts: readonly string[]): Promise<void> {
+  async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
     const headers = { "idempotency-key": randomUUID() };
-    const body = `{"do":[${texts.join(",")}]}`;
+    const body = `{"do":[${operations.map(({ text }) => text).join(",")}]}`;
     const request = { method: "POST", path: "/batch", db, body, headers } as const;
     try {
       await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
@@ -158,18 +174,18 @@ export class BulkWriter {
         isTransient,
       });
     } catch (error) {
-      if (error instanceof ManyPartitionsError) return this.#sendSingly(db, texts);
+      if (error instanceof ManyPartitionsError) return this.#sendSingly(db, operations);
       throw error;
     }
-    this.written += texts.length;
+    this.written += operations.filter(({ continues }) => !continues).length;
   }
 
   /** The fallback for a token with a prefix, which may not read how keys are partitioned. */
-  async #sendSingly(db: number, texts: readonly string[]): Promise<void> {
-    for (let at = 0; at < texts.length; at += this.#laneLimit) {
+  async #sendSingly(db: number, operations: readonly BulkOperation[]): Promise<void> {
+    for (let at = 0; at < operations.length; at += this.#laneLimit) {
       this.#check();
       await Promise.all(
-        texts.slice(at, at + this.#laneLimit).map((text) => this.#send(db, [text])),
+        operations.slice(at, at + this.#laneLimit).map((one) => this.#send(db, [one])),
       );
     }
   }

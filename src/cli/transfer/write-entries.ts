@@ -1,5 +1,6 @@
 /** Formats entries so that `kvnode import` restores them exactly. */
 import { type Options, stringify } from "csv-stringify/sync";
+import { CommandError, EXIT } from "../../base/exit-code.ts";
 import type { FileFormat } from "./formats.ts";
 import { guardText } from "./formula.ts";
 import { fieldsOf, type StoredEntry } from "./put-text.ts";
@@ -24,24 +25,44 @@ export function writeEntries(
 }
 
 function* lines(entries: readonly StoredEntry[]): Generator<string> {
-  for (const entry of entries) yield `${objectText(entry)}\n`;
+  for (const entry of entries) {
+    yield* objectTexts(entry);
+    yield "\n";
+  }
 }
 
 function* array(entries: readonly StoredEntry[]): Generator<string> {
   yield "[";
   for (const [index, entry] of entries.entries()) {
-    yield `${index === 0 ? "" : ","}\n${objectText(entry)}`;
+    yield index === 0 ? "\n" : ",\n";
+    yield* objectTexts(entry);
   }
   yield "\n]\n";
 }
 
 /** Formats an entry on one line, even if its JSON value contains line breaks. */
-function objectText(entry: StoredEntry): string {
-  return `{"key":${JSON.stringify(entry.key)},${fieldsOf(entry).replace(/[\r\n]+/g, " ")}}`;
+function* objectTexts(entry: StoredEntry): Generator<string> {
+  const { key, ttl, collection } = entry;
+  if (collection === undefined) {
+    yield `{"key":${JSON.stringify(key)},${fieldsOf(entry).replace(/[\r\n]+/g, " ")}}`;
+    return;
+  }
+  const { type, lastId, members } = collection;
+  yield `${JSON.stringify({ key, type, lastId, ttl }).slice(0, -1)},"members":[`;
+  for (const [index, member] of members.entries()) yield index === 0 ? member : `,${member}`;
+  yield "]}";
 }
 
 /** The ttl column appears only if at least one entry has a TTL. */
 function* table(entries: readonly StoredEntry[], delimiter: string): Generator<string> {
+  const { key, collection } = entries.find((entry) => entry.collection !== undefined) ?? {};
+  if (collection !== undefined) {
+    throw new CommandError(
+      `CSV and TSV can't hold collections such as the ${collection.type} ${JSON.stringify(key)}; ` +
+        "export as JSON or JSON Lines, or select other keys with --prefix.",
+      EXIT.usage,
+    );
+  }
   const hasTtls = entries.some(({ ttl }) => ttl !== undefined);
   // Readers treat a carriage return as a line break too, so it must be quoted.
   const options: Options = { delimiter, quoted_match: /[\r\n"]|^\s|\s$|^$/ };

@@ -32,8 +32,8 @@ export interface Cursor {
 }
 
 /**
- * Its result's value is the JSON text of `{"offset", "members", "next"}`. There is none unless the
- * key holds a collection.
+ * Its result's value is the JSON text of `{"offset", "members", "next"}`, and a stream's `lastId`.
+ * There is none unless the key holds a collection.
  */
 export interface ReadMembers extends Cursor {
   readonly do: "members";
@@ -94,7 +94,8 @@ function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
       next = formatCursor({ position: start, skip: rank - collection.rank(start) });
     }
   }
-  return JSON.stringify({ offset, members, next });
+  const lastId = item.type === "stream" ? collection.extra : undefined;
+  return JSON.stringify({ lastId, offset, members, next });
 }
 
 function formatCursor({ position, skip }: Cursor): string {

@@ -7,11 +7,18 @@ import type { View } from "../view.ts";
 import { CALL_COMMANDS } from "./calls.ts";
 import { COUNTER_COMMANDS, type CounterOperation } from "./counters.ts";
 import { KEY_COMMANDS, type KeyOperation } from "./keys.ts";
+import { LOAD_COMMANDS, type Load } from "./load.ts";
 import { MEMBER_COMMANDS, type ReadMembers } from "./members.ts";
 import { STRING_COMMANDS, type StringOperation } from "./strings.ts";
 
 /** One step of a transaction. Steps apply in order, and a key may occur more than once. */
-export type Operation = KeyOperation | StringOperation | CounterOperation | Call | ReadMembers;
+export type Operation =
+  | KeyOperation
+  | StringOperation
+  | CounterOperation
+  | Call
+  | ReadMembers
+  | Load;
 
 const COMMANDS: Commands<Operation> = {
   ...KEY_COMMANDS,
@@ -19,6 +26,7 @@ const COMMANDS: Commands<Operation> = {
   ...COUNTER_COMMANDS,
   ...CALL_COMMANDS,
   ...MEMBER_COMMANDS,
+  ...LOAD_COMMANDS,
 };
 
 /** A name's position is its byte on the wire, so only append. */
@@ -35,6 +43,7 @@ export const OPERATION_NAMES = [
   "watch",
   "call",
   "members",
+  "load",
 ] as const satisfies readonly Operation["do"][];
 
 export function commandOf(name: (typeof OPERATION_NAMES)[number]): Command<Operation> {

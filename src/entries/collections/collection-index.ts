@@ -45,6 +45,11 @@ export class CollectionIndex {
     return this.#members.size;
   }
 
+  /** The number of keys that hold a collection. */
+  get keys(): number {
+    return this.#owners.size;
+  }
+
   /** How many of all members sort before this; see `sortKeyOf`. */
   rank(sortKey: string): number {
     return this.#members.rank(sortKey);
@@ -74,6 +79,11 @@ export class CollectionIndex {
   isOwned(id: string): boolean {
     const number = this.#owners.first(id);
     return number !== undefined && this.#compareOwner(number, id) === 0;
+  }
+
+  /** The key that refers to this collection. */
+  ownerOf(id: string): string | undefined {
+    return this.isOwned(id) ? this.#store.key(this.#owners.first(id) as number) : undefined;
   }
 
   /** Whether this entry, which replaces the record, takes the same place in the indexes. */

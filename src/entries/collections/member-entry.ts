@@ -59,9 +59,17 @@ export function idOfMember(key: string): string {
 
 export function memberKey(prefix: string, name: string): string {
   if (isPositional(prefix)) return prefix + name;
-  const slot = toDigits(slotOf(prefix, name), SLOT_LENGTH);
-  if (name.length <= INLINE_LENGTH) return prefix + slot + name;
-  return prefix + slot + name.slice(0, INLINE_LENGTH) + sha256Text(name).slice(0, DIGEST_LENGTH);
+  return prefix + toDigits(slotOf(prefix, name), SLOT_LENGTH) + shortName(name);
+}
+
+/** A name as its key holds it. It identifies a member that has only a tombstone. */
+export function shortName(name: string): string {
+  if (name.length <= INLINE_LENGTH) return name;
+  return name.slice(0, INLINE_LENGTH) + sha256Text(name).slice(0, DIGEST_LENGTH);
+}
+
+export function shortNameIn(key: string): string {
+  return key.slice(isPositional(key) ? PREFIX_LENGTH : NAME_AT);
 }
 
 /** The value of the member's entry. */

@@ -54,8 +54,8 @@ const DOC = describeRoute({
   answers: {
     200: answerLike(
       "The partitions that this worker leads. For a release, `held` reports whether writes " +
-        "were still paused.",
-      { held: false, partitions: [{ partition: 7, generation: 3 }] },
+        "were still paused, and `format` the backup format that its data needs, if not 1.",
+      { held: false, partitions: [{ partition: 7, generation: 3 }], format: 2 },
       ["held", "partitions"],
     ),
   },

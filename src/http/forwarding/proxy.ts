@@ -1,4 +1,5 @@
 /** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
+import { FORMAT_HEADER } from "../../api/backup.ts";
 import { DialBackoff, tlsFor } from "../../base/dial.ts";
 import { KvError } from "../../base/errors.ts";
 import { NO_STORE } from "../response/answers.ts";
@@ -10,7 +11,7 @@ const REQUEST_HEADERS = [
   // The target checks the client's token. A proxied request gets none of this node's privileges.
   ...["idempotency-key", "authorization"],
 ];
-const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control"];
+const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control", FORMAT_HEADER];
 
 /** Wait longer than the target's quorum timeout, so that it can report its own error. */
 const MARGIN_MS = 1_000;

@@ -2,14 +2,11 @@
  * `GET /backup?level=local`: a backup from any reachable replicas, for when there is no leader. It
  * reads replicas directly, because a watch waits for a leader to report what is committed.
  */
-import { isEntryLine } from "../../api/backup.ts";
+import { FORMAT_HEADER, isEntryLine, isMemberLine } from "../../api/backup.ts";
 import type { KvService, PartitionedService } from "../../api/service.ts";
-import type { Watch, WatchEvent } from "../../api/watch.ts";
+import type { WatchEvent } from "../../api/watch.ts";
 import { KvError, refusal } from "../../base/errors.ts";
-import { memberTexts } from "../../base/json-text.ts";
-import { storedKey } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
-import { valueIn } from "../../entries/value.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
 
 /** Approximate size of one page, in UTF-16 units. */
@@ -17,7 +14,18 @@ const PAGE_UNITS = 64 * 1024;
 /** What a deleted or expired key counts toward that size, so that a page's work is limited too. */
 const SKIPPED_UNITS = 16;
 
-type Pages = Iterable<readonly ReadEntry[]> | AsyncIterable<readonly ReadEntry[]>;
+export type SourceEvent =
+  | WatchEvent
+  /** Part of another worker's backup, which began at this reading of `performance.now()`. */
+  | { readonly type: "lines"; readonly lines: readonly string[]; readonly beganAtMs: number };
+
+/** Like a Moment. */
+export interface Source {
+  readonly watch: { next(): Promise<readonly SourceEvent[]>; close(): void };
+  readonly format: number;
+}
+
+type Pages = Iterable<SourceEvent> | AsyncIterable<SourceEvent>;
 
 export interface LocalBackupOptions {
   readonly service: KvService;
@@ -29,13 +37,14 @@ export interface LocalBackupOptions {
 }
 
 /** Yields every entry, then `caught-up`. Rejects if some keys have no readable replica. */
-export async function localBackup(options: LocalBackupOptions): Promise<Watch> {
+export async function localBackup(options: LocalBackupOptions): Promise<Source> {
   const { service, partition } = options;
   const { partitioned } = service;
-  if (partitioned === undefined) return watchOf([pagesOf(service.entries("backup"))]);
-  if (partition === undefined) return watchOf(await findReplicas(partitioned, options));
+  const sourceOf = (pages: Pages) => ({ watch: watchOf([pages]), format: service.backupFormat() });
+  if (partitioned === undefined) return sourceOf(pagesOf(service.entries("backup")));
+  if (partition === undefined) return findReplicas(partitioned, options);
   if (!partitioned.hasReadableCopy(partition)) throw noReplica(partition);
-  return watchOf([pagesOf(partitioned.entries(partition, "backup"))]);
+  return sourceOf(pagesOf(partitioned.entries(partition, "backup"), partition));
 }
 
 /**
@@ -43,8 +52,8 @@ export async function localBackup(options: LocalBackupOptions): Promise<Watch> {
  */
 async function findReplicas(
   partitioned: PartitionedService,
-  { request, proxy }: LocalBackupOptions,
-): Promise<readonly Pages[]> {
+  { service, request, proxy }: LocalBackupOptions,
+): Promise<Source> {
   // Throws while the worker has not joined a cluster, which must not look like an empty one.
   partitioned.partitionOf("");
   const { url, headers, signal } = request;
@@ -54,12 +63,16 @@ async function findReplicas(
       { address, name: "The worker", details: {}, unreachable: "worker_unreachable" },
       `backup?level=local&partition=${partition}`,
     );
+  let format = service.backupFormat();
   const unreachable = new Set<string>();
   async function findRemote(partition: number): Promise<Pages> {
     for (const address of partitioned.workersWith(partition)) {
       if (unreachable.has(address)) continue;
       const answer = await ask("HEAD", address, partition).catch(() => undefined);
-      if (answer?.ok) return remotePages(() => ask("GET", address, partition));
+      if (answer?.ok) {
+        format = Math.max(format, Number(answer.headers.get(FORMAT_HEADER)));
+        return remotePages(() => ask("GET", address, partition));
+      }
       if (answer === undefined) unreachable.add(address);
     }
     throw noReplica(partition);
@@ -69,10 +82,12 @@ async function findReplicas(
   for (let partition = 0; partition < partitions; partition++) {
     const isHere = partitioned.hasReadableCopy(partition);
     copies.push(
-      isHere ? pagesOf(partitioned.entries(partition, "backup")) : await findRemote(partition),
+      isHere
+        ? pagesOf(partitioned.entries(partition, "backup"), partition)
+        : await findRemote(partition),
     );
   }
-  return copies;
+  return { watch: watchOf(copies), format };
 }
 
 function noReplica(partition: number): KvError {
@@ -84,53 +99,42 @@ function noReplica(partition: number): KvError {
   );
 }
 
-function* pagesOf(entries: Iterable<ReadEntry | undefined>): Generator<readonly ReadEntry[]> {
+function* pagesOf(
+  entries: Iterable<ReadEntry | undefined>,
+  partition?: number,
+): Generator<SourceEvent> {
   let page: ReadEntry[] = [];
   let units = 0;
   for (const entry of entries) {
     if (entry !== undefined) page.push(entry);
     units += entry === undefined ? SKIPPED_UNITS : entry.key.length + (entry.value?.length ?? 0);
     if (units < PAGE_UNITS) continue;
-    yield page;
+    yield { type: "changes", token: "", entries: page, partition };
     [page, units] = [[], 0];
   }
-  yield page;
+  yield { type: "changes", token: "", entries: page, partition };
 }
 
-/** Yields the entries in another worker's backup. Throws if the backup is truncated. */
-async function* remotePages(open: () => Promise<Response>): AsyncGenerator<readonly ReadEntry[]> {
+/** Yields the lines of another worker's backup. Throws if the backup is truncated. */
+async function* remotePages(open: () => Promise<Response>): AsyncGenerator<SourceEvent> {
   const { ok, body } = await open();
   const beganAtMs = performance.now();
   let rest = "";
   for await (const text of (ok && body?.pipeThrough(new TextDecoderStream())) || []) {
     const lines = (rest + text).split("\n");
     rest = lines.pop() ?? "";
-    const elapsedMs = performance.now() - beganAtMs;
-    yield lines.filter(isEntryLine).map((line) => entryOf(line, elapsedMs));
+    const data = lines.filter((line) => isEntryLine(line) || isMemberLine(line));
+    yield { type: "lines", lines: data, beganAtMs };
     if (lines.at(-1)?.startsWith('{"moment":')) return;
   }
   throw refusal("worker_unreachable", "A worker stopped sending its replica.");
 }
 
-function entryOf(line: string, elapsedMs: number): ReadEntry {
-  const members = memberTexts(line);
-  const ends = members.get("ends");
-  return {
-    key: storedKey(Number(members.get("db") ?? 0), JSON.parse(members.get("key") ?? "")),
-    ...valueIn(members),
-    // Backups do not contain versions.
-    ...{ epoch: 0, sequence: 0 },
-    ...(ends !== undefined && { ttlMs: Number(ends) - elapsedMs }),
-  };
-}
-
 /** Ends without `caught-up` if a replica becomes unavailable. */
-function watchOf(copies: readonly Pages[]): Watch {
-  async function* read(): AsyncGenerator<WatchEvent, undefined> {
+function watchOf(copies: readonly Pages[]): Source["watch"] {
+  async function* read(): AsyncGenerator<SourceEvent, undefined> {
     try {
-      for (const pages of copies) {
-        for await (const entries of pages) yield { type: "changes", token: "", entries };
-      }
+      for (const pages of copies) yield* pages;
       yield { type: "caught-up", token: "" };
     } catch (error) {
       // Network errors have a code. Anything else is a bug, and must not be hidden.

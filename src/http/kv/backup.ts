@@ -3,18 +3,13 @@
  */
 import { createHash } from "node:crypto";
 import { Elysia } from "elysia";
-import {
-  BACKUP_FORMAT,
-  type BackupEnd,
-  type BackupHead,
-  FIRST_BACKUP_FORMAT,
-} from "../../api/backup.ts";
+import { type BackupEnd, type BackupHead, FORMAT_HEADER, isMemberLine } from "../../api/backup.ts";
 import type { KvService } from "../../api/service.ts";
-import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { ALL_DATABASES, clientKey, databaseOf } from "../../entries/databases.ts";
+import { isMemberKey } from "../../entries/collections/member-entry.ts";
+import { databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
@@ -22,9 +17,9 @@ import { answerLike, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
 import { strictQuery } from "../request/query.ts";
-import { jsonOf, NO_STORE, quote } from "../response/answers.ts";
-import { valueField } from "../response/transaction-text.ts";
-import { localBackup } from "./backup-local.ts";
+import { jsonOf, NO_STORE } from "../response/answers.ts";
+import { delayedLine, keyLine, memberLine } from "./backup-lines.ts";
+import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
 import { partitionOfQuery } from "./contents.ts";
 import { databasesInUse, FIRST_KEY } from "./databases.ts";
 
@@ -42,17 +37,16 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
 
-  function respond(request: Request, moment: Watch, stale: boolean): Response {
+  function respond(request: Request, { watch: moment, format }: Source, stale: boolean): Response {
+    const headers = { ...HEADERS, [FORMAT_HEADER]: String(format) };
     if (request.method === "HEAD") {
       moment.close();
-      return new Response(null, { headers: HEADERS });
+      return new Response(null, { headers });
     }
     request.signal.addEventListener("abort", () => moment.close());
     const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
     const text = new BackupText(moment, () => (connections?.busy ? pause : undefined));
-    const hasOthers = ALL_DATABASES.some((db) => db > 0 && service.databaseStats(db).keys > 0);
-    const format = hasOthers ? BACKUP_FORMAT : FIRST_BACKUP_FORMAT;
-    return new Response(text.stream(format, stale), { headers: HEADERS });
+    return new Response(text.stream(format, stale), { headers });
   }
 
   async function save(request: Request): Promise<Response> {
@@ -102,18 +96,19 @@ function readQuery(url: string, { partitioned }: KvService) {
 
 /** Writes the lines that src/api/backup.ts describes. */
 class BackupText {
-  readonly #moment: Watch;
+  readonly #moment: Source["watch"];
   readonly #checksum = createHash("sha256");
   readonly #beganAtMs = performance.now();
   /** Returns undefined if no other requests are active. */
   readonly #currentPause: () => typeof PAUSE | undefined;
   #entries = 0;
   #others = 0;
+  #members = 0;
   #resets = 0;
   /** How long the last page took to produce. */
   #pageMs = 0;
 
-  constructor(moment: Watch, currentPause: () => typeof PAUSE | undefined) {
+  constructor(moment: Source["watch"], currentPause: () => typeof PAUSE | undefined) {
     this.#moment = moment;
     this.#currentPause = currentPause;
   }
@@ -159,10 +154,14 @@ class BackupText {
     return bytes;
   }
 
-  #lines(event: WatchEvent): string {
+  #lines(event: SourceEvent): string {
     switch (event.type) {
       case "changes":
-        return event.entries.map((entry) => this.#line(entry)).join("");
+        return event.entries.map((entry) => this.#line(entry, event.partition)).join("");
+      case "lines": {
+        const byMs = event.beganAtMs - this.#beganAtMs;
+        return event.lines.map((line) => this.#counted(delayedLine(line, byMs))).join("");
+      }
       case "reset":
         this.#entries += 1;
         this.#resets += 1;
@@ -173,26 +172,27 @@ class BackupText {
     }
   }
 
-  #line(entry: ReadEntry): string {
-    const { key, value, ttlMs } = entry;
-    const database = databaseOf(key);
+  #line(entry: ReadEntry, partition: number | undefined): string {
+    const { key, value } = entry;
+    if (isMemberKey(key)) return this.#counted(memberLine(entry, partition));
     // There is nothing to delete, and the line would keep earlier releases from reading the backup.
-    if (database > 0 && value === undefined && this.#others === 0) return "";
-    if (database === 0) this.#entries += 1;
+    if (databaseOf(key) > 0 && value === undefined && this.#others === 0) return "";
+    return this.#counted(keyLine(entry, partition, this.#sinceMs()));
+  }
+
+  #counted(line: string): string {
+    if (line.startsWith('{"key":')) this.#entries += 1;
+    else if (isMemberLine(line)) this.#members += 1;
     else this.#others += 1;
-    const name = `${database === 0 ? "" : `"db":${database},`}"key":${quote(clientKey(key))}`;
-    if (value === undefined) return `{${name}}\n`;
-    const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(this.#sinceMs() + ttlMs)}`;
-    // JSON text may contain line breaks between tokens.
-    const valueText = valueField(entry).replace(/[\r\n]+/g, " ");
-    return `{${name},${valueText}${ends}}\n`;
+    return `${line}\n`;
   }
 
   #end(): BackupEnd {
     const moment = Math.floor(this.#sinceMs());
     const sha256 = this.#checksum.digest("hex");
     const others = this.#others > 0 && { others: this.#others };
-    return { moment, entries: this.#entries, ...others, resets: this.#resets, sha256 };
+    const members = this.#members > 0 && { members: this.#members };
+    return { moment, entries: this.#entries, ...others, ...members, resets: this.#resets, sha256 };
   }
 
   #sinceMs(): number {

@@ -42,6 +42,7 @@ const MEMBER = {
 };
 
 export const PAGE_FIELDS = {
+  lastId: { type: "string", description: "For a stream: new entries must have a greater ID." },
   offset: { type: "integer", description: "How many members come before this page." },
   members: {
     type: "array",

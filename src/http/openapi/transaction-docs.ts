@@ -1,5 +1,7 @@
 /** The OpenAPI descriptions of `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
+
 import type { BatchAnswer, Confirmed, Entry, Settled } from "../../api/answers.ts";
+import { COLLECTION_TYPES } from "../../entries/value.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import { INDETERMINATE, STORED, UNAVAILABLE, VERSION } from "./kv-docs.ts";
 import {
@@ -81,6 +83,14 @@ const OPERATION = {
     closedObject(["add"], { add: KEY, by: { type: "integer" }, ttl: TTL }),
     closedObject(["get"], { get: KEY }),
     closedObject(["renew", "ttl"], { renew: KEY, ttl: TTL }),
+    closedObject(["load", "type"], {
+      load: KEY,
+      type: { type: "string", enum: COLLECTION_TYPES },
+      members: { type: "array", items: { type: "object", additionalProperties: true } },
+      replace: { type: "boolean", description: "Delete the key first." },
+      lastId: { type: "string", description: "Raises a stream's last ID to this one." },
+      ttl: TTL,
+    }),
   ],
 };
 
@@ -114,7 +124,8 @@ export const BATCH_DOC = describeRoute({
   description:
     "Each precondition in `if` has a key and one of `version`, `exists` and `value`. The " +
     "operations in `do` apply in order under one version: `put` with `value` (or `base64`) " +
-    "and `ttl`, `delete`, `add` with `by`, `get`, and `renew` with `ttl`. The limits are " +
+    "and `ttl`, `delete`, `add` with `by`, `get`, `renew` with `ttl`, and `load`, " +
+    "which adds `members` to a collection of this `type`. The limits are " +
     "1,000 operations and 4 MiB. In a partitioned cluster all keys must be in one " +
     "partition; give them the same tag in braces.",
   parameters: [DATABASE_IN_QUERY, IDEMPOTENCY_KEY],

@@ -6,6 +6,7 @@ import { elementTexts, memberTexts, wholeNumberOf } from "../../base/json-text.t
 import type { Operation } from "../../engine/types/operations.ts";
 import { fromJson } from "../../entries/value.ts";
 import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
+import { readLoad } from "./load-body.ts";
 import { VERSION_FORM } from "./preconditions.ts";
 import { ttlOfJson } from "./ttl.ts";
 
@@ -21,6 +22,7 @@ const OPERATIONS = {
   add: ["by", "ttl"],
   get: [],
   renew: ["ttl"],
+  load: ["type", "members", "replace", "lastId", "ttl"],
 } as const;
 
 type Name = keyof typeof OPERATIONS;
@@ -123,6 +125,8 @@ function readOperation(fields: Fields, place: string, maxValueBytes: number): Op
         throw invalidRequest(`${place} needs a ttl, or null for none.`, { field: place });
       }
       return { do: "renew", key, ttlMs };
+    case "load":
+      return readLoad(fields, { key, ttlMs, place, maxValueBytes });
     default:
       return { do: name, key };
   }

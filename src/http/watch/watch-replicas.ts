@@ -7,6 +7,7 @@ import { Elysia } from "elysia";
 import type { PartitionedService } from "../../api/service.ts";
 import { ALL, NOW, type ReplicaEvent, type ReplicasWatchOptions } from "../../api/watch.ts";
 import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
+import { isCollection } from "../../entries/value.ts";
 import { ANY_OBJECT, describeRoute } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
@@ -32,22 +33,21 @@ export function watchReplicas(
     async ({ request }) => {
       const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
       const flags = new URL(request.url).searchParams;
+      const isBackup = flags.get("all") === "true";
       const watching = watch({
         ...readOptions(body),
-        ...(flags.get("all") === "true" && { prefix: EVERY_DATABASE }),
+        ...(isBackup && { prefix: EVERY_DATABASE }),
         requireLeader: flags.get("stale") !== "true",
       });
       connections?.disableTimeout(request);
       const { signal } = request;
+      const bytesOf = (events: readonly ReplicaEvent[]) =>
+        encoder.encode(events.map((event) => eventText(event, isBackup)).join(""));
       const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
       return new Response(events, { headers: HEADERS });
     },
     { parse: "none", detail: DOC },
   );
-}
-
-function bytesOf(events: readonly ReplicaEvent[]): Uint8Array {
-  return encoder.encode(events.map(eventText).join(""));
 }
 
 function readOptions(body: string): ReplicasWatchOptions {
@@ -70,12 +70,14 @@ function wrong(field: string, what: string) {
   return invalidRequest(`The field "${field}" must be ${what}.`, { field });
 }
 
-function eventText(event: ReplicaEvent): string {
+function eventText(event: ReplicaEvent, isBackup: boolean): string {
   if (event.type !== "changes") return `${JSON.stringify(event)}\n`;
   const { entries, ...about } = event;
   const items = entries.map((entry) => {
-    const { ttlMs } = entry;
-    return changeText(entry, ttlMs === undefined ? "" : `,"ttl":"${Math.ceil(ttlMs)}ms"`);
+    const { ttlMs, type } = entry;
+    const ttlText = ttlMs === undefined ? "" : `,"ttl":"${Math.ceil(ttlMs)}ms"`;
+    if (!isBackup || !isCollection(type)) return changeText(entry, ttlText);
+    return changeText({ ...entry, type: "bytes" }, `${ttlText},"metadataOf":"${type}"`);
   });
   return `${JSON.stringify(about).slice(0, -1)},"items":[${items.join(",")}]}\n`;
 }
@@ -99,7 +101,7 @@ const DOC = describeRoute({
     {
       name: "all",
       in: "query",
-      description: "If `true`, watch the keys of all databases, whatever the prefix.",
+      description: "If `true`, watch the stored keys and members of all databases, for a backup.",
       example: "true",
     },
   ],

@@ -8,9 +8,10 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import { isCollection } from "../../entries/value.ts";
 import type { Holding } from "../follower/holding.ts";
 import { type Fork, forkOf, type Lineage } from "./history.ts";
-import { isMissing, type Lookup, lineOf } from "./missing-writes.ts";
+import { type Lookup, lineOf, toSave } from "./missing-writes.ts";
 
 /** How much is examined or saved in one turn, in UTF-16 code units. */
 const PAGE_BUDGET = 256 * 1024;
@@ -141,24 +142,27 @@ export class LostWrites {
     for (const page of pagesOf(old, lookup === undefined ? fork.last : fork.shared, upTo)) {
       if (!isFirst) yield 0;
       isFirst = false;
-      if (page.some((entry) => isMissing(entry, fork, lookup))) return true;
+      if (page.some((entry) => toSave(entry, rescue))) return true;
     }
     return false;
   }
 
   /** Writes above the commit watermark are saved too, because they may have been acknowledged. */
   *#save(rescue: Rescue): Steps {
-    const { old, fork, lookup } = rescue;
-    const state = this.#state;
+    const { old, fork } = rescue;
+    const saved = new Set<string>();
     const file = this.#createFile();
     let count = 0;
     try {
       for (const page of pagesOf(old, fork.shared, Number.POSITIVE_INFINITY)) {
-        const missing = page.filter((entry) => isMissing(entry, fork, lookup));
-        const clockMs = state.clock.read();
-        file.append(missing.map((entry) => lineOf(entry, clockMs)).join(""));
+        const missing = page.flatMap((entry) => {
+          const lost = toSave(entry, rescue);
+          if (lost === undefined || saved.has(lost.key)) return [];
+          if (isCollection(lost.type)) saved.add(lost.key);
+          return [lost];
+        });
+        yield* this.#append(file, missing, old);
         count += missing.length;
-        yield 0;
       }
       const path = file.finish();
       const advice = `They are saved in ${path}; review them, then run: kvnode import ${path}`;
@@ -166,6 +170,22 @@ export class LostWrites {
     } finally {
       file.close();
     }
+  }
+
+  *#append(file: DraftFile, entries: readonly Entry[], { replica }: Holding): Steps {
+    const clockMs = this.#state.clock.read();
+    let text = "";
+    for (const entry of entries) {
+      for (const part of lineOf(entry, replica, clockMs)) {
+        text += part;
+        if (text.length < PAGE_BUDGET || !isCollection(entry.type)) continue;
+        file.append(text);
+        text = "";
+        yield 0;
+      }
+    }
+    file.append(text);
+    yield 0;
   }
 
   #createFile(): DraftFile {

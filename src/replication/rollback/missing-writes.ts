@@ -1,8 +1,20 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
+
+import { AFTER_ALL } from "../../entries/collections/collection-index.ts";
+import {
+  idOfMember,
+  isMemberKey,
+  prefixOf,
+  sortKeyOf,
+} from "../../entries/collections/member-entry.ts";
+import { memberToJson } from "../../entries/collections/member-json.ts";
+import { lastIdField, typeOfId } from "../../entries/collections/member-transfer.ts";
+import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { type Entry, versionOf } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
-import { toJson } from "../../entries/value.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { isCollection, toJson } from "../../entries/value.ts";
 import { compareVersions } from "../../entries/version.ts";
 import type { Fork } from "./history.ts";
 
@@ -10,11 +22,25 @@ import type { Fork } from "./history.ts";
 export type Lookup = (key: string) => Entry | undefined;
 
 /**
+ * Returns the entry of the old state to save if the newer state lacks this write, or undefined. A
+ * member stands for its whole collection, whose metadata may be equal although the members differ.
+ */
+export function toSave(
+  entry: Entry,
+  { old, fork, lookup }: { old: { replica: Replica }; fork: Fork; lookup: Lookup | undefined },
+): Entry | undefined {
+  if (!isMissing(entry, fork, lookup)) return undefined;
+  if (!isMemberKey(entry.key)) return entry;
+  const owner = old.replica.collections.ownerOf(idOfMember(entry.key));
+  return owner === undefined ? undefined : old.replica.get(owner);
+}
+
+/**
  * Whether the newer state may lack this client write, which is above `fork.shared`. Up to
  * `fork.last` the history cannot tell, because the sources of the election may have had gaps.
  */
-export function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolean {
-  if (isInternal(entry.key)) return false;
+function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolean {
+  if (isInternal(entry.key) && !isMemberKey(entry.key)) return false;
   if (lookup === undefined) return true;
   const theirs = lookup(entry.key);
   if (theirs === undefined) return entry.value !== undefined;
@@ -26,15 +52,38 @@ export function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined):
   return !isSame && (isOlder || entry.sequence > fork.last);
 }
 
-/** Formats an entry as a line for `kvnode import`. One that has expired counts as deleted. */
-export function lineOf(entry: Entry, clockMs: number): string {
+/**
+ * Yields an entry's line for `kvnode import` in parts. One that has expired counts as deleted.
+ * `replica` has the members of a collection.
+ */
+export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Generator<string> {
   const database = databaseOf(entry.key);
   const db = database === 0 ? "" : `,"db":${database}`;
   const key = `"key":${JSON.stringify(clientKey(entry.key))}${db}`;
   const ttlMs = Math.ceil((entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - clockMs);
-  if (entry.value === undefined || ttlMs <= 0) return `{${key},"deleted":true}\n`;
-  const { value, raw } = toJson(entry);
   const ttl = Number.isFinite(ttlMs) ? `,"ttl":"${ttlMs}ms"` : "";
-  // In JSON text, a line break can only be white space.
-  return `{${key},"${raw ? "base64" : "value"}":${value.replace(/[\r\n]+/g, " ")}${ttl}}\n`;
+  if (entry.value === undefined || ttlMs <= 0) yield `{${key},"deleted":true}\n`;
+  else if (isCollection(entry.type)) {
+    const { id, extra } = parseMetadata(entry.value);
+    yield `{${key},"type":"${entry.type}"${lastIdField(entry.type, extra)}${ttl},"members":[`;
+    yield* membersOf(id, replica);
+    yield "]}\n";
+  } else {
+    const { value, raw } = toJson(entry);
+    // In JSON text, a line break can only be white space.
+    yield `{${key},"${raw ? "base64" : "value"}":${value.replace(/[\r\n]+/g, " ")}${ttl}}\n`;
+  }
+}
+
+/** Each step looks its place up again, because the replica may change between steps. */
+function* membersOf(id: string, replica: Replica): Generator<string> {
+  const [prefix, type] = [prefixOf(id), typeOfId(id)];
+  for (let from = prefix; ; ) {
+    const { collections } = replica;
+    const rank = collections.rank(from);
+    if (rank >= collections.rank(prefix + AFTER_ALL)) return;
+    const member = collections.memberAt(rank);
+    yield (from === prefix ? "" : ",") + JSON.stringify(memberToJson(type, member));
+    from = `${sortKeyOf(collections.keyAt(rank), member)}\0`;
+  }
 }

@@ -17,12 +17,15 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { NOW, type WatchOptions } from "../../api/watch.ts";
 import type { SharedSlice } from "../../base/time-slice.ts";
+import { idOfMember, isMemberKey } from "../../entries/collections/member-entry.ts";
+import { parseMetadata } from "../../entries/collections/metadata.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { covers } from "../../entries/internal-keys.ts";
+import { covers, EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { Recent } from "../../entries/recent.ts";
 import type { Replica } from "../../entries/replica.ts";
-import { GroupWatch, type Page, type Feed as WatchedFeed } from "./group-watch.ts";
+import { isCollection } from "../../entries/value.ts";
+import { GroupWatch, type Page, type Scanner, type Feed as WatchedFeed } from "./group-watch.ts";
 import { formatToken, readToken, shorten } from "./token.ts";
 import { Watches } from "./watches.ts";
 
@@ -158,7 +161,7 @@ export class Feed implements WatchedFeed {
   }
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
-  scan(position: number, prefix: string, retry: () => void): Page | undefined {
+  scan(position: number, { prefix, wake: retry, dropped }: Scanner): Page | undefined {
     const replica = this.#replica;
     if (replica === undefined || !this.started) {
       return undefined;
@@ -178,11 +181,39 @@ export class Feed implements WatchedFeed {
     // Entries that an uncommitted write has replaced exist only in `#recent`.
     const hidden = [...this.#recent.changedSince(upTo)];
     const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
-    const removed = position === 0 ? [] : replica.removed(position, end);
+    const removed = dropped?.take(upTo) ?? (position === 0 ? [] : replica.removed(position, end));
+    const isShown = this.#visibility();
     const entries = [...page, ...replaced, ...removed]
-      .filter(({ key }) => covers(prefix, key))
+      .filter(({ key }) => isShown(prefix, key))
       .sort((one, other) => one.sequence - other.sequence);
     return { entries, position: end, live };
+  }
+
+  droppedAfter(position: number): Entry[] | undefined {
+    const replica = this.#source.replica;
+    if (position === 0) return [];
+    if (position < replica.forgottenWithMembers) return undefined;
+    return replica.removedWithMembers(position, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Returns a test of whether a prefix covers a key, which is valid until the next write. A backup
+   * also gets members, unless the removal of their collection is committed.
+   */
+  #visibility(): (prefix: string, key: string) => boolean {
+    let replacedIds: ReadonlySet<string> | undefined;
+    return (prefix, key) => {
+      if (prefix !== EVERY_DATABASE || !isMemberKey(key)) return covers(prefix, key);
+      const id = idOfMember(key);
+      if (this.#source.replica.collections.isOwned(id)) return true;
+      replacedIds ??= new Set(
+        this.#recent
+          .changedSince(this.#position)
+          .filter(({ type }) => isCollection(type))
+          .map(({ value = "" }) => parseMetadata(value).id),
+      );
+      return replacedIds.has(id);
+    };
   }
 
   /** Tombstones up to this sequence number may have been dropped. */
@@ -218,6 +249,9 @@ export class Feed implements WatchedFeed {
     this.#epoch = epoch;
     this.#knownFrom = newestIn(replica, this.#source.committed);
     this.#recent = new Recent(this.#knownFrom);
+    this.#recent.onDropped = (tombstone) => {
+      for (const watch of this.#watches.backups) watch.noteDropped(tombstone);
+    };
     this.#started = false;
     replica.record(this.#recent);
     this.#watches.scanAgain();
@@ -230,6 +264,7 @@ export class Feed implements WatchedFeed {
 
   /** Sends each write up to this sequence number to the live watchers. */
   #notifyUpTo(committed: number): void {
+    const isShown = this.#visibility();
     for (let sequence = this.#position + 1; sequence <= committed; sequence++) {
       const write = this.#recent.write(sequence);
       if (write === undefined) {
@@ -239,7 +274,7 @@ export class Feed implements WatchedFeed {
         this.turn();
         return;
       }
-      this.#watches.notify(this.#shown(write), (entries) => {
+      this.#watches.notify(this.#shown(write), isShown, (entries) => {
         return { type: "changes", token: this.token(sequence), entries: this.read(entries) };
       });
     }

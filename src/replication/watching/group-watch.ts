@@ -5,7 +5,9 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
+import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
+import { DroppedDeletes } from "./dropped-deletes.ts";
 import { BEGUN } from "./token.ts";
 
 /**
@@ -27,6 +29,8 @@ export interface Page {
   readonly live: boolean;
 }
 
+export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped">;
+
 /** What a watcher needs from its feed. */
 export interface Feed {
   /** Live watchers have received everything up to this sequence number. */
@@ -41,8 +45,10 @@ export interface Feed {
   read(entries: Iterable<Entry>): ReadEntry[];
   /** Returns the key's committed entry. */
   committedAt(key: string): Entry | undefined;
-  /** Returns undefined if the watcher must wait, either for `retry` or to be woken. */
-  scan(position: number, prefix: string, retry: () => void): Page | undefined;
+  /** Returns undefined if the watcher must wait until it is woken. */
+  scan(position: number, scanner: Scanner): Page | undefined;
+  /** The dropped deletes of keys and members after this position; undefined if any is unknown. */
+  droppedAfter(position: number): Entry[] | undefined;
   leave(watch: GroupWatch): void;
 }
 
@@ -78,6 +84,8 @@ const NOTHING: Size = { entries: 0, units: 0 };
 export class GroupWatch implements Watch {
   readonly prefix: string;
   readonly requireLeader: boolean;
+  /** Set for a backup. */
+  readonly dropped: DroppedDeletes | undefined;
   /** Called when more events may be available, or when the watch has closed. */
   onWake: () => void = () => {};
   readonly #feed: Feed;
@@ -118,6 +126,7 @@ export class GroupWatch implements Watch {
       units: WAITING_MAX.units / watches,
     };
     this.prefix = prefix;
+    this.dropped = prefix === EVERY_DATABASE ? new DroppedDeletes() : undefined;
     this.#position = position;
     this.#whole = whole;
     this.#owesGap = whole || reset;
@@ -186,13 +195,23 @@ export class GroupWatch implements Watch {
     this.#waiting.push(event);
     this.#waitingSize = sum(this.#waitingSize, size);
     if (isAbove(this.#waitingSize, this.#waitingMax) && this.#waiting.length > 1) {
-      this.scanAgain();
+      this.#leaveLive();
     }
     this.onWake();
   }
 
-  /** Switches back to scanning, to find what has changed since the last read. */
+  noteDropped(tombstone: Entry): void {
+    if (tombstone.sequence > this.#position) this.dropped?.add(tombstone);
+  }
+
+  /** Switches back to scanning, because the feed was interrupted. */
   scanAgain(): void {
+    this.dropped?.abandon();
+    this.#leaveLive();
+  }
+
+  /** The scan finds what has changed since the last read. */
+  #leaveLive(): void {
     if (this.#live) {
       this.#position = this.#readUpTo();
       this.#live = false;
@@ -223,6 +242,7 @@ export class GroupWatch implements Watch {
     this.#waitingSize = NOTHING;
     if (this.#live) {
       this.#position = this.#feed.position;
+      this.dropped?.take(this.#position);
     }
     return events;
   }
@@ -232,15 +252,14 @@ export class GroupWatch implements Watch {
     if (this.#fromNow) {
       return feed.started ? this.#begin() : [];
     }
-    const knownTo = Math.max(this.#position, this.#begunAt);
-    if (this.#position > 0 && feed.started && knownTo < feed.forgotten) {
+    if (feed.started && !this.#knowsDeletes()) {
       return [this.#reset()];
     }
     const isFirst = this.#position === 0;
     if (isFirst) {
       this.#begunAt = feed.forgotten;
     }
-    const page = feed.scan(this.#position, this.prefix, this.wake);
+    const page = feed.scan(this.#position, this);
     if (page === undefined) {
       return [];
     }
@@ -249,12 +268,7 @@ export class GroupWatch implements Watch {
     // A client that starts from nothing does not need deletions.
     const living = isFirst ? page.entries.filter(({ value }) => value !== undefined) : page.entries;
     if (this.#whole) {
-      this.#gather(living);
-      if (isAbove(this.#gatheredSize, GATHERED_MAX)) {
-        return [this.#reset()];
-      }
-      this.#position = position;
-      return live ? this.#caughtUp(token, [[...this.#gathered.values()]]) : [];
+      return this.#gatherPage({ ...page, entries: living }, token);
     }
     const begin = isFirst ? BEGUN : feed.token(this.#position);
     this.#position = position;
@@ -264,6 +278,37 @@ export class GroupWatch implements Watch {
     return events.map((event, index) =>
       event.type === "changes" && index < events.length - 1 ? { ...event, token: begin } : event,
     );
+  }
+
+  /** Whether no delete after the position has been forgotten. */
+  #knowsDeletes(): boolean {
+    const { dropped } = this;
+    if (dropped === undefined) {
+      const knownTo = Math.max(this.#position, this.#begunAt);
+      return this.#position === 0 || knownTo >= this.#feed.forgotten;
+    }
+    const earlier = dropped.isComplete ? undefined : this.#feed.droppedAfter(this.#position);
+    if (earlier !== undefined) dropped.begin(earlier);
+    return dropped.isComplete;
+  }
+
+  #gatherPage({ entries, position, live }: Page, token: string): readonly WatchEvent[] {
+    this.#gather(entries);
+    const isFull = isAbove(this.#gatheredSize, GATHERED_MAX);
+    if (isFull && this.dropped === undefined) {
+      return [this.#reset()];
+    }
+    this.#position = position;
+    if (live) {
+      return this.#caughtUp(token, [[...this.#gathered.values()]]);
+    }
+    if (!isFull) {
+      return [];
+    }
+    // A backup needs a complete state only at its end, so it does not have to start again.
+    const events = this.#eventsOf(token, [[...this.#gathered.values()]]);
+    this.#gather(undefined);
+    return events;
   }
 
   /** Collects these changes. With undefined, discards all collected changes. */

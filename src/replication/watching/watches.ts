@@ -4,7 +4,7 @@
  */
 import type { WatchEvent } from "../../api/watch.ts";
 import type { Entry } from "../../entries/entry.ts";
-import { covers, EVERY_DATABASE } from "../../entries/internal-keys.ts";
+import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";
 
 /** Stands for the length of EVERY_DATABASE, which no key starts with. */
@@ -17,6 +17,10 @@ export class Watches {
 
   get size(): number {
     return this.#byPrefix.size;
+  }
+
+  get backups(): Iterable<GroupWatch> {
+    return this.#byPrefix.get(EVERY_DATABASE) ?? [];
   }
 
   add(watch: GroupWatch): void {
@@ -40,14 +44,18 @@ export class Watches {
   }
 
   /** Sends a write's entries to the watchers of their keys. `make` builds the event. */
-  notify(write: readonly Entry[], make: (entries: readonly Entry[]) => WatchEvent): void {
+  notify(
+    write: readonly Entry[],
+    isShown: (prefix: string, key: string) => boolean,
+    make: (entries: readonly Entry[]) => WatchEvent,
+  ): void {
     // Most writes have no watcher, so allocate nothing for them.
     let wanted: Map<string, Entry[]> | undefined;
     for (const entry of write) {
       const { key } = entry;
       for (const length of this.#lengths.keys()) {
         const prefix = length === ANY_LENGTH ? EVERY_DATABASE : key.slice(0, length);
-        if (length <= key.length && this.#byPrefix.has(prefix) && covers(prefix, key)) {
+        if (length <= key.length && this.#byPrefix.has(prefix) && isShown(prefix, key)) {
           wanted ??= new Map();
           const entries = wanted.get(prefix);
           if (entries === undefined) {

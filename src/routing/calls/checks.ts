@@ -2,6 +2,8 @@
  * The callee's checks of a well-formed call. The caller's MAX_VALUE_BYTES may be higher, and
  * without PEER_SECRET the caller may be anyone, so a call must pass what an HTTP request would.
  */
+
+import { checkLoad } from "../../api/check-load.ts";
 import { parseRequestId, type RequestId } from "../../api/idempotency-key.ts";
 import { type Transaction, valueTooLarge } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
@@ -18,6 +20,7 @@ export function checkTransaction(transaction: Transaction, maxValueBytes: number
   if (once !== undefined) checkRequestId(once);
   let appends = false;
   for (const operation of operations) {
+    if (operation.do === "load") checkLoad(operation, maxValueBytes);
     if (!("value" in operation)) continue;
     if (isCollection(operation.type)) throw invalid("a value has the type of a collection");
     if (!fits(operation, maxValueBytes)) throw valueTooLarge(maxValueBytes);

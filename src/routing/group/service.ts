@@ -15,7 +15,7 @@ import { listPage } from "../list-page.ts";
 import { measureUsage } from "../prefixes/usage.ts";
 import { usagePage } from "../prefixes/usage-page.ts";
 import { type PullMap, pull } from "../pull.ts";
-import { keysOf } from "../replicas.ts";
+import { backupFormatOf, keysOf } from "../replicas.ts";
 import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
 import { Router } from "../router.ts";
 import { type Ranges, Service } from "../service.ts";
@@ -112,7 +112,8 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     async moment() {
       // A leader that was deposed without noticing would lack the writes acknowledged since.
       await topology.leader().engine.read("");
-      return watch({ prefix: EVERY_DATABASE, after: undefined });
+      const format = backupFormatOf({ groups: new Map([[ONLY, group]]) });
+      return { watch: watch({ prefix: EVERY_DATABASE, after: undefined }), format };
     },
   };
 }

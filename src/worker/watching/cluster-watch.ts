@@ -193,7 +193,12 @@ export class ClusterWatch implements Watch, WatchProgress {
       case "changes":
         this.#behind.advance(partition);
         this.#moveTo(partition, event.position);
-        this.#outgoing.push({ type: "changes", token: this.#token(), entries: event.entries });
+        this.#outgoing.push({
+          type: "changes",
+          token: this.#token(),
+          entries: event.entries,
+          partition,
+        });
         return true;
       case "caught-up":
         this.#moveTo(partition, event.position);

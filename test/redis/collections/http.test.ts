@@ -81,10 +81,11 @@ describe("a leader and a follower", () => {
     const { version } = (await get(leader, `/kv/${type}`)).body;
     const about = { key: type, type, size: members.length, version };
     const page = { ttl: expect.any(String), node: expect.any(String), offset: 0, next: null };
+    const last = type === "stream" && { lastId: "5-1" };
     for (const node of [leader, follower]) {
       for (const query of ["level=local", "level=linearizable", `atleast=${version}`, "wait=1m"]) {
         const path = `/kv/${type}?${query}`;
-        expect((await get(node, path)).body).toEqual({ ...about, ...page, members });
+        expect((await get(node, path)).body).toEqual({ ...about, ...page, ...last, members });
         expect(await membersOf(node, `${path}&limit=1`)).toEqual(members);
         expect((await get(node, `${path}&raw`)).body.error).toBe("wrong_type");
       }

@@ -204,15 +204,15 @@ test("the names of new members count toward the bytes that a request may touch",
   await expect(adding).rejects.toMatchObject({ code: "too_large" });
 });
 
-test("watchers keep a write's key and its arrival, but not all of its members", async () => {
+test("the recent history keeps a write's members, which a backup needs", async () => {
   const leader = new ViewLeader();
   const recent = new Recent(0);
   leader.replica.record(recent);
   await fill(leader, "s", 1_000);
   const keys = recent.write(1)?.map(({ key }) => key);
   expect(keys).toContain("s");
-  expect(keys?.length).toBeLessThan(5);
+  expect(keys?.length).toBeGreaterThan(1_000);
   await leader.finish(leader.redis({ do: "delete", key: "s" }));
   leader.cleanUp();
-  expect(recent.write(3)?.length).toBe(1);
+  expect(recent.write(3)?.length).toBe(1_000);
 });

@@ -27,6 +27,8 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   databaseStats: (it) => it.databaseStats(0, () => 0),
   hasExpiringKeys: (it) => it.hasExpiringKeys,
   internalKeys: (it) => it.internalKeys,
+  forgottenWithMembers: (it) => it.forgottenWithMembers,
+  removedWithMembers: (it) => it.removedWithMembers(0, ALL),
   mayLack: (it) => it.mayLack(3),
   removed: (it) => it.removed(0, ALL),
   expiredKeys: (it) => it.expiredKeys(1_000, 9),

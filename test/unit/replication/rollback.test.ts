@@ -244,6 +244,37 @@ describe("writes that the group has lost", () => {
     expect([valueAt(a, "json"), valueAt(a, "old")]).toEqual([undefined, "1"]);
   });
 
+  test("of members are saved as whole collections", async () => {
+    const members = Array.from({ length: 3 }, (_, at) => ({
+      name: `${at}`,
+      value: "x".repeat(99_000),
+    }));
+    const { a, disk, untilEqual } = await lose(async ({ group, a }) => {
+      for (const member of members) {
+        const load = {
+          do: "load",
+          key: "h",
+          type: "hash",
+          members: [member],
+          replaces: false,
+        } as const;
+        await group.outcome(
+          a.service.execute(transactionOf({ ...load, lastId: undefined, ttlMs: null })),
+        );
+      }
+    });
+    a.start();
+    await untilEqual();
+    const [line = "", ...others] = linesOf(disk(a));
+    const fields = members.map(({ name, value }) => ({ field: name, value }));
+    expect(JSON.parse(line)).toEqual({
+      key: "h",
+      type: "hash",
+      members: expect.arrayContaining(fields),
+    });
+    expect(others).toEqual([]);
+  });
+
   test("are saved in several turns before their holder is elected again", async () => {
     const large = JSON.stringify("x".repeat(100_000));
     const { a, c, disk, promote, untilEqual } = await lose(async ({ a, put }) => {

@@ -1,5 +1,12 @@
 /** Writes a stream of entries whose sizes are not known in advance. */
-import { type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
+
+import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
+import {
+  type Chunk,
+  largestMemberOf,
+  loadOperation,
+  type Target,
+} from "../../transfer/load-operations.ts";
 import { putText, type StoredEntry } from "../../transfer/put-text.ts";
 
 /**
@@ -21,11 +28,24 @@ export class EntrySink {
   }
 
   /** False if the value is too large for the node. */
-  async add(entry: StoredEntry): Promise<boolean> {
-    const bytes = Buffer.byteLength(entry.value);
+  add(entry: StoredEntry): Promise<boolean> {
+    return this.#write({ key: entry.key, text: putText(entry) }, Buffer.byteLength(entry.value));
+  }
+
+  /** Like `add`. Unless the chunk is the whole collection, it is written before this resolves. */
+  addChunk(target: Target, chunk: Chunk, isWhole: boolean): Promise<boolean> {
+    const { bytes } = largestMemberOf({ type: target.type, members: chunk.members });
+    return this.#write(loadOperation(target, chunk), bytes, isWhole);
+  }
+
+  /** Removes a collection that could not be completed. */
+  async abandon(key: string): Promise<void> {
+    await this.#writer.writeAlone({ key, text: JSON.stringify({ delete: key }), continues: true });
+  }
+
+  async #write(operation: BulkOperation, bytes: number, mayWait = true): Promise<boolean> {
     if (bytes > this.#limitBytes) return false;
-    const operation = { key: entry.key, text: putText(entry) };
-    if (bytes <= this.#acceptedBytes) {
+    if (mayWait && bytes <= this.#acceptedBytes) {
       await this.#writer.add(operation);
       this.#bufferedBytes += operation.text.length;
       return true;
@@ -33,11 +53,13 @@ export class EntrySink {
     // The largest value so far goes alone, so that its rejection takes no other key with it.
     try {
       await this.#writer.writeAlone(operation);
-      this.#acceptedBytes = bytes;
+      this.#acceptedBytes = Math.max(this.#acceptedBytes, bytes);
       return true;
     } catch (error) {
       if (!(error instanceof TooLargeError)) throw error;
-      this.#limitBytes = Math.min(error.maxValueBytes ?? bytes, bytes - 1);
+      // A chunk can also exceed the size of a batch, which says nothing about other values.
+      if (bytes > this.#acceptedBytes)
+        this.#limitBytes = Math.min(error.maxValueBytes ?? bytes, bytes - 1);
       return false;
     }
   }

@@ -1,4 +1,4 @@
-/** Imports the strings of a running Redis, writing while it scans. */
+/** Imports the keys of a running Redis, writing while it scans. */
 import { CommandError, EXIT } from "../../../base/exit-code.ts";
 import { type ClientOptions, clientOf } from "../../client-options.ts";
 import { count, printNote } from "../../output.ts";
@@ -6,9 +6,16 @@ import { BulkWriter } from "../../transfer/bulk-writer.ts";
 import { Progress } from "../../transfer/progress.ts";
 import type { StoredEntry } from "../../transfer/put-text.ts";
 import { readBytes } from "../../transfer/read-bytes.ts";
-import { PREVIEW_ENTRIES, printImported, printIncomplete, printPreview } from "../report.ts";
+import {
+  PREVIEW_ENTRIES,
+  type PreviewEntry,
+  printImported,
+  printIncomplete,
+  printPreview,
+} from "../report.ts";
 import { SkippedKeys } from "../skipped-keys.ts";
 import type { RedisTarget } from "./connection.ts";
+import { copyCollection, type ScannedCollection } from "./copy-collection.ts";
 import { EntrySink } from "./entry-sink.ts";
 import { type ScannedKey, scanKeys, VALUE_TOO_LARGE } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
@@ -22,11 +29,14 @@ export interface RedisImportOptions extends ClientOptions {
   readonly fromKey?: string;
 }
 
+const MEMBER_TOO_LARGE = "a member is larger than MAX_VALUE_BYTES";
+const CONSUMER_GROUPS = "only the consumer groups; the stream itself is copied";
+
 interface Tally {
   entries: number;
   /** Keys that expired or were deleted between SCAN and the write. */
   gone: number;
-  readonly first: StoredEntry[];
+  readonly first: PreviewEntry[];
   readonly skipped: SkippedKeys;
 }
 
@@ -87,6 +97,7 @@ async function copy(
 
 async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined, tally: Tally) {
   if (scanned.kind === "unsupported") return tally.skipped.add(scanned.key, scanned.reason);
+  if (scanned.kind === "collection") return tallyCollection(scanned, sink, tally);
   const entry = scanned.kind === "gone" ? undefined : entryOf(scanned);
   if (entry === undefined) {
     tally.gone += 1;
@@ -95,6 +106,21 @@ async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined, tally: 
   } else {
     tally.entries += 1;
     if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(entry);
+  }
+}
+
+async function tallyCollection(
+  scanned: ScannedCollection,
+  sink: EntrySink | undefined,
+  tally: Tally,
+): Promise<void> {
+  const copied = await copyCollection(scanned, sink);
+  if (copied === "gone") tally.gone += 1;
+  else if (copied === "too-large") tally.skipped.add(scanned.key, MEMBER_TOO_LARGE);
+  else {
+    tally.entries += 1;
+    if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(copied);
+    if (scanned.hasConsumerGroups) tally.skipped.add(scanned.key, CONSUMER_GROUPS);
   }
 }
 

@@ -1,8 +1,18 @@
-/** Reads the strings of one Redis server with their TTLs, a few megabytes at a time. */
+/** Reads the keys of one Redis server with their TTLs, a few megabytes at a time. */
 
 import { TTL_MS_MAX } from "../../../api/transaction.ts";
 import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
+import { COLLECTION_TYPES, type CollectionType } from "../../../entries/value.ts";
 import { keyBytesProblem } from "../check-entries.ts";
+import {
+  fetchPage,
+  type Page,
+  type Position,
+  pageCommand,
+  parsePage,
+  type Source,
+  START,
+} from "./collection-pages.ts";
 import type { RedisCommand, RedisConnection } from "./connection.ts";
 
 const SCAN_COUNT = "1000";
@@ -10,6 +20,8 @@ const SCAN_COUNT = "1000";
 const FETCH_BYTES = 4 * 1024 * 1024;
 /** The highest MAX_VALUE_BYTES that a node can have; larger values are not even fetched. */
 const VALUE_BYTES_MAX = 64 * 1024 * 1024;
+/** The size of their first pages is not known in advance. */
+const COLLECTIONS_TOGETHER = 100;
 const RECENT_KEYS = 20_000;
 const PTTL = { missing: -2, persistent: -1 };
 
@@ -21,6 +33,16 @@ export type ScannedKey = { readonly key: Buffer } & (
       readonly kind: "string";
       readonly stored: JsonValue;
       /** On the clock of `performance.now()`; undefined if the key has no TTL. */
+      readonly expiresAtMs: number | undefined;
+    }
+  | {
+      readonly kind: "collection";
+      readonly type: CollectionType;
+      /** The members are fetched as they are needed, after the first page. */
+      readonly first: Page;
+      readonly fetch: (from: Position) => Promise<Page>;
+      readonly lastId: string | undefined;
+      readonly hasConsumerGroups: boolean;
       readonly expiresAtMs: number | undefined;
     }
   | { readonly kind: "unsupported"; readonly reason: string }
@@ -81,7 +103,10 @@ async function* readPage(redis: RedisConnection, keys: Buffer[]): AsyncGenerator
     groupBytes += length;
   }
   yield await readStrings(redis, group);
-  yield unsupported.concat(await readTypes(redis, otherTypes));
+  yield unsupported;
+  for (let at = 0; at < otherTypes.length; at += COLLECTIONS_TOGETHER) {
+    yield await readCollections(redis, otherTypes.slice(at, at + COLLECTIONS_TOGETHER));
+  }
 }
 
 async function readStrings(redis: RedisConnection, keys: Buffer[]): Promise<ScannedKey[]> {
@@ -98,23 +123,59 @@ async function readStrings(redis: RedisConnection, keys: Buffer[]): Promise<Scan
     if (isWrongType(reply)) return { kind: "unsupported", key, reason: "no longer a string" };
     const value = redis.expect(reply) as Buffer | null;
     const ttlMs = Number(redis.expect(replies[2 * index + 1]));
-    if (value === null || ttlMs === PTTL.missing) return { kind: "gone", key };
-    if (ttlMs > TTL_MS_MAX) {
-      return { kind: "unsupported", key, reason: "the TTL is longer than ten years" };
-    }
+    if (value === null) return { kind: "gone", key };
     const expiresAtMs = ttlMs === PTTL.persistent ? undefined : nowMs + ttlMs;
-    return { kind: "string", key, stored: fromBytes(value), expiresAtMs };
+    return ttlProblem(key, ttlMs) ?? { kind: "string", key, stored: fromBytes(value), expiresAtMs };
   });
 }
 
-async function readTypes(redis: RedisConnection, keys: Buffer[]): Promise<ScannedKey[]> {
+async function readCollections(redis: RedisConnection, keys: Buffer[]): Promise<ScannedKey[]> {
   const types = await redis.pipeline(keys.map((key) => ["type", key]));
-  return keys.map((key, index) => {
-    const type = String(redis.expect(types[index]));
-    return type === "none"
-      ? { kind: "gone", key }
-      : { kind: "unsupported", key, reason: `type ${type}` };
-  });
+  const others: ScannedKey[] = [];
+  const sources: Source[] = [];
+  for (const [index, key] of keys.entries()) {
+    const name = String(redis.expect(types[index]));
+    const type = COLLECTION_TYPES.find((each) => each === name);
+    const reason = type === undefined ? `type ${name}` : keyBytesProblem(key);
+    if (name === "none") others.push({ kind: "gone", key });
+    else if (reason !== undefined) others.push({ kind: "unsupported", key, reason });
+    else if (type !== undefined) sources.push({ key, type });
+  }
+  const commands = sources.map((source): RedisCommand[] => [
+    pageCommand(source, START),
+    ["pttl", source.key],
+    ...(source.type === "stream" ? [["xinfo", "stream", source.key] as const] : []),
+  ]);
+  const replies = await redis.pipeline(commands.flat());
+  const read = sources.map((source, index) =>
+    collectionOf(redis, source, replies.splice(0, commands[index]?.length)),
+  );
+  return [...others, ...read];
+}
+
+function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]): ScannedKey {
+  const { key, type } = source;
+  if (replies.some(isWrongType)) return { kind: "unsupported", key, reason: `no longer a ${type}` };
+  const [page, pttl, info = []] = replies;
+  const ttlMs = Number(redis.expect(pttl));
+  const problem = ttlProblem(key, ttlMs);
+  if (problem !== undefined) return problem;
+  const about = (redis.expect(info) as unknown[]).map(String);
+  const field = (name: string) => about.find((_, at) => at % 2 === 1 && about[at - 1] === name);
+  return {
+    ...{ kind: "collection", key, type },
+    first: parsePage(type, redis.expect(page), START),
+    fetch: (from) => fetchPage(redis, source, from),
+    lastId: field("last-generated-id"),
+    hasConsumerGroups: Number(field("groups")) > 0,
+    expiresAtMs: ttlMs === PTTL.persistent ? undefined : performance.now() + ttlMs,
+  };
+}
+
+function ttlProblem(key: Buffer, ttlMs: number): ScannedKey | undefined {
+  if (ttlMs === PTTL.missing) return { kind: "gone", key };
+  if (ttlMs <= TTL_MS_MAX) return undefined;
+  return { kind: "unsupported", key, reason: "the TTL is longer than ten years" };
 }
 
 function isWrongType(reply: unknown): boolean {

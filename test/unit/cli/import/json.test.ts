@@ -35,6 +35,43 @@ describe("the output of kvnode", () => {
   });
 });
 
+describe("a collection", () => {
+  const STREAM = '"type":"stream","members":[{"id":"5-0","fields":["a","b"]}]';
+
+  test("is read from one line, and from a response that has all its members", async () => {
+    const record = '"key":"a","type":"set","members":[{"member":"x"}]';
+    const collection = { type: "set", members: ['{"member":"x"}'] } as const;
+    const response = `{${record},"size":1,"offset":0,"next":null,"version":"1.1","node":"n1"}`;
+    for (const content of [`{${record}}`, response]) {
+      expect(await read("output", content)).toEqual([{ key: "a", value: "null", collection }]);
+    }
+  });
+
+  test.each([
+    ['"type":"tree","members":[]', "expected one of hash, set"],
+    ['"type":"set"', "expected an array"],
+    ['"type":"set","members":[]', "a set can't be empty"],
+    ['"type":"set","size":2', "this set lacks members"],
+    ['"type":"set","members":[{"member":"x"}],"next":"0.00"', "this set lacks members"],
+    ['"type":"set","members":[{"member":"x"},{"member":{"base64":"eA=="}}]', "2 repeats member 1"],
+    ['"type":"set","members":[{"member":"x","score":1}]', "member 1 must look like"],
+    ['"type":"hash","members":[{"field":"a","value":1}]', "member 1 must look like"],
+    ['"type":"zset","members":[{"member":"a","score":1e999}]', "member 1 must look like"],
+    ['"type":"list","members":[null]', "member 1 must look like"],
+    [STREAM.replace("5-0", "0-0"), "member 1 must look like"],
+    [`${STREAM},"lastId":"4-0"`, "no lower than those of its members"],
+  ])("is refused with %s", async (fields, problem) => {
+    expect(await refusal("a.jsonl", `{"key":"a",${fields}}`)).toContain(problem);
+  });
+
+  test.each([
+    '{"items":[{"key":"a","type":"set","size":2,"version":"1.1"}],"next":null}',
+    '{"a":{"type":"set","size":2,"version":1,"epoch":1}}',
+  ])("is refused in %s, which has no members", async (content) => {
+    expect(await refusal("output", content)).toContain("this set lacks members");
+  });
+});
+
 describe("an etcd export", () => {
   const kv = (key: string, more: object) => ({ key: base64(key), mod_revision: 2, ...more });
   const range = (kvs: object[]) => JSON.stringify({ header: { cluster_id: 1 }, kvs });

@@ -1,0 +1,24 @@
+/** The checks of a `load` operation, whether a client or another node has sent it. */
+import { refusal } from "../base/errors.ts";
+import type { Operation } from "../engine/types/operations.ts";
+import { isStreamName, isWellFormed, partsOf } from "../entries/collections/member-transfer.ts";
+import { fits } from "../entries/value.ts";
+import { valueTooLarge } from "./transaction.ts";
+
+type Load = Extract<Operation, { readonly do: "load" }>;
+
+/** Throws `too_large` or `invalid_request` for what the Redis port would not store either. */
+export function checkLoad(load: Load, maxValueBytes: number): Load {
+  const { type, members, lastId } = load;
+  const isValid = members.every((member) => isWellFormed(type, member));
+  if (!isValid || (lastId !== undefined && !isStreamName(lastId))) {
+    throw refusal("invalid_request", "A member is malformed; clients should use the HTTP API.");
+  }
+  for (const member of members) {
+    const isSmall = partsOf(type, member).every((value) =>
+      fits({ value, type: "string" }, maxValueBytes),
+    );
+    if (!isSmall) throw valueTooLarge(maxValueBytes);
+  }
+  return load;
+}

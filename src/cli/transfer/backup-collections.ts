@@ -1,0 +1,115 @@
+/**
+ * Restores the collections of a backup. A member's line does not say which key it belongs to in the
+ * end, or whether it is still there, so a pass over the backup finds that out first. It remembers
+ * each collection, and the members that were removed while the backup was made, but no others.
+ */
+import { isMemberLine } from "../../api/backup.ts";
+import {
+  type BackupEntry,
+  type BackupMember,
+  readBackupEntry,
+  readBackupMember,
+  shortNameOf,
+  ttlAt,
+} from "./backup-entry.ts";
+import type { BulkOperation } from "./bulk-writer.ts";
+import { CHUNK_MAX, loadOperation, type Target } from "./load-operations.ts";
+
+interface Planned extends Target {
+  readonly id: string;
+  readonly ttl: string | undefined;
+  readonly lastId: string | undefined;
+  isStarted: boolean;
+}
+
+/** A line of a backup, and its number. */
+export type Numbered = readonly [line: string, number: number];
+
+export class BackupCollections {
+  readonly #byKey = new Map<string, Planned>();
+  readonly #byId = new Map<string, Planned>();
+  /** By ID and short name, the last line that removes a member. */
+  readonly #removedAt = new Map<string, Map<string, number>>();
+  /** The members that wait to be written. Those of several collections may alternate. */
+  readonly #waiting = new Map<Planned, string[]>();
+  #waitingSize = { members: 0, units: 0 };
+
+  /** The first pass. */
+  async plan(lines: AsyncIterable<Numbered>, momentMs: number): Promise<void> {
+    for await (const [line, number] of lines) {
+      if (!isMemberLine(line)) this.#planKey(readBackupEntry(line), momentMs);
+      else if (line.endsWith('"}')) this.#planRemoval(readBackupMember(line), number);
+    }
+    for (const planned of this.#byKey.values()) this.#byId.set(planned.id, planned);
+  }
+
+  /** Whether the key holds a collection in the end. */
+  has(entry: BackupEntry): boolean {
+    return this.#byKey.size > 0 && this.#byKey.has(placeOf(entry));
+  }
+
+  /** Takes a member's line in the second pass, and yields the chunks that are due. */
+  *add([line, number]: Numbered): Generator<BulkOperation> {
+    const { id, member } = readBackupMember(line);
+    const planned = this.#byId.get(id);
+    if (planned === undefined || member === undefined) return;
+    const removedAt = this.#removedAt.get(id)?.get(shortNameOf(planned.type, member)) ?? 0;
+    if (removedAt > number) return;
+    const { members, units } = this.#waitingSize;
+    if (members === CHUNK_MAX.members || units + member.length > CHUNK_MAX.units) {
+      yield* this.#flush();
+    }
+    const waiting = this.#waiting.get(planned) ?? [];
+    this.#waiting.set(planned, waiting);
+    waiting.push(member);
+    this.#waitingSize.members += 1;
+    this.#waitingSize.units += member.length;
+  }
+
+  /** TTLs are set last, so that no collection expires and is then created again in part. */
+  *end(): Generator<BulkOperation> {
+    yield* this.#flush();
+    for (const planned of this.#byKey.values()) {
+      const { ttl, lastId, isStarted } = planned;
+      if ((ttl ?? lastId) === undefined && isStarted) continue;
+      yield loadOperation(planned, { members: [], isFirst: !isStarted, ttl, lastId });
+    }
+  }
+
+  #planKey(entry: BackupEntry, momentMs: number): void {
+    const { db, key, collection } = entry;
+    const expiry = ttlAt(momentMs, entry);
+    if (collection === undefined || expiry === null) {
+      this.#byKey.delete(placeOf(entry));
+      return;
+    }
+    const { id, type, lastId } = collection;
+    this.#byKey.set(placeOf(entry), {
+      db,
+      key,
+      id,
+      type,
+      lastId,
+      isStarted: false,
+      ttl: expiry.ttl,
+    });
+  }
+
+  #planRemoval({ id, removed = "" }: BackupMember, number: number): void {
+    const lines = this.#removedAt.get(id) ?? new Map<string, number>();
+    this.#removedAt.set(id, lines.set(removed, number));
+  }
+
+  *#flush(): Generator<BulkOperation> {
+    for (const [planned, members] of this.#waiting) {
+      yield loadOperation(planned, { members, isFirst: !planned.isStarted });
+      planned.isStarted = true;
+    }
+    this.#waiting.clear();
+    this.#waitingSize = { members: 0, units: 0 };
+  }
+}
+
+function placeOf({ db, key }: BackupEntry): string {
+  return `${db} ${key}`;
+}

@@ -1,0 +1,70 @@
+/** Splits a collection into the `load` operations of batches. */
+import { partsOf, placedMemberFromJson } from "../../entries/collections/member-transfer.ts";
+import { type CollectionType, toJson } from "../../entries/value.ts";
+import type { BulkOperation } from "./bulk-writer.ts";
+import type { Contents } from "./put-text.ts";
+
+/** A chunk is atomic, so it must be small enough not to block the node. */
+export const CHUNK_MAX = { members: 2_000, units: 256 * 1024 };
+
+export interface Target {
+  readonly db?: number | undefined;
+  readonly key: string;
+  readonly type: CollectionType;
+}
+
+export interface Chunk {
+  /** As JSON text. */
+  readonly members: readonly string[];
+  /** The first chunk replaces the key. */
+  readonly isFirst: boolean;
+  /** These belong in the last chunk, so that a collection does not expire while it is written. */
+  readonly ttl?: string | undefined;
+  readonly lastId?: string | undefined;
+}
+
+export function loadOperation({ db, key, type }: Target, chunk: Chunk): BulkOperation {
+  const { members, isFirst, ttl, lastId } = chunk;
+  const head = JSON.stringify({ load: key, type, replace: isFirst || undefined, lastId, ttl });
+  const text = `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
+  return { db, key, text, members: members.length, continues: !isFirst };
+}
+
+/** The operations must be applied in order. There is at least one. */
+export function* loadOperations(
+  entry: Omit<Target, "type"> & { readonly ttl?: string | undefined },
+  { type, members: all, lastId }: Contents,
+): Generator<BulkOperation> {
+  const target = { ...entry, type };
+  let isFirst = true;
+  for (const { members, isLast } of chunksOf(all)) {
+    yield loadOperation(target, { members, isFirst, ...(isLast && { ttl: entry.ttl, lastId }) });
+    isFirst = false;
+  }
+}
+
+/** The member with the longest string, and the size of that string as MAX_VALUE_BYTES counts it. */
+export function largestMemberOf({ type, members }: Contents) {
+  let largest: { bytes: number; member: string | undefined } = { bytes: 0, member: undefined };
+  for (const member of members) {
+    if (Buffer.byteLength(member) <= largest.bytes) continue;
+    const parsed = placedMemberFromJson(type, JSON.parse(member));
+    for (const value of parsed ? partsOf(type, parsed) : []) {
+      const bytes = Buffer.byteLength(toJson({ value, type: "string" }).value);
+      if (bytes > largest.bytes) largest = { bytes, member };
+    }
+  }
+  return largest;
+}
+
+export function* chunksOf(all: readonly string[]) {
+  let [start, units] = [0, 0];
+  for (const [at, { length }] of all.entries()) {
+    if (at - start === CHUNK_MAX.members || (at > start && units + length > CHUNK_MAX.units)) {
+      yield { members: all.slice(start, at), isLast: false };
+      [start, units] = [at, 0];
+    }
+    units += length;
+  }
+  yield { members: all.slice(start), isLast: true };
+}

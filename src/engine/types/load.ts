@@ -1,0 +1,71 @@
+/** Adds a chunk of members to a collection of any type, for restores and imports. */
+import { BYTE_STRING, constant, FLAG, fields, list, oneOf, optional } from "../../base/codec.ts";
+import type { Member } from "../../entries/collections/member-entry.ts";
+import { idOfName, nameOfId } from "../../entries/collections/stream-entry.ts";
+import { COLLECTION_TYPES, type CollectionType } from "../../entries/value.ts";
+import { Collection } from "../collections/collection.ts";
+import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
+import { absent, described } from "../results.ts";
+import type { View } from "../view.ts";
+import { List } from "./lists.ts";
+import { Stream } from "./streams.ts";
+
+export interface Load {
+  readonly do: "load";
+  readonly key: string;
+  readonly type: CollectionType;
+  /** Each replaces the member with its name. A list's element without a name is appended. */
+  readonly members: readonly Member[];
+  /** Whether the key is deleted first, whatever it holds. */
+  readonly replaces: boolean;
+  /** A stream's last ID is raised to this one, which has the form of a member's name. */
+  readonly lastId: string | undefined;
+  /** Undefined keeps the TTL. */
+  readonly ttlMs: TimeToLive | undefined;
+}
+
+export const LOAD_COMMANDS: Commands<Load> = {
+  load: {
+    run(load, view) {
+      const { key, ttlMs } = load;
+      if (load.replaces && view.outline(key)?.value !== undefined) view.delete(key);
+      if (load.type === "stream") addEntries(load, view);
+      else addMembers(load, view);
+      const item = view.get(key);
+      if (item === undefined) return absent(key);
+      return described(
+        ttlMs === undefined ? item : view.put(key, item, view.expiryOf(ttlMs)),
+        view,
+      );
+    },
+    codec: fields({
+      do: constant("load"),
+      key: KEY,
+      type: oneOf(COLLECTION_TYPES),
+      members: list(fields<Member>({ name: BYTE_STRING, value: BYTE_STRING }), 8),
+      replaces: FLAG,
+      lastId: optional(BYTE_STRING),
+      ttlMs: TTL,
+    }),
+  },
+};
+
+function addMembers({ key, type, members }: Load, view: View): void {
+  if (type === "list") {
+    const elements = new List(view, key);
+    for (const { name, value } of members) {
+      if (name === "") elements.push("right", [value]);
+      else elements.set(name, value);
+    }
+    return;
+  }
+  const collection = new Collection(view, key, type);
+  for (const { name, value } of members) collection.set(name, value);
+}
+
+function addEntries({ key, members, lastId = "" }: Load, view: View): void {
+  const stream = new Stream(view, key);
+  for (const { name, value } of members) stream.set(name, value);
+  const names = [nameOfId(stream.lastId), lastId, ...members.map(({ name }) => name)];
+  stream.lastId = idOfName(names.reduce((highest, name) => (name > highest ? name : highest)));
+}

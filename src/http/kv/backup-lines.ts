@@ -1,0 +1,49 @@
+/** Formats entries as the lines that src/api/backup.ts describes. */
+
+import { idOfMember, memberOf, shortNameIn } from "../../entries/collections/member-entry.ts";
+import {
+  lastIdField,
+  placedMemberToJson,
+  typeOfId,
+} from "../../entries/collections/member-transfer.ts";
+import { parseMetadata } from "../../entries/collections/metadata.ts";
+import { clientKey, databaseOf } from "../../entries/databases.ts";
+import type { ReadEntry } from "../../entries/reading.ts";
+import { isCollection } from "../../entries/value.ts";
+import { quote } from "../response/answers.ts";
+import { valueField } from "../response/transaction-text.ts";
+
+/** `sinceMs` is the time since the backup started. */
+export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs: number): string {
+  const { key, value, type, ttlMs } = entry;
+  const database = databaseOf(key);
+  const db = database > 0 || isCollection(type) ? `"db":${database},` : "";
+  const name = `${db}"key":${quote(clientKey(key))}`;
+  if (value === undefined) return `{${name}}`;
+  const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(sinceMs + ttlMs)}`;
+  if (isCollection(type)) {
+    const { id, extra } = parseMetadata(value);
+    const about = `"type":"${type}","id":${idText(id, partition)}${lastIdField(type, extra)}`;
+    return `{${name},${about}${ends}}`;
+  }
+  // JSON text may contain line breaks between tokens.
+  return `{${name},${valueField(entry).replace(/[\r\n]+/g, " ")}${ends}}`;
+}
+
+export function memberLine({ key, value }: ReadEntry, partition: number | undefined): string {
+  const id = idOfMember(key);
+  const head = `{"in":${idText(id, partition)}`;
+  if (value === undefined) return `${head},"removed":"${btoa(shortNameIn(key))}"}`;
+  const member = placedMemberToJson(typeOfId(id), memberOf(key, value));
+  return `${head},"member":${JSON.stringify(member)}}`;
+}
+
+/** Adapts a line of a backup that started this much later. */
+export function delayedLine(line: string, byMs: number): string {
+  return line.replace(/,"ends":(\d+)\}$/, (_, ms) => `,"ends":${Math.ceil(Number(ms) + byMs)}}`);
+}
+
+/** An ID is unique only within its partition. */
+function idText(id: string, partition: number | undefined): string {
+  return quote(partition === undefined ? id : `${partition}/${id}`);
+}

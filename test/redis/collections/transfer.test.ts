@@ -1,0 +1,276 @@
+/** Collections through backup, restore, export and import, compared on the Redis port. */
+import { afterAll, beforeAll, expect, test } from "bun:test";
+import { join } from "node:path";
+import { Redis } from "ioredis";
+import { freePort } from "../../support/free-port.ts";
+import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
+import { waitUntil } from "../../support/wait-until.ts";
+import { lacks, portOf, redisNodes } from "../nodes.ts";
+import { times } from "../wire.ts";
+
+const { nodes, directory } = redisNodes();
+const PATIENT = { REPLICATION_TIMEOUT: "20s", MAX_VALUE_BYTES: "100000" };
+const BINARY = Buffer.from([0, 255, 10, 34]);
+const LONG = "ü".repeat(300);
+const MANY = times(2_500, (at) => `m${at}`);
+const clients: Redis[] = [];
+let leader: GroupNode;
+let follower: GroupNode;
+let worker: GroupNode;
+let target: GroupNode;
+
+function connect(port: number): Redis {
+  const client = new Redis(port, "127.0.0.1", { retryStrategy: () => 20 });
+  clients.push(client.on("error", () => {}));
+  return client;
+}
+
+async function emptied(node: GroupNode): Promise<Redis> {
+  const client = connect(portOf(node));
+  await client.flushall();
+  return client;
+}
+
+async function run(node: GroupNode, words: string[], stdin = "") {
+  const finished = await runKvnode([...words, "--node", node.url, "--timeout", "1m"], { stdin });
+  expect(finished).toMatchObject({ code: 0 });
+  return finished;
+}
+
+/** Leaves 10 keys in database 0. */
+async function fill(redis: Redis): Promise<void> {
+  await redis.set("string", BINARY);
+  await redis.hset("hash", BINARY, BINARY, LONG, LONG, "", "", "gone", "1");
+  await redis.hdel("hash", "gone");
+  await redis.sadd("set", BINARY, LONG, `${LONG}2`, ...MANY);
+  await redis.zadd("zset", "-inf", BINARY, 0.1, LONG, "+inf", "top", 1e300, "");
+  await redis.zadd("zset", ...MANY.flatMap((name, at) => [at % 7, name]));
+  await redis.rpush("list", BINARY, LONG, "", "twice", "twice");
+  await redis.lpush("list", ...MANY);
+  await redis.linsert("list", "BEFORE", LONG, "inserted");
+  await redis.lset("list", 0, "replaced");
+  await redis.expire("list", 7_000);
+  for (let at = 1; at < 200; at++) await redis.xadd("stream", `${at}-1`, BINARY, LONG, "a", "");
+  await redis.xdel("stream", "199-1");
+  await redis.xadd("empty", "MAXLEN", 0, "199-7", "a", "1");
+  await redis.expire("empty", 7_000);
+  // In a cluster, these may have the same ID in different partitions.
+  for (const key of ["h1", "h2", "h3"]) await redis.hset(key, key, "1");
+}
+
+/** TTLs are rounded up to hours, and scores are numbers, whose spelling may differ. */
+async function contentsOf(redis: Redis) {
+  const hex = (reply: unknown): unknown =>
+    Array.isArray(reply) ? reply.map(hex) : (reply as Buffer).toString("hex");
+  const contents: Record<string, unknown> = {};
+  for (const key of await redis.keys("*")) {
+    const type = await redis.type(key);
+    const [name = "", ...args] = (READS[type] ?? "").split(" ");
+    const items = [hex(await redis.callBuffer(name, key, ...args))].flat();
+    const members =
+      type === "hash" ? items.map((_, at) => `${items[at & ~1]} ${items[at | 1]}`) : items;
+    const hours = Math.ceil((await redis.ttl(key)) / 3_600);
+    const isUnordered = type === "hash" || type === "set";
+    contents[key] = { type, hours, members: isUnordered ? members.sort() : members };
+  }
+  const scores = await redis.zmscore("zset", BINARY, LONG, "top", "");
+  return { contents, scores: scores.map((text) => Number(text?.replace("inf", "Infinity"))) };
+}
+
+/** In uppercase, so that ioredis does not turn the reply into an object. */
+const READS: Record<string, string> = {
+  ...{ string: "GET", hash: "HGETALL", set: "SMEMBERS", zset: "ZRANGE 0 -1" },
+  ...{ list: "LRANGE 0 -1", stream: "XRANGE - +" },
+};
+
+async function expectCopy(copy: Redis, original: Redis): Promise<void> {
+  const contents = await contentsOf(copy);
+  expect(contents).toEqual(await contentsOf(original));
+  expect(Object.keys(contents.contents)).toHaveLength(10);
+  expect(await copy.xadd("stream", "199-*", "a", "1")).toBe("199-2");
+  expect(await copy.xadd("empty", "199-*", "a", "1")).toBe("199-8");
+}
+
+beforeAll(async () => {
+  const [pair, cluster, alone] = await Promise.all([
+    nodes.pair(PATIENT),
+    nodes.cluster(directory(), PATIENT),
+    nodes.alone(PATIENT),
+  ]);
+  [{ leader, follower }, [worker], target] = [pair, cluster.workers, alone];
+  for (const node of [leader, worker, target]) {
+    const client = connect(portOf(node));
+    for (const key of times(30, (at) => `k${at}`)) {
+      await waitUntil(() => client.sadd(key, "1"), { what: "the upgrade marker" });
+    }
+  }
+});
+
+afterAll(() => {
+  for (const client of clients) client.disconnect();
+});
+
+test("a backup has format 2 only if the store has collections", async () => {
+  const formatAt = async (node: GroupNode, query = "") =>
+    JSON.parse((await (await nodes.open(node, `GET /backup${query}`)).text()).split("\n")[0]!)
+      .format;
+  const redis = await emptied(worker);
+  await redis.set("a", "1");
+  expect([await formatAt(worker), await formatAt(worker, "?level=local")]).toEqual([1, 1]);
+  // Some of these are in a partition that the worker does not hold.
+  for (const key of times(6, (at) => `k${at}`)) {
+    await redis.sadd(key, "1");
+    expect(await formatAt(worker)).toBe(2);
+    await waitUntil(async () => (await formatAt(worker, "?level=local")) === 2, { what: key });
+    await redis.del(key);
+  }
+});
+
+test("all types survive a restore into a cluster and back, also with level=local", async () => {
+  const [original, cluster] = [await emptied(leader), await emptied(worker)];
+  await fill(original);
+  await original.multi().select(3).rpush("list", "other").select(0).exec();
+  await original.sadd("deleted", "orphan");
+  await original.del("deleted");
+  const saved = await run(follower, ["backup", "-"]);
+  expect(saved.stdout).not.toContain("orphan");
+  const restored = await run(worker, ["restore", "-"], saved.stdout);
+  expect(restored.stderr).toMatch(/Restored \d+ entries/);
+  const { stdout: whole } = await run(worker, ["backup", "-"]);
+  await run(worker, ["check", "--wait", "1m"]);
+  const local = await (await nodes.open(worker, "GET /backup?level=local")).text();
+  await expectCopy(cluster, original);
+  for (const backup of [whole, local]) {
+    const copy = await emptied(target);
+    await run(target, ["restore", "-"], backup);
+    await expectCopy(copy, original);
+    await copy.select(3);
+    expect(await copy.lrange("list", 0, -1)).toEqual(["other"]);
+  }
+});
+
+test.each(["group", "cluster"])("a backup of a %s is exact while elements move", async (kind) => {
+  const node = kind === "group" ? leader : worker;
+  const redis = await emptied(node);
+  const elements = times(3_000, (at) => `${at}`.padEnd(100, "."));
+  await redis.rpush("{q}a", ...elements);
+  await redis.sadd("{q}s", ...times(50, (at) => LONG + at));
+  let moves = 0;
+  let isMoving = true;
+  const move = async () => {
+    while (isMoving) {
+      const [from, to] = ++moves % 3 === 0 ? ["b", "a"] : ["a", "b"];
+      await redis.lmove(`{q}${from}`, `{q}${to}`, "LEFT", "RIGHT");
+      await redis.smove(
+        from === "a" ? "{q}s" : "{q}t",
+        to === "a" ? "{q}s" : "{q}t",
+        LONG + (moves % 50),
+      );
+    }
+  };
+  const movers = times(8, move);
+  const before = moves;
+  const { stdout } = await run(node, ["backup", "-"]).finally(() => {
+    isMoving = false;
+  });
+  await Promise.all(movers);
+  expect(moves).toBeGreaterThan(before);
+  const copy = await emptied(target);
+  await run(target, ["restore", "-"], stdout);
+  const found = [...(await copy.lrange("{q}a", 0, -1)), ...(await copy.lrange("{q}b", 0, -1))];
+  expect(found.sort()).toEqual(elements.sort());
+  expect((await copy.scard("{q}s")) + (await copy.scard("{q}t"))).toBe(50);
+});
+
+test("an export is imported in place of existing keys, and CSV is refused", async () => {
+  const original = await emptied(leader);
+  await fill(original);
+  for (const [format, node] of [
+    ["json", worker],
+    ["jsonl", target],
+  ] as const) {
+    const copy = await emptied(node);
+    await copy.rpush("list", "old");
+    await copy.set("set", "old", "EX", 9_000);
+    const { stdout } = await run(leader, ["export", "--format", format]);
+    expect((await run(node, ["import", "-"], stdout)).stderr).toContain("Imported 10 entries");
+    await expectCopy(copy, original);
+  }
+  const file = join(directory(), "all.csv");
+  const refused = await runKvnode(["export", file, "--node", leader.url]);
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining("can't hold") });
+  expect(await Bun.file(file).exists()).toBe(false);
+});
+
+test("a token with a prefix exports and imports only its own collections", async () => {
+  const { access, tokens } = nodes.credentials;
+  const node = await nodes.alone({ ...PATIENT, ...access });
+  const members = MANY.map((value) => ({ value }));
+  const entries = [
+    { key: "app/list", type: "list", members },
+    { key: "app/stream", type: "stream", lastId: "7-0", members: [] },
+  ];
+  const as = (words: string[], stdin = "") =>
+    runKvnode([...words, "--node", node.url], { stdin, env: { KVNODE_TOKEN: tokens.app } });
+  const isImported = async () => (await as(["import", "-"], JSON.stringify(entries))).code === 0;
+  await waitUntil(isImported, { what: "the upgrade marker" });
+  const { stdout } = await as(["export", "--format", "json", "--prefix", "app/"]);
+  expect(JSON.parse(stdout)).toEqual(entries);
+  const foreign = await as(["import", "-"], JSON.stringify([{ ...entries[0], key: "other" }]));
+  expect(foreign.stderr).toContain("app/");
+});
+
+test("a member that is too large stops an import before anything is written", async () => {
+  const copy = await emptied(target);
+  const members = [...MANY, "x".repeat(100_000)].map((value) => ({ value }));
+  const stdin = JSON.stringify([
+    { key: "a", value: 1 },
+    { key: "list", type: "list", members },
+  ]);
+  const { stderr } = await runKvnode(["import", "-", "--node", target.url], { stdin });
+  expect(stderr).toMatch(/a member of "list" .* at least 100002/);
+  expect(await copy.dbsize()).toBe(0);
+});
+
+test("a chunk with an idempotency key is appended once, and a bad one is refused", async () => {
+  const redis = await emptied(leader);
+  const body = { do: [{ load: "list", type: "list", members: [{ value: "a" }] }] };
+  for (const id of ["one", "one", "two"]) {
+    const asking = { body, headers: { "idempotency-key": id } };
+    expect((await nodes.ask(leader, "POST /batch", asking)).status).toBe(200);
+  }
+  expect(await redis.lrange("list", 0, -1)).toEqual(["a", "a"]);
+  const refusals = [
+    [{ type: "set", members: [{ member: "a" }] }, "wrong_type"],
+    [{ type: "list", members: [{ field: "a", value: "b" }] }, "invalid_request"],
+    [{ type: "list", members: [{ value: "a", position: 1e300 }] }, "invalid_request"],
+    [{ type: "list", lastId: "1-0" }, "invalid_request"],
+    [{ type: "list", members: times(50_001, () => ({ value: "" })) }, "too_large"],
+  ] as const;
+  for (const [fields, error] of refusals) {
+    const asking = { body: { do: [{ load: "list", ...fields }] } };
+    expect((await nodes.ask(leader, "POST /batch", asking)).body.error).toBe(error);
+  }
+});
+
+test.skipIf(lacks("redis-server"))("an import copies all types from Redis", async () => {
+  const port = freePort();
+  const flags = ["--port", String(port), "--bind", "127.0.0.1", "--save", ""];
+  await using _server = Bun.spawn(["redis-server", ...flags], {
+    cwd: directory(),
+    stdout: "ignore",
+  });
+  const [original, copy] = [connect(port), await emptied(worker)];
+  await waitUntil(() => original.ping(), { what: "Redis to start" });
+  await fill(original);
+  await original.xgroup("CREATE", "stream", "workers", "0");
+  await original.rpush("large", ...MANY, "x".repeat(100_000));
+  await copy.rpush("list", "old");
+  const from = ["import", "--from", `redis://127.0.0.1:${port}`, "--node", worker.url];
+  const { code, stderr } = await runKvnode(from);
+  expect(stderr).toMatch(/consumer groups.*"stream"/);
+  expect(stderr).toMatch(/larger than MAX_VALUE_BYTES.*"large"/);
+  expect(code).toBe(1);
+  await original.del("large");
+  await expectCopy(copy, original);
+});
