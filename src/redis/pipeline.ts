@@ -14,6 +14,12 @@ import { joined, type Reply } from "./reply.ts";
 
 const COMMANDS_MAX = 1_000;
 const BYTES_MAX = 256 * 1024;
+/**
+ * Merged scripts share one time budget. If a backlog exceeded it, its scripts would run one per
+ * round trip, which can be slower than new ones arrive, so that the backlog would never clear.
+ */
+const SCRIPTS_MAX = 32;
+const RUNS_SCRIPT = /^eval/i;
 
 export class Pipeline implements Plan {
   readonly operations: Operation[] = [];
@@ -23,6 +29,7 @@ export class Pipeline implements Plan {
   #bytes = 0;
   /** How many operations may read a value of the maximum size. */
   #reads = 0;
+  #scripts = 0;
 
   constructor(client: Client) {
     this.#client = client;
@@ -39,6 +46,8 @@ export class Pipeline implements Plan {
       if (partition !== this.#partition) return false;
       if (BRING_VALUES.has(operation.do)) this.#reads += 1;
     }
+    const isScript = plan.operations[0]?.do === "call" && RUNS_SCRIPT.test(args[0] ?? "");
+    if (isScript && ++this.#scripts > SCRIPTS_MAX) return false;
     this.#bytes += bytesOf(args);
     const isSmall =
       this.#bytes <= BYTES_MAX && this.#reads * server.maxValueBytes <= TOUCHED_BYTES_MAX / 2;

@@ -75,6 +75,14 @@ describe("in a group", () => {
     expect(replies).toEqual([":1\r\n", expect.stringContaining("was stopped"), ":1\r\n"]);
   });
 
+  test("a long pipeline of scripts is split into transactions with their own budgets", async () => {
+    using wire = dial(leader);
+    await wire.pipelined(times(100, (index) => run(INCREMENT, `backlog${index}`)));
+    const keys = ["backlog0", "backlog32", "backlog64", "backlog96"];
+    const entries = await Promise.all(keys.map((key) => nodes.ask(leader, `GET /kv/${key}`)));
+    expect(new Set(entries.map(({ body }) => body.version)).size).toBe(keys.length);
+  });
+
   test("a script lists keys, including those that it has just written or deleted", async () => {
     using wire = dial(follower);
     await wire.ask("MSET list:1 v list:3 v list:4 v");
