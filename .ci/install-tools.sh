@@ -4,7 +4,7 @@
 debian_packages=(
   curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl php-cli php-redis
   prometheus prometheus-redis-exporter python3-redis redis-server ruby-activesupport ruby-redis
-  systemd zip zsh zstd
+  ruby-sidekiq systemd zip zsh zstd
 )
 # Ubuntu's chromium package is a snap, and hosted runners already have Chrome.
 command -v google-chrome >/dev/null || debian_packages+=(chromium)
@@ -32,17 +32,17 @@ install_kubernetes() {
 }
 
 # The Django of Debian 12 has no Redis backend.
-install_django() {
-  local prefix="${XDG_CACHE_HOME:-$HOME/.cache}/kvnode/django"
-  if [ ! -x "$prefix/bin/django-admin" ]; then
-    echo "Installing Django"
-    micromamba create -y -q -p "$prefix" -c conda-forge django=6.0 redis-py=7.4
+install_python_libraries() {
+  local prefix="${XDG_CACHE_HOME:-$HOME/.cache}/kvnode/python"
+  if [ ! -x "$prefix/bin/rq" ]; then
+    echo "Installing Django, Celery and RQ"
+    micromamba create -y -q -p "$prefix" -c conda-forge celery=5.6 django=6.0 redis-py=7.4 rq=2.4
   fi
-  export DJANGO_PYTHON="$prefix/bin/python"
+  export TEST_PYTHON="$prefix/bin/python"
 }
 
 if command -v apt-get >/dev/null; then install_debian_packages; fi
 if command -v micromamba >/dev/null; then
   install_kubernetes
-  install_django
+  install_python_libraries
 fi

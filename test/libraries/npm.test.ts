@@ -1,4 +1,6 @@
 /** Unmodified libraries from npm. docs/redis-software.md lists them. */
+import { beeQueue } from "./npm/bee-queue.ts";
+import { bullmq } from "./npm/bullmq.ts";
 import { connectRedis } from "./npm/connect-redis.ts";
 import { rateLimiterFlexible, rateLimitRedis } from "./npm/rate-limiters.ts";
 import { redlock } from "./npm/redlock.ts";
@@ -12,3 +14,5 @@ check("redlock", redlock);
 check("rate-limiter-flexible", rateLimiterFlexible);
 check("rate-limit-redis", rateLimitRedis);
 check("the Socket.IO adapter", socketIo);
+check("BullMQ", bullmq, { concurrent: true });
+check("bee-queue", beeQueue, { concurrent: true });

@@ -13,12 +13,22 @@ export interface Place {
   readonly port: number;
   /** Another node with the same data, for a second instance of the application. */
   readonly otherPort: number;
+  /** Separates the leader's data from the follower's, for a library with fixed key names. */
+  readonly database: number;
 }
 
 export interface Scenario {
   /** Uses the library, and returns what it observed. */
   run(place: Place): Promise<unknown>;
   readonly expected: unknown;
+}
+
+export interface CheckOptions {
+  readonly skip?: boolean;
+  /** Runs at all places at once, and beside the adjacent scenarios that do so too. */
+  readonly concurrent?: boolean;
+  /** False if the library writes several keys together and cannot give them a hash tag. */
+  readonly partitioned?: boolean;
 }
 
 /** A stall of the machine must cause no election, failed write or stopped script. */
@@ -54,14 +64,19 @@ export function atEveryPlace() {
   });
   afterAll(() => redis?.kill("SIGKILL"));
 
-  return (title: string, { run, expected }: Scenario, { skip = false } = {}) =>
+  return (title: string, { run, expected }: Scenario, options: CheckOptions = {}) => {
+    const { skip = false, concurrent = false, partitioned = true } = options;
     describe.skipIf(skip)(title, () => {
       for (const name of ["Redis", "leader", "follower", "worker"] as const) {
+        if (name === "worker" && !partitioned) continue;
         const where = name === "Redis" ? "on Redis" : `at a ${name}`;
-        test.skipIf(name === "Redis" && !hasRedis)(`works ${where}`, async () => {
+        const declare = concurrent ? test.concurrent : test;
+        declare.skipIf(name === "Redis" && !hasRedis)(`works ${where}`, async () => {
           const [port, otherPort] = ports[name];
-          expect(await run({ name, port, otherPort })).toEqual(expected);
+          const database = name === "follower" ? 1 : 0;
+          expect(await run({ name, port, otherPort, database })).toEqual(expected);
         });
       }
     });
+  };
 }

@@ -1,13 +1,14 @@
 /** Unmodified libraries for Python, PHP and Ruby. docs/redis-software.md lists them. */
 import { join } from "node:path";
+import { lacks } from "../redis/nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
-import { atEveryPlace, HOST, type Place } from "./places.ts";
+import { atEveryPlace, type CheckOptions, HOST, type Place } from "./places.ts";
 
 const check = atEveryPlace();
-/** .ci/install-tools.sh sets it, because the Django of Debian 12 has no Redis backend. */
-const PYTHONS = [process.env.DJANGO_PYTHON ?? "python3", "/usr/bin/python3"];
+/** .ci/install-tools.sh sets it, to an environment with newer libraries than Debian 12 has. */
+const PYTHONS = [process.env.TEST_PYTHON ?? "python3", "/usr/bin/python3"];
 
-interface Program {
+interface Program extends Omit<CheckOptions, "skip"> {
   readonly file: string;
   /** The first of these interpreters that exits with 0 for the arguments in `probe` is used. */
   readonly interpreters: readonly string[];
@@ -16,20 +17,22 @@ interface Program {
   readonly expected: unknown;
 }
 
-function checkProgram(title: string, { file, interpreters, probe, needs, expected }: Program) {
+function checkProgram(title: string, program: Program) {
+  const { file, interpreters, probe, needs, expected, ...options } = program;
   const found = interpreters.find((each) => {
     return Bun.which(each) !== null && Bun.spawnSync([each, ...probe]).success;
   });
   if (!found) process.stderr.write(`${title} needs ${needs}: its tests are skipped.\n`);
-  const run = async ({ name, port, otherPort }: Place) => {
+  const run = async ({ name, port, otherPort, database }: Place) => {
     const urls = [port, otherPort].map((each) => `redis://${HOST}:${each}`);
     const command = [found ?? "", join(import.meta.dir, "programs", file)];
-    const { code, stdout, stderr } = await runKvnode([name, ...urls], { command });
+    const env = { DATABASE: String(database), PYTHONDONTWRITEBYTECODE: "1" };
+    const { code, stdout, stderr } = await runKvnode([name, ...urls], { command, env });
     // PHP reports a failed session only as a warning.
     if (code !== 0 || stderr !== "" || !stdout.startsWith("{")) throw new Error(stdout + stderr);
     return JSON.parse(stdout);
   };
-  check(title, { run, expected }, { skip: !found });
+  check(title, { run, expected }, { ...options, skip: !found });
 }
 
 checkProgram("redis-py's Lock", {
@@ -52,7 +55,7 @@ checkProgram("Django's cache", {
   file: "django_cache.py",
   interpreters: PYTHONS,
   probe: ["-c", "import redis, django.core.cache.backends.redis"],
-  needs: "redis-py and Django 4 or newer, in python3 or DJANGO_PYTHON",
+  needs: "redis-py and Django 4 or newer, in python3 or TEST_PYTHON",
   expected: {
     read: { name: "Zoë", roles: [1, 2] },
     added: [false, true],
@@ -91,3 +94,73 @@ checkProgram("Rails' cache", {
     errors: [],
   },
 });
+
+checkProgram("Sidekiq", {
+  file: "sidekiq_jobs.rb",
+  interpreters: ["ruby"],
+  probe: ["-e", "gem 'sidekiq'"],
+  needs: "ruby-sidekiq",
+  concurrent: true,
+  partitioned: false,
+  expected: {
+    queued: 6,
+    scheduled: 2,
+    ran: ["Zoë", "a", "b", "c", "delayed", "flaky"],
+    attempts: 2,
+    retryError: "the first attempt fails",
+    dead: ["HopelessJob"],
+    left: { queued: 0, scheduled: 1, retries: 0 },
+  },
+});
+
+checkProgram("Celery", {
+  file: "celery_tasks.py",
+  interpreters: PYTHONS,
+  probe: ["-c", "import redis, celery"],
+  needs: "redis-py and Celery, in python3 or TEST_PYTHON",
+  concurrent: true,
+  expected: {
+    sums: [0, 2, 4, 6, 8],
+    chord: 10,
+    delayed: { result: 3, early: false },
+    attempts: 3,
+    failure: ["FAILURE", "no luck"],
+    ping: [{ ok: "pong" }],
+  },
+});
+
+checkProgram("RQ", {
+  file: "rq_jobs.py",
+  interpreters: PYTHONS,
+  probe: ["-c", "import redis, rq"],
+  needs: "redis-py and RQ, in python3 or TEST_PYTHON",
+  concurrent: true,
+  partitioned: false,
+  expected: {
+    before: { queued: 4, scheduled: 1, deferred: 1 },
+    results: { first: 3, second: 7, dependent: 11, delayed: 15, flaky: 2 },
+    failure: "ValueError: no luck",
+    after: { queued: 0, finished: 5, failed: 1 },
+  },
+});
+
+check(
+  "redis-benchmark's default tests",
+  {
+    async run({ port }) {
+      const words = ["-h", HOST, "-p", String(port), "-n", "100", "-c", "5", "--csv"];
+      const { code, stdout, stderr } = await runKvnode(words, { command: ["redis-benchmark"] });
+      const tests = [...stdout.matchAll(/^"([A-Z_\d]+)/gm)].map(([, test]) => test);
+      return { code, stderr, tests };
+    },
+    expected: {
+      code: 0,
+      stderr: "",
+      tests: [
+        ..."PING_INLINE PING_MBULK SET GET INCR LPUSH RPUSH LPOP RPOP SADD HSET SPOP".split(" "),
+        ..."ZADD ZPOPMIN LPUSH LRANGE_100 LRANGE_300 LRANGE_500 LRANGE_600 MSET".split(" "),
+      ],
+    },
+  },
+  { skip: lacks("redis-benchmark") },
+);
