@@ -15,7 +15,7 @@ export const UNANSWERED_MAX = 1_024;
 
 /** The most waits on one link. They do not count as calls. */
 export const WAITS_MAX = 100_000;
-/** A link with waits is pinged this often per timeout, and closed after as many silent intervals. */
+/** A link with waits is pinged this often per timeout, and closed after as many silent pings. */
 export const PINGS_MISSED_MAX = 4;
 /** The bounds of that timeout. */
 const SILENCE_MS = { min: 100, max: 3_600_000 };

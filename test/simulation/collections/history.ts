@@ -7,7 +7,7 @@ import { keysIn, type Transaction, type TransactionAnswer } from "../../../src/a
 import { KvError } from "../../../src/base/errors.ts";
 import { type Operation, readsKey } from "../../../src/engine/types/operations.ts";
 import { replayInOrder } from "../invariants/replay-in-order.ts";
-import { applyOperation, FAILED, type Keys } from "./model.ts";
+import { ABORTED, applyOperation, FAILED, type Keys } from "./model.ts";
 
 interface Arrival {
   readonly epoch: number;
@@ -98,6 +98,7 @@ function statesAfter(state: State, { operations, end }: Arrival): State[] {
   return viewsOf(state.keys, read).flatMap((view) => {
     const changed = { ...view };
     const results = operations.map((each) => applyOperation(each, changed)).join(", ");
+    if (results.includes(ABORTED)) return end === undefined ? [state] : [];
 
     const written = used.filter((key) => changed[key] !== view[key]);
     const keys = { ...state.keys };

@@ -15,12 +15,16 @@ export type Keys = Record<string, Held | undefined>;
 /** The reply to any command that fails. */
 export const FAILED = "an error";
 
+/** The result of an operation that undoes its whole request. */
+export const ABORTED = "aborted";
+
 class Failure extends Error {}
 
 /** Changes `keys`, and returns the result as `resultText` in history.ts writes it. */
 export function applyOperation(operation: Operation, keys: Keys): string {
   const { key } = operation;
   const held = keys[key];
+  if (operation.do === "renew" && held === undefined) return ABORTED;
   if (operation.do === "put") keys[key] = { type: "string", items: [], hasTtl: false };
   if (operation.do === "renew" && held) keys[key] = { ...held, hasTtl: operation.ttlMs !== null };
   if (operation.do === "delete") keys[key] = undefined;
