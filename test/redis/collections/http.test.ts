@@ -211,13 +211,18 @@ describe("a leader and a follower", () => {
     expect(lock.stderr).toContain("holds a collection");
   });
 
-  test("a follower that receives commands out of order never shows a gap", async () => {
-    const config = { writeQuorum: 0, minDelay: "0ms", maxDelay: "50ms" };
+  test("a follower with gaps asks the leader for a local read", async () => {
+    const config = { writeQuorum: 0, minDelay: "0ms", maxDelay: "300ms" };
     await redis(leader, "RPUSH ordered 0");
     expect((await call("PATCH", `${leader.url}/config`, config)).status).toBe(200);
-    for (let size = 1; size < 60; size++) {
+    // It ends when the follower has had to ask the leader a few times.
+    for (let size = 1, asked = 0; asked < 5; size++) {
+      expect(size).toBeLessThan(1_000);
+      // The delay reorders only writes to different keys.
+      await redis(leader, `SET between${size} 1`);
       await redis(leader, `RPUSH ordered ${size}`);
-      const { body } = await get(follower, "/kv/ordered?level=local");
+      const { body } = await get(follower, "/kv/ordered?level=local&limit=1000");
+      if (body.node === "leader") asked += 1;
       expect(body.members).toEqual(times(Math.max(1, body.size), (at) => ({ value: `${at}` })));
     }
   });
