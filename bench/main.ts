@@ -3,6 +3,7 @@ import type { Runnable } from "./runner/benchmark.ts";
 
 const BENCHMARKS: Record<string, () => Promise<Runnable<unknown>>> = {
   backup: async () => (await import("./backup/backup.ts")).backup,
+  collections: async () => (await import("./collections/collections.ts")).collections,
   disk: async () => (await import("./disk/disk.ts")).disk,
   durability: async () => (await import("./durability/durability.ts")).durability,
   growth: async () => (await import("./growth/growth.ts")).growth,
@@ -10,6 +11,7 @@ const BENCHMARKS: Record<string, () => Promise<Runnable<unknown>>> = {
   limit: async () => (await import("./peers/peers.ts")).limit,
   partitioned: async () => (await import("./partitioned/partitioned.ts")).partitioned,
   peers: async () => (await import("./peers/peers.ts")).peers,
+  queue: async () => (await import("./queue/queue.ts")).queue,
   quorum: async () => (await import("./quorum/quorum.ts")).quorum,
   remote: async () => (await import("./remote/remote.ts")).remote,
   soak: async () => (await import("./soak/soak.ts")).soak,

@@ -38,6 +38,11 @@ export const WORKLOADS = {
   lock: { prefix: "lock", script: "lock" },
   "hot-lock": { prefix: "hot-lock", script: "lock", keys: 1 },
   publish: { subscribers: 100, pipeline: 16 },
+  hset: { prefix: "hash", command: "HSET" },
+  sadd: { prefix: "set", command: "SADD" },
+  zadd: { prefix: "sorted-set", command: "ZADD" },
+  "push-pop": { prefix: "list", command: "LPUSH + RPOP" },
+  bullmq: { jobs: true },
   list: { readShare: 1, readPath: "/kv?limit=100&after={key}" },
   status: { readShare: 1, readPath: "/status" },
 } as const satisfies Record<string, WorkloadRow>;
@@ -57,6 +62,11 @@ export type ResolvedPoint = Point & WorkloadSpec;
 
 export function resolvePoint(point: Point): ResolvedPoint {
   return { ...DEFAULTS, ...WORKLOADS[point.workload], ...point };
+}
+
+/** Whether it needs no scripts, pub/sub or collections, which only the Redis protocol has. */
+export function isPlain({ script, subscribers, command, jobs }: WorkloadRow): boolean {
+  return !(script || subscribers || command || jobs);
 }
 
 /** `writes, 20 connections` */

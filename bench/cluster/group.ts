@@ -22,6 +22,8 @@ export interface GroupOptions {
   readonly numbered?: boolean;
   /** Starts equal members with this FAILOVER_TIMEOUT, so any of them may be the first leader. */
   readonly failoverTimeout?: string;
+  /** With `failoverTimeout`: the port of a proxy through which the others reach a node's port. */
+  readonly proxyOf?: (port: number) => number;
   /** The parent of the nodes' data directories; undefined for in-memory nodes. */
   readonly dataDirectory?: string | undefined;
   /** Default: the result of `nodeCommand`. */
@@ -39,6 +41,8 @@ export class Group {
   readonly addresses: readonly string[];
   readonly #options: GroupOptions;
   readonly #ports: readonly number[];
+  /** The URLs at which the nodes reach each other. */
+  readonly #members: readonly string[];
   readonly #processes: Processes;
   readonly #paused = new Set<number>();
   readonly [Symbol.asyncDispose] = () => this.stop();
@@ -49,6 +53,8 @@ export class Group {
     this.#processes = new Processes(options.logDirectory);
     const scheme = options.security === undefined ? "http" : "https";
     this.addresses = this.#ports.map((port) => `${scheme}://${HOST}:${port}`);
+    const { proxyOf = (port) => port } = options;
+    this.#members = this.#ports.map((port) => `${scheme}://${HOST}:${proxyOf(port)}`);
   }
 
   /** Resolves when the leader is ready and every follower is synced. */
@@ -230,7 +236,8 @@ export class Group {
       ...this.#options.settingsOf?.(slot),
       ...(failoverTimeout === undefined
         ? role
-        : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.addresses.join(",") }),
+        : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.#members.join(",") }),
+      ...(this.#options.proxyOf && { ADDRESS: this.#members[slot] ?? "" }),
     };
   }
 

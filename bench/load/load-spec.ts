@@ -1,6 +1,7 @@
 /** A load and its result as plain data, so that both can be passed between processes. */
 import type { Failure } from "./protocol.ts";
 import type { RedisOptions } from "./protocols/redis.ts";
+import type { CommandName } from "./protocols/redis-collections.ts";
 import type { LatencyStatistics } from "./statistics.ts";
 
 export interface Target {
@@ -43,6 +44,10 @@ export interface WorkloadSpec {
   readonly script?: ScriptName;
   /** One client publishes to this many others; a delivery is an operation. Also only for Redis. */
   readonly subscribers?: number;
+  /** Sends this command to the collection named `prefix`, which has `keys` members. Only Redis. */
+  readonly command?: CommandName;
+  /** Each client adds a BullMQ job and waits until a worker has completed it. Only for Redis. */
+  readonly jobs?: boolean;
   /** Operations per request: a pipeline over RESP, `POST /batch` over HTTP. Default 1. */
   readonly pipeline?: number;
   /** The share of requests that read, from 0 (the default) to 1. */

@@ -5,6 +5,7 @@ import type { LoadResult, LoadSpec, ScriptName } from "./load-spec.ts";
 import type { Protocol } from "./protocol.ts";
 import { protocolFor } from "./protocols/protocol-for.ts";
 import { redis, toCommand } from "./protocols/redis.ts";
+import { collectionRequests } from "./protocols/redis-collections.ts";
 import { redisScripts } from "./protocols/redis-scripts.ts";
 import type { LoadRecord } from "./record.ts";
 import { runClosedLoop, runRoutedLoop } from "./routed-loop.ts";
@@ -17,7 +18,7 @@ const OK = 200;
 
 export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<LoadResult> {
   const { workload: wanted, targets } = spec;
-  const { script, subscribers, pipeline = 1 } = wanted;
+  const { script, subscribers, command, pipeline = 1 } = wanted;
   const common = {
     requests: spec.requests ?? Number.MAX_SAFE_INTEGER,
     ...(spec.timeoutMs === undefined ? {} : { timeoutMs: spec.timeoutMs }),
@@ -30,6 +31,21 @@ export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<Lo
     const shape = { subscribers, pipeline, valueBytes: wanted.valueBytes, seconds: spec.seconds };
     return toResult(await runFanOut({ ...common, ...target, ...shape }), subscribers * pipeline);
   }
+  if (wanted.jobs) {
+    // Only this workload pays for loading the library.
+    const { runJobs } = await import("./jobs.ts");
+    const shape = { clients: spec.clients, valueBytes: wanted.valueBytes, seconds: spec.seconds };
+    return toResult(await runJobs({ ...common, ...redisServerOf(spec).target, ...shape }), 1);
+  }
+  const end = wanted.fill
+    ? { requests: Math.ceil(wanted.keys / pipeline) }
+    : { seconds: spec.seconds };
+  if (command) {
+    const { options, target } = redisServerOf(spec);
+    const requests = collectionRequests(command, wanted, options);
+    const load = { ...common, ...target, ...end, ...requests, clients: spec.clients };
+    return toResult(await runClosedLoop(load), pipeline);
+  }
   const protocol = script ? await loadScripts(script, spec) : protocolFor(spec.protocol, pipeline);
   const workload = new Workload(wanted, { protocol, targets: targets.length });
   const spread = wanted.reads === "spread" || wanted.routing !== undefined;
@@ -37,7 +53,7 @@ export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<Lo
     ...common,
     targets: spread ? targets : targets.slice(0, 1),
     clients: spec.clients,
-    ...(wanted.fill ? { requests: Math.ceil(wanted.keys / pipeline) } : { seconds: spec.seconds }),
+    ...end,
     codec: () => protocol.codec(),
     request: (index) => workload.request(index),
     ...(spread ? { route: (index: number) => workload.target(index) } : {}),
@@ -47,7 +63,7 @@ export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<Lo
 
 function redisServerOf({ protocol, targets: [target] }: LoadSpec) {
   if (protocol.name === "redis" && target) return { options: protocol, target };
-  throw new Error("scripts and pub/sub need the Redis protocol");
+  throw new Error("this workload needs the Redis protocol");
 }
 
 /** A script that fails to load shows up as NOSCRIPT in the load that follows. */

@@ -21,7 +21,7 @@ export const peers = defineSuite({
   command: "bench:peers",
   about:
     "Compares three kvnode nodes with Redis, two replicas and WAIT 1: in memory, on disk and " +
-    "over HTTP, in alternating rounds. Takes about 13 minutes; use --only, --systems or --loads " +
+    "over HTTP, in alternating rounds. Takes about 16 minutes; use --only, --systems or --loads " +
     "for less, and --systems for etcd.",
   options: OPTIONS,
   check({ memoryKeys, ...builds }) {

@@ -44,6 +44,11 @@ export const ROWS: Partial<Record<WorkloadName, { title: string; atLeast?: numbe
   lock: { title: "lock and unlock", atLeast: 0.6 },
   "hot-lock": { title: "lock and unlock one key", atLeast: 0.6 },
   publish: { title: "publish to 100 subscribers", atLeast: 0.6 },
+  hset: { title: "HSET on one key", atLeast: 0.5 },
+  sadd: { title: "SADD on one key", atLeast: 0.5 },
+  zadd: { title: "ZADD on one key", atLeast: 0.5 },
+  "push-pop": { title: "LPUSH + RPOP on one key", atLeast: 0.5 },
+  bullmq: { title: "BullMQ jobs, without WAIT", atLeast: 0.5 },
 };
 
 /** Rows that should cost about as much as a simpler one, run beside them on the same nodes. */

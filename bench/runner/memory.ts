@@ -24,24 +24,30 @@ export function bytesPerKey(steps: readonly (readonly number[])[], keysPerStep: 
   return { leaderBytes: leader, followerBytes: rest.length > 0 ? median(rest) : Number.NaN };
 }
 
-/** Fills a new deployment with the keys of the case's point, and records the result as figures. */
-export async function measureMemory(session: Session, each: Case) {
-  const { system, deployment, point } = each;
-  const { keys = DEFAULTS.keys } = point;
-  const part = `memory, ${count(keys)} keys`;
-  console.error(`${part}: ${system}`);
+/** Fills a new deployment with the keys of the case's point. The total is that of the leader. */
+export async function fillInSteps(session: Session, each: Case) {
+  const { keys = DEFAULTS.keys } = each.point;
   const keysPerStep = Math.ceil(keys / STEPS);
   const steps: number[][] = [];
   for (let firstKey = 0; firstKey < keys; firstKey += keysPerStep) {
-    await session.fill({ ...each, point: { ...point, keys: keysPerStep, firstKey } });
-    steps.push((await deployment.usage()).map(({ residentBytes }) => residentBytes));
+    await session.fill({ ...each, point: { ...each.point, keys: keysPerStep, firstKey } });
+    steps.push((await each.deployment.usage()).map(({ residentBytes }) => residentBytes));
   }
-  const perKey = bytesPerKey(steps, keysPerStep);
+  return { ...bytesPerKey(steps, keysPerStep), totalBytes: steps.at(-1)?.[0] ?? 0 };
+}
+
+/** Fills a new deployment, and records the result as figures. */
+export async function measureMemory(session: Session, each: Case) {
+  const { system, point } = each;
+  const { keys = DEFAULTS.keys } = point;
+  const part = `memory, ${count(keys)} keys`;
+  console.error(`${part}: ${system}`);
+  const { totalBytes, ...perKey } = await fillInSteps(session, each);
   const figure = inPart(part);
   session.results.figures.push(
     figure(`${system}, leader, per key`, perKey.leaderBytes, "bytes"),
     figure(`${system}, follower, per key`, perKey.followerBytes, "bytes"),
-    figure(`${system}, leader, in total`, (steps.at(-1)?.[0] ?? 0) / 2 ** 20, "MiB"),
+    figure(`${system}, leader, in total`, totalBytes / 2 ** 20, "MiB"),
   );
   return { system, keys, ...perKey };
 }

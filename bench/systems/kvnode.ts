@@ -7,6 +7,7 @@ import type { Security } from "../cluster/security.ts";
 import { toTarget } from "../load/load.ts";
 import type { Target } from "../load/load-spec.ts";
 import { PartitionedCluster } from "../partitioned/cluster.ts";
+import { isPlain } from "../workloads.ts";
 import { type Deployment, type DeployOptions, localTarget } from "./deployment.ts";
 
 export interface KvnodeOptions
@@ -68,9 +69,9 @@ export async function startKvnode(
         writeQuorum = quorum;
         await new Lab(group.leader, []).configure({ writeQuorum, minDelayMs: 0, maxDelayMs: 0 });
       }
-      if (point.script || point.subscribers) {
+      if (!isPlain(point)) {
         const isUpgraded = async () => (await group.statusOf(0))?.upgraded !== false;
-        await group.until("the group to enable scripts and pub/sub", isUpgraded);
+        await group.until("the group to enable its new features", isUpgraded);
       }
       const http = { name: "kvnode", conditional, readPath, token: security?.token } as const;
       return {

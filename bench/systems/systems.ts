@@ -1,5 +1,5 @@
 /** The systems that `bench:peers` compares. */
-import type { ResolvedPoint } from "../workloads.ts";
+import { isPlain, type ResolvedPoint } from "../workloads.ts";
 import type { Deployment, DeployOptions } from "./deployment.ts";
 import { startEtcd } from "./etcd.ts";
 import { type KvnodeOptions, startKvnode } from "./kvnode.ts";
@@ -21,7 +21,6 @@ export interface System {
 export const PACKAGES = { "redis-server": "redis-server", etcd: "etcd-server" } as const;
 
 const overResp = (point: ResolvedPoint) => !point.conditional && !point.readPath;
-const isPlain = (point: ResolvedPoint) => !point.script && !point.subscribers;
 const atLeader = (point: ResolvedPoint) => isPlain(point) && !point.atFollower && !point.quorum;
 /** Earlier builds have no scripts, no pub/sub and no fresh reads at a follower. */
 const inEarlierBuilds = (point: ResolvedPoint) =>

@@ -1,5 +1,6 @@
 /** Every row of the workload table against a real group, over both protocols. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { Redis } from "ioredis";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { runLoad } from "../../bench/load/run-load.ts";
 import { documentFor, keyOf } from "../../bench/load/workload.ts";
@@ -49,6 +50,10 @@ describe.each(["kvnode-resp", "kvnode-memory"] as const)("%s", (system) => {
       if (point.increment || point.script?.endsWith("limiter"))
         expect(String(((await stored()) as { value: unknown }).value)).toBe(`${served}`);
       if (point.script === "lock") expect(await stored()).toHaveProperty("error", "not_found");
+      if (point.command === "SADD") {
+        const client = new Redis(load.targets[0]?.port ?? 0, "127.0.0.1");
+        expect(await client.scard("set").finally(() => client.disconnect())).toBe(served);
+      }
       if (point.ttlSeconds) expect(await stored()).toHaveProperty("ttl");
     });
   }

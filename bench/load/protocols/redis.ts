@@ -25,6 +25,7 @@ export interface RedisOptions {
 const WAIT_MS_DEFAULT = 4_000;
 const CARRIAGE_RETURN = 13;
 const LINE_FEED = 10;
+const STAR = 42;
 const PLUS = 43;
 const MINUS = 45;
 const COLON = 58;
@@ -117,6 +118,10 @@ class RedisCodec implements Codec {
         break;
       case DOLLAR:
         return this.#takeBulk(bytes, from, lineEnd);
+      case STAR:
+        if (bytes[from + 1] === MINUS) this.#fail("wrong", "the key is absent");
+        else this.#missing += toNumber(bytes, from + 1, lineEnd);
+        break;
       case MINUS:
         this.#fail("wrong", bytes.toString("utf8", from + 1, lineEnd));
         break;

@@ -1,0 +1,93 @@
+/** `npm run bench:collections`: how collections behave when they are large or long in use. */
+import { join } from "node:path";
+import type { CommandName } from "../load/protocols/redis-collections.ts";
+import { inPart } from "../runner/figures.ts";
+import { fillInSteps } from "../runner/memory.ts";
+import { common, flag, integer } from "../runner/options.ts";
+import { defineSuite, ratioFigure } from "../runner/report.ts";
+import type { Case, Session } from "../runner/session.ts";
+import { count } from "../runner/words.ts";
+import type { DeployOptions } from "../systems/deployment.ts";
+import { startKvnode } from "../systems/kvnode.ts";
+import { startRedis } from "../systems/redis.ts";
+import { isInstalled } from "../systems/systems.ts";
+import { measureUsedQueue, USED_QUEUE } from "./used-queue.ts";
+
+/** The command that fills each type, and those that are measured on it. */
+const TYPES: Record<string, { fill: CommandName; commands: readonly CommandName[] }> = {
+  hash: { fill: "HSET", commands: ["HGET", "HSET"] },
+  set: { fill: "SADD", commands: ["SISMEMBER"] },
+  "sorted set": { fill: "ZADD", commands: ["ZADD", "ZRANK", "ZRANGE"] },
+  list: { fill: "LPUSH", commands: ["LINDEX", "LPUSH + RPOP"] },
+  stream: { fill: "XADD", commands: ["XADD MAXLEN"] },
+};
+const SMALL = 100;
+const ALONE = { followers: 0, quorum: 0 };
+const POINT = { workload: "writes", connections: 10, valueBytes: 16 } as const;
+const FILL = { ...POINT, pipeline: 100 };
+const COLLECT_GARBAGE = join(import.meta.dir, "../peers/collect-garbage.ts");
+
+export const collections = defineSuite({
+  command: "bench:collections",
+  about:
+    "Measures the cost of commands on a large collection relative to a small one, the memory per " +
+    "member beside Redis, and a queue that many jobs have passed through relative to a new one.",
+  options: {
+    only: common.only(["size", "memory", "queue"] as const),
+    members: integer("--members <count>", "size of a large collection", [1_000, 1e7], [1e6, 32e3]),
+    jobs: integer("--jobs <count>", "jobs that pass through the queue", [1e3, 1e9], [1e7, 1e5]),
+    rounds: common.rounds("rounds per case", 4, 1),
+    quick: flag("--quick", "use fewer members, jobs and rounds"),
+    disk: common.disk(),
+    out: common.out("output directory", "bench/out/collections"),
+  },
+  async measure(session, { only, members, jobs, rounds }) {
+    if (only.includes("size")) await compareSizes(session, members, rounds);
+    if (only.includes("memory")) await compareMemory(session, members);
+    if (only.includes("queue")) await measureUsedQueue(session, jobs, rounds);
+  },
+  analyze: (series) => ({
+    figures: series.flatMap((each) =>
+      each.part === USED_QUEUE
+        ? ratioFigure(each, "perSecond", { atLeast: 0.9 })
+        : ratioFigure(each, "leaderMicros", { atMost: 3 }),
+    ),
+  }),
+});
+
+/** Pipelines keep the cost of the socket from hiding that of the command. */
+async function compareSizes(session: Session, members: number, rounds: number): Promise<void> {
+  const start = (at: DeployOptions) => startKvnode({ ...at, ...ALONE, resp: true });
+  await using deployment = await session.deploy("kvnode for sizes", start);
+  const cases: Case[] = [];
+  for (const [type, { fill, commands }] of Object.entries(TYPES)) {
+    console.error(`size: filling a ${type}`);
+    for (const keys of [SMALL, members]) {
+      const system = `${count(keys)} members`;
+      const collection = { prefix: `${type} ${keys}`, keys };
+      await session.fill({ system, deployment, point: { ...FILL, ...collection, command: fill } });
+      const baseline = keys === SMALL ? undefined : `${SMALL} members`;
+      for (const command of commands) {
+        const point = { ...POINT, ...collection, command, pipeline: 16 };
+        cases.push({ system, baseline, deployment, point, label: command });
+      }
+    }
+  }
+  await session.rounds("size", cases, { rounds, seconds: 0.25, warmUpSeconds: 2 * rounds });
+}
+
+async function compareMemory(session: Session, keys: number): Promise<void> {
+  const settingsOf = () => ({ BUN_OPTIONS: `--preload=${COLLECT_GARBAGE}` });
+  const systems = new Map([["Redis", (at: DeployOptions) => startRedis({ ...at, ...ALONE })]]);
+  if (!isInstalled("redis-server")) systems.clear();
+  systems.set("kvnode", (at) => startKvnode({ ...at, ...ALONE, resp: true, settingsOf }));
+  const figure = inPart("memory per member");
+  for (const [type, { fill }] of Object.entries(TYPES)) {
+    for (const [system, start] of systems) {
+      await using deployment = await session.deploy(`${system} for memory`, start);
+      const point = { ...FILL, pipeline: 50, prefix: type, keys, command: fill };
+      const { leaderBytes } = await fillInSteps(session, { system, deployment, point });
+      session.results.figures.push(figure(`${type}, ${system}`, leaderBytes, "bytes"));
+    }
+  }
+}
