@@ -21,6 +21,7 @@ export const SLOW_FILES = [
   "test/redis/databases.test.ts",
   "test/redis/collections/rebuilds.test.ts",
   "test/redis/collections/transfer.test.ts",
+  "test/redis/blocking/failures.test.ts",
   "test/process/runaway-scripts.test.ts",
   // Redis libraries in other languages, and through a failover.
   "test/libraries/{failover,programs}.test.ts",

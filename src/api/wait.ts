@@ -1,4 +1,5 @@
 /** A blocking command: a call that waits at the leader until it has something to reply. */
+import { refusal } from "../base/errors.ts";
 import type { CollectionType } from "../entries/value.ts";
 import type { Call } from "./call.ts";
 import type { TransactionAnswer } from "./transaction.ts";
@@ -36,3 +37,5 @@ export interface Waiting<Answer = WaitAnswer> {
   /** Makes it take nothing more. It fails, unless an element was taken for it already. */
   cancel(): void;
 }
+
+export const WAIT_CANCELED = refusal("recovering", "The wait was canceled; try again.");

@@ -114,6 +114,10 @@ test("a renewed certificate and a revoked token take effect without a restart", 
   await revoked.pipelined(["MULTI", "SET late 1"]);
   using subscriber = await dialAs("read");
   await subscriber.ask("SUBSCRIBE news");
+  using blocked = await dialAs("write");
+  const popped = blocked.ask("BLPOP jobs 0");
+  const isBlocked = async () => (await kept.ask("INFO clients")).includes("blocked_clients:1");
+  await waitUntil(isBlocked, { what: "the client to block" });
   credentials.renew({ name: "renewed" });
   credentials.admit(["admin"]);
   const isRenewed = async () => {
@@ -124,6 +128,7 @@ test("a renewed certificate and a revoked token take effect without a restart", 
   await waitUntil(async () => (await revoked.ask("PING")).includes("NOAUTH"), { what: "NOAUTH" });
   expect(await revoked.ask("EXEC")).toStartWith("-EXECABORT");
   expect(await subscriber.rest()).toBe("");
+  expect(await popped).toStartWith("-NOAUTH ");
   expect(await kept.ask("SETNX late 1")).toBe(":1\r\n");
 });
 

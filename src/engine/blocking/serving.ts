@@ -62,7 +62,8 @@ export class Serving {
       ready.next = request;
       request.readyKey = key;
       if (!batch.accepts(request) || !request.readsOnly(batch)) return false;
-      if (leader.monotonicMs() > untilMs) {
+      // A batch with writes is limited by its size, and the next one follows its commit.
+      if (batch.writes === undefined && leader.monotonicMs() > untilMs) {
         this.#advanceSoon();
         return false;
       }

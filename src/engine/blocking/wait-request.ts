@@ -1,9 +1,9 @@
 /** One attempt of a blocking command at this leader, from its arrival to its answer. */
 import type { Proposer } from "../../api/proposer.ts";
 import { TOUCHED_BYTES_MAX } from "../../api/touched-bytes.ts";
-import type { Attempt, Wait, WaitAnswer, Waiting } from "../../api/wait.ts";
+import { type Attempt, WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../api/wait.ts";
 import type { Cancel } from "../../base/clock.ts";
-import { KvError, refusal } from "../../base/errors.ts";
+import { KvError } from "../../base/errors.ts";
 import type { KeyTest, Outcome, Request } from "../request.ts";
 import { REMEMBERED_MS, requestClockMs } from "../request-record.ts";
 import { absent } from "../results.ts";
@@ -84,16 +84,23 @@ export class WaitRequest implements Request, Waiting {
   evaluate(view: View): void {
     if (this.#state === "ended") return;
     view.touchedBytesMax = TOUCHED_BYTES_MAX;
+    try {
+      this.#evaluate(view);
+    } catch (error) {
+      // The error may be answered only after a commit, and nothing may be taken for it until then.
+      this.#decide("");
+      throw error;
+    }
+  }
+
+  #evaluate(view: View): void {
     const earlier = this.#wasParked ? undefined : this.#recorded(view);
     const reply = earlier ?? (this.#wasParked && this.#timedOut ? "" : this.#try(view));
     if (reply === undefined && !this.#timedOut) {
       this.#park();
       return;
     }
-    if (this.#state === "parked") this.#lists.unpark(this);
-    this.#state = "deciding";
-    this.#reply = reply ?? "";
-    this.#decidedAtMs = this.#leader.monotonicMs();
+    this.#decide(reply ?? "");
     // With a record, an earlier attempt that is still on its way can take nothing.
     if (earlier === undefined && (view.writes.items.length > 0 || this.#isInDoubt)) {
       this.#record(view);
@@ -128,7 +135,7 @@ export class WaitRequest implements Request, Waiting {
   }
 
   cancel(): void {
-    if (this.#state === "queued" || this.#state === "parked") this.reject(WITHDRAWN);
+    if (this.#state === "queued" || this.#state === "parked") this.reject(WAIT_CANCELED);
   }
 
   get #isInDoubt(): boolean {
@@ -147,7 +154,7 @@ export class WaitRequest implements Request, Waiting {
     const value = view.getMember(this.#recordKey);
     const record = value === undefined ? undefined : decodePop(value);
     if (record?.serial === serial) return record.reply;
-    if (record !== undefined && record.serial > serial) throw WITHDRAWN;
+    if (record !== undefined && record.serial > serial) throw WAIT_CANCELED;
     // An older record shows that this wait has never overwritten it.
     if (record !== undefined || doubtMs === undefined) return undefined;
     const { replica, downtime } = this.#leader;
@@ -173,6 +180,13 @@ export class WaitRequest implements Request, Waiting {
     const value = encodePop({ serial: (this.wait.attempt as Attempt).serial, reply: this.#reply });
     const nowMs = requestClockMs(view.clockMs, this.#leader.downtime);
     view.put(this.#recordKey, { value, type: "bytes" }, Math.ceil(nowMs + REMEMBERED_MS));
+  }
+
+  #decide(reply: string): void {
+    if (this.#state === "parked") this.#lists.unpark(this);
+    this.#state = "deciding";
+    this.#reply = reply;
+    this.#decidedAtMs = this.#leader.monotonicMs();
   }
 
   #park(): void {
@@ -214,8 +228,6 @@ export class WaitRequest implements Request, Waiting {
     return true;
   }
 }
-
-const WITHDRAWN = refusal("recovering", "The wait was canceled, and took nothing; try again.");
 
 /** Its code is one that the router does not retry. */
 function forgotten(): KvError {

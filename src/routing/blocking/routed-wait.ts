@@ -3,7 +3,7 @@
  * leaders, and is sent again even if it may have been applied: the leader has a record of that.
  */
 import type { SentWait } from "../../api/forward-port.ts";
-import type { Wait, WaitAnswer, Waiting } from "../../api/wait.ts";
+import { WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../api/wait.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import type { Router } from "../router.ts";
@@ -32,6 +32,7 @@ export class RoutedWait implements Waiting {
   readonly #answer = Promise.withResolvers<WaitAnswer>();
   readonly #deadlineMs: number;
   #attempt: { target: Target; cancel(): void; abandon(): void } | undefined;
+  #tried = false;
   #resumes = false;
   /** If an attempt may have taken an element, the earliest time at which it did. */
   #doubtSinceMs: number | undefined;
@@ -60,12 +61,15 @@ export class RoutedWait implements Waiting {
   }
 
   /** Makes an attempt if there is a leader and time is left. None may be in progress. */
-  proceed(target: Target | undefined, isFirst = false): void {
+  proceed(target: Target | undefined): void {
+    // However short its timeout is, it is tried once if there is a leader.
+    const isFirst = !this.#tried && target !== undefined;
     if (this.#ended || (!isFirst && this.#endIfOver())) return;
     if (target === undefined) {
       this.#room.pause(this);
       return;
     }
+    this.#tried = true;
     const sentAtMs = this.#nowMs();
     const since = this.#doubtSinceMs;
     const wait = {
@@ -159,7 +163,7 @@ export class RoutedWait implements Waiting {
     const nowMs = this.#nowMs();
     if (!this.#canceled && nowMs < this.#deadlineMs) return false;
     if (this.#doubtSinceMs === undefined) {
-      if (this.#canceled) this.#fail(CANCELED);
+      if (this.#canceled) this.#fail(WAIT_CANCELED);
       else this.#end(undefined);
       return true;
     }
@@ -201,7 +205,6 @@ function clearsUp({ code, status }: KvError): boolean {
 }
 
 const PAUSED = refusal("recovering", "Writes are paused for a backup; try again.");
-const CANCELED = refusal("recovering", "The wait was canceled, and took nothing; try again.");
 const IN_DOUBT = new KvError({
   code: "forward_lost",
   message:

@@ -55,7 +55,8 @@ class Room implements WaitRoom {
   start(wait: RoutedWait): Waiting {
     this.#waits.add(wait);
     // It does not overtake those that are waiting for a leader.
-    wait.proceed(this.#paused.size > 0 ? undefined : this.#currentTarget(), true);
+    if (this.#paused.size > 0) this.pause(wait);
+    else wait.proceed(this.#currentTarget());
     return wait;
   }
 

@@ -123,3 +123,18 @@ test("a blocked command is in neither the slow log nor the write metrics", async
   expect(await writes()).toEqual(before);
   for (const at of [wire, atLeader]) expect(await at.ask("SLOWLOG GET")).not.toContain("unlogged");
 });
+
+test("pops of sorted sets wait, and every reader of a stream gets the new entry", async () => {
+  using wire = dial(leader);
+  await wire.ask("XADD events 1-0 old 1");
+  using popper = await blockAt(follower, "BZPOPMIN ranked 0");
+  using reader = await blockAt(follower, "XREAD BLOCK 0 STREAMS events $");
+  using ahead = await blockAt(follower, "XREAD BLOCK 0 STREAMS events 2-0");
+  using other = await blockAt(leader, "XREAD BLOCK 0 STREAMS quiet events 0 1-0");
+  await wire.oneByOne(["ZADD ranked 2 b 1 a", "XADD events 2-0 f v", "XADD events 3-0 f v"]);
+  const entry = (id: string) => `*1\r\n*2\r\n${bulk("events")}*1\r\n*2\r\n${bulk(id)}${encode("f v")}`;
+  expect(await popper.reply()).toBe(encode("ranked a 1"));
+  expect([await reader.reply(), await other.reply()]).toEqual([entry("2-0"), entry("2-0")]);
+  expect(await ahead.reply()).toBe(entry("3-0"));
+  expect(await wire.ask("XREAD BLOCK 1 STREAMS events $")).toBe(NIL);
+});

@@ -1,0 +1,40 @@
+/** A TCP proxy in front of a local port, which can lose what the server sends. */
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+
+export class CuttingProxy implements Disposable {
+  /** While set, the server's bytes are discarded. */
+  losesReplies = false;
+  readonly #sockets = new Set<Socket>();
+  readonly #server = createServer();
+
+  /** Resolves to the proxy's URL. */
+  async listen(port: number): Promise<string> {
+    this.#server.on("connection", (client) => {
+      const server = connect({ host: "127.0.0.1", port, noDelay: true });
+      client.setNoDelay(true).pipe(server);
+      server.on("data", (bytes) => this.losesReplies || client.write(bytes));
+      for (const socket of [client, server]) {
+        this.#sockets.add(socket);
+        socket.on("error", () => {});
+        socket.on("close", () => {
+          this.#sockets.delete(socket);
+          client.destroy();
+          server.destroy();
+        });
+      }
+    });
+    await new Promise<void>((resolve) => this.#server.listen(0, "127.0.0.1", resolve));
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  /** Closes the open connections. Later ones work again. */
+  cut(): void {
+    for (const socket of this.#sockets) socket.destroy();
+    this.losesReplies = false;
+  }
+
+  [Symbol.dispose](): void {
+    this.cut();
+    this.#server.close();
+  }
+}
