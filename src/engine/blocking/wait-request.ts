@@ -1,7 +1,13 @@
 /** One attempt of a blocking command at this leader, from its arrival to its answer. */
 import type { Proposer } from "../../api/proposer.ts";
 import { TOUCHED_BYTES_MAX } from "../../api/touched-bytes.ts";
-import { type Attempt, WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../api/wait.ts";
+import {
+  type Attempt,
+  WAIT_CANCELED,
+  type Wait,
+  type WaitAnswer,
+  type Waiting,
+} from "../../api/wait.ts";
 import type { Cancel } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import type { KeyTest, Outcome, Request } from "../request.ts";

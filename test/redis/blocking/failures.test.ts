@@ -56,7 +56,7 @@ test("a pop whose reply is lost returns the same element, also at the next leade
   using timed = dial(follower);
   expect(await timed.ask("BLPOP none 0.05")).toBe(NIL);
   expect(await blockedAt(follower)).toBe(3);
-  expect(await nodes.ask(heir, "POST /promote")).toMatchObject({ status: 200 });
+  expect(await nodes.ask(heir, "POST /admin/promote")).toMatchObject({ status: 200 });
   expect(await second.reply()).toBe(bulk("c"));
   expect(await reader.reply()).toContain(bulk("1-0"));
   expect(await accepted(heir, "RPUSH later e")).toBe(":1\r\n");
@@ -68,7 +68,7 @@ test("a pop whose reply is lost returns the same element, also at the next leade
 test.each(["SIGKILL", "SIGSTOP", "SIGTERM"] as const)(
   "clients stay blocked when the leader gets %s",
   async (signal) => {
-    const [leader, one, other] = await nodes.group({ ...PATIENT, FAILOVER_TIMEOUT: "1s" });
+    const [leader, one, other] = await nodes.group({ ...PATIENT, FAILOVER_TIMEOUT: "2s" });
     using first = await blockAt(one, "BLPOP first 0");
     using second = await blockAt(other, "BZPOPMIN second 0");
     using local = await blockAt(leader, "BLPOP local 0");

@@ -132,7 +132,8 @@ test("pops of sorted sets wait, and every reader of a stream gets the new entry"
   using ahead = await blockAt(follower, "XREAD BLOCK 0 STREAMS events 2-0");
   using other = await blockAt(leader, "XREAD BLOCK 0 STREAMS quiet events 0 1-0");
   await wire.oneByOne(["ZADD ranked 2 b 1 a", "XADD events 2-0 f v", "XADD events 3-0 f v"]);
-  const entry = (id: string) => `*1\r\n*2\r\n${bulk("events")}*1\r\n*2\r\n${bulk(id)}${encode("f v")}`;
+  const entry = (id: string) =>
+    `*1\r\n*2\r\n${bulk("events")}*1\r\n*2\r\n${bulk(id)}${encode("f v")}`;
   expect(await popper.reply()).toBe(encode("ranked a 1"));
   expect([await reader.reply(), await other.reply()]).toEqual([entry("2-0"), entry("2-0")]);
   expect(await ahead.reply()).toBe(entry("3-0"));

@@ -9,17 +9,16 @@ import type { Replica } from "../../../src/entries/replica.ts";
 import { Counts } from "../../../src/redis/client.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { createInterpreter } from "../../../src/redis/interpreter.ts";
-import type { ScriptParts } from "../../../src/redis/scripts/session.ts";
 import type { Session } from "../../../src/redis/session.ts";
 import { bulk, encode, times } from "../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
-const server = { counts: new Counts(), maxValueBytes: 2 ** 20 };
-const REDIS = createInterpreter({ server } as ScriptParts);
+const server = { counts: new Counts(), maxValueBytes: 2 ** 20 } as Session["server"];
+const REDIS = createInterpreter({ server, partitionOf: () => 0 });
 
 function callOf(line: string): Call {
   const args = line.split(" ");
-  const session = { server, protocol: 2, database: 0 } as Session;
+  const session: Session = { server, protocol: 2, database: 0, token: undefined };
   return commandOf(args).plan?.(args, session).operations[0] as Call;
 }
 
