@@ -105,16 +105,23 @@ test("the clients of a follower that has crashed take nothing", async () => {
   expect(await next.reply()).toBe(encode("jobs job"));
 });
 
-test("in a cluster, clients stay blocked when their partitions get other primaries", async () => {
-  const quick = { ...PATIENT, REPLICAS: "3", HEARTBEAT_TIMEOUT: "2s", CHECK_INTERVAL: "200ms" };
-  const [worker, leaving] = (await nodes.cluster(directory(), quick)).workers;
+test("in a cluster, clients stay blocked when their partitions move", async () => {
+  const quick = { ...PATIENT, CHECK_INTERVAL: "200ms" };
+  const { controller, workers } = await nodes.cluster(directory(), quick);
+  const [worker] = workers;
   using stack = new DisposableStack();
   const wires = times(24, () => stack.use(dial(worker)));
   await Promise.all(wires.map((wire, at) => wire.send(encode(`BLPOP jobs${at} 0`))));
   await untilBlocked(worker, wires.length);
   expect(await accepted(worker, "BLPOP a b c d e f g 0")).toStartWith("-CROSSSLOT ");
-  leaving.kill("SIGKILL");
-  await leaving.finished;
+  // Its clients' partitions move away from this worker, which then holds no replica.
+  await nodes.ask(controller, "POST /admin/drain", { body: { worker: "w1" } });
+  const isDrained = async () => {
+    const { partitions } = (await nodes.ask(controller, "GET /map")).body;
+    const isPlaced = partitions.every(({ state }: { state: string }) => state === "ok");
+    return isPlaced && !JSON.stringify(partitions).includes('"w1"');
+  };
+  await waitUntil(isDrained, { what: "the partitions to move", timeoutMs: 60_000 });
   for (const [at, wire] of wires.entries()) {
     await accepted(worker, `RPUSH jobs${at} job`);
     expect(await wire.reply()).toBe(encode(`jobs${at} job`));

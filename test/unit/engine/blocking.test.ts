@@ -6,14 +6,13 @@ import { refusal } from "../../../src/base/errors.ts";
 import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "../../../src/engine/request-record.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Replica } from "../../../src/entries/replica.ts";
-import { Counts } from "../../../src/redis/client.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { createInterpreter } from "../../../src/redis/interpreter.ts";
 import type { Session } from "../../../src/redis/session.ts";
 import { bulk, encode, times } from "../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
-const server = { counts: new Counts(), maxValueBytes: 2 ** 20 } as Session["server"];
+const server = { counts: { hits: 0, misses: 0 }, maxValueBytes: 2 ** 20 } as Session["server"];
 const REDIS = createInterpreter({ server, partitionOf: () => 0 });
 
 function callOf(line: string): Call {
