@@ -2,7 +2,6 @@
  * Commands on one collection. They are encoded as they are sent, because a repeated request would
  * change nothing, and a server need not replicate such a write.
  */
-import type { WorkloadSpec } from "../load-spec.ts";
 import { type RedisOptions, redis, toCommand, waitCommand } from "./redis.ts";
 
 interface Item {
@@ -13,6 +12,16 @@ interface Item {
   readonly unique: string;
   /** Differs from every earlier value. */
   readonly value: string;
+}
+
+/** The fields of a WorkloadSpec that shape these requests. */
+interface Shape {
+  readonly prefix?: string;
+  readonly keys: number;
+  readonly valueBytes: number;
+  readonly pipeline?: number;
+  readonly firstKey?: number;
+  readonly fill?: boolean;
 }
 
 type Commands = (key: string, items: readonly Item[], size: number) => string[][];
@@ -51,7 +60,7 @@ export type CommandName = keyof typeof READS | keyof typeof WRITES;
 let lastUnique = 0;
 
 /** The requests of a load. Each covers `pipeline` members, in one command if that is possible. */
-export function collectionRequests(name: CommandName, spec: WorkloadSpec, options: RedisOptions) {
+export function collectionRequests(name: CommandName, spec: Shape, options: RedisOptions) {
   const { prefix = "collection", keys, valueBytes, pipeline = 1, firstKey = 0, fill } = spec;
   const indexOf = (position: number) => {
     if (fill) return firstKey + position;

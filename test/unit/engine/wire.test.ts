@@ -26,6 +26,10 @@ const TRANSACTION_EXAMPLE: Transaction = {
     { do: "increment", key, by: "-9223372036854775808", safe: false },
     { do: "addDecimal", key, by: "0.1" },
     { do: "watch", key },
+    {
+      ...{ do: "load", key, type: "hash", members: [{ name: "\xff", value: "1" }] },
+      ...{ replaces: true, lastId: undefined, ttlMs: 5 },
+    },
     { do: "members", key, position: "\xff\0", skip: 2, limit: 100 },
     {
       ...{ do: "call", key, keys: [key], args: ["1", "\xff"], writes: true },
