@@ -2,21 +2,25 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import { BUN } from "./install.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
 import { LONG_FILES, SLOW_FILES, SOLO_FILES } from "./tiers.mjs";
 
 /** Tests of real processes spend much of their time waiting, so workers outnumber cores. */
-const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, 2 * availableParallelism()));
+const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, availableParallelism() + 1));
 const SLOWEST_SHOWN = 5;
+/** Nodes give up on each other after two seconds, and load adds to a pause of the machine. */
+const PAUSE_MS_MAX = 1_000;
 
 /**
- * Runs all files of a tier in parallel.
+ * Runs all files of a tier in parallel. If the whole machine was paused, as a virtual one can be,
+ * real nodes timed out through no fault of theirs. Only then are the failed files run again.
  *
  * @param {"quick" | "all"} tier
  * @param {Record<string, string>} env
  */
-export function runTier(tier, env) {
+export async function runTier(tier, env) {
   const excluded = [...SOLO_FILES, ...LONG_FILES, ...(tier === "all" ? [] : SLOW_FILES)];
   const args = [
     "--only-failures",
@@ -25,7 +29,23 @@ export function runTier(tier, env) {
     "--no-isolate",
     ...excluded.map((pattern) => `--path-ignore-patterns=${pattern}`),
   ];
-  return runTests(args, { ...env, TEST_WORKERS: WORKERS });
+  const endWatch = watchForPauses();
+  const totals = await runTests(args, { ...env, TEST_WORKERS: WORKERS });
+  const pauseMs = endWatch();
+  if (pauseMs <= PAUSE_MS_MAX || totals.failedFiles.length === 0) return totals;
+  console.log(`The machine paused for ${Math.round(pauseMs)} ms; repeating the failed files.`);
+  const { failed } = await runTests(["--only-failures", ...totals.failedFiles], env);
+  return { ...totals, passed: totals.passed + totals.failed - failed, failed };
+}
+
+/** Returns a function that stops watching, and returns how late this idle process has been. */
+function watchForPauses() {
+  const delays = monitorEventLoopDelay({ resolution: 100 });
+  delays.enable();
+  return () => {
+    delays.disable();
+    return delays.max / 1e6;
+  };
 }
 
 /**
@@ -47,11 +67,11 @@ export async function runTests(args, env) {
     const text = existsSync(report) ? readFileSync(report, "utf8") : "";
     const totals = totalsOf(text);
     printSlowestFiles(text);
-    printFailures(text);
+    const failedFiles = printFailures(text);
     // A file that fails to load or a crashed runner leaves no failed test in the report.
     if (code !== 0 && totals.failed === 0) totals.failed = 1;
     console.log(stepLine("tests", code === 0, startedAt));
-    return totals;
+    return { ...totals, failedFiles };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
@@ -71,12 +91,15 @@ function printSlowestFiles(text) {
 
 /**
  * Repeats the names of the failed tests, whose own output may be thousands of lines further up.
+ * Returns their files.
  *
  * @param {string} text a JUnit report
  */
 function printFailures(text) {
   const failed = /<testcase name="([^"]*)"[^>]* file="([^"]+)"[^>]*[^/]>\s*<failure/g;
-  for (const [, name, file] of text.matchAll(failed)) console.log(`Failed: ${file}: ${name}`);
+  const failures = [...text.matchAll(failed)];
+  for (const [, name, file] of failures) console.log(`Failed: ${file}: ${name}`);
+  return [...new Set(failures.map(([, , file]) => `./${file}`))];
 }
 
 /** @param {string} text a JUnit report, or an empty string if the runner crashed */

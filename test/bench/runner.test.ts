@@ -106,7 +106,7 @@ describe("bench:peers", () => {
 
   test("uses 50 connections, 1,000 keys and 16 bytes, unless a row has its own", () => {
     const all = points().map(({ point }) => resolvePoint(point));
-    expect(all.map(({ connections }) => connections)).toEqual(Array(17).fill(50));
+    expect(all.map(({ connections }) => connections)).toEqual(Array(22).fill(50));
     const hot = all.filter(({ keys }) => keys !== 1_000).map(({ workload }) => workload);
     expect(hot).toEqual(["hot-incr", "hot-limiter", "hot-lock"]);
     expect(all.map(({ valueBytes }) => valueBytes).filter((bytes) => bytes !== 16)).toEqual([

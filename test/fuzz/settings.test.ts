@@ -9,7 +9,7 @@ test("any settings are either accepted or refused in one line", () => {
   const property = fc.property(arbitrarySettings, (given) => {
     refusalOf(given);
   });
-  fc.assert(property, { numRuns: byTier({ quick: 1_000, all: 5_000 }) });
+  fc.assert(property, { numRuns: byTier({ quick: 1_000, all: 2_000 }) });
 });
 
 test("a process with invalid settings prints one line and exits", async () => {

@@ -105,6 +105,7 @@ test("extra clients are rejected until one disconnects, even from an endless WAI
   const { text } = await nodes.ask(node, "GET /metrics");
   expect<unknown>(text.match(/(?<=^kvnode_redis_).*/gm)).toEqual([
     ...["connections 16", "connections_refused_total 1", "commands_total 16", "pending_bytes 0"],
+    "subscribers_dropped_total 0",
   ]);
   wires[0]?.socket.end("WAIT 9 0\r\n");
   await waitUntil(async () => (await dial(node).ask("PING")) === "+PONG\r\n", { what: "room" });

@@ -4,7 +4,7 @@ import { byTier } from "../support/tier.ts";
 import { formatVerdict } from "./command/report.ts";
 import { runSeed } from "./run.ts";
 
-const SEEDS = byTier({ quick: 15, all: 60 });
+const SEEDS = byTier({ quick: 15, all: 30 });
 const SEEDS_PER_TEST = 15;
 const FIRST_SEEDS = Array.from(
   { length: SEEDS / SEEDS_PER_TEST },

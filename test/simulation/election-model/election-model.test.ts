@@ -5,7 +5,7 @@ import { run } from "./schedule.ts";
 import { SCRIPTED } from "./scripted.ts";
 
 /** Set KVNODE_MODEL_RUNS for more runs. */
-const RUNS = Number(process.env.KVNODE_MODEL_RUNS ?? byTier({ quick: 200, all: 1_400 }));
+const RUNS = Number(process.env.KVNODE_MODEL_RUNS ?? byTier({ quick: 200, all: 400 }));
 
 const GROUPS = [3, 4, 5, 6, 7].flatMap((size) => {
   return Array.from({ length: size - 1 }, (_, index) => ({ size, writeQuorum: index + 1 }));

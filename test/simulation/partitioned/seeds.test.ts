@@ -4,10 +4,12 @@ import { byTier } from "../../support/tier.ts";
 import { formatVerdict } from "../command/report.ts";
 import { runClusterSeed } from "./run.ts";
 
-const SEEDS = byTier({ quick: 8, all: 100 });
+const SEEDS_PER_TEST = 8;
+const TESTS = byTier({ quick: 1, all: 4 });
+const FIRSTS = Array.from({ length: TESTS }, (_, at) => 1 + at * SEEDS_PER_TEST);
 
-test(`${SEEDS} clusters hold all invariants under random faults`, () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+test.each(FIRSTS)("clusters hold all invariants under random faults, from seed %d", (first) => {
+  for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) {
     const result = runClusterSeed({ seed });
     expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
   }

@@ -13,10 +13,16 @@ const WITH_BUG = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
 const play = (names: readonly string[], bug?: InjectedBug) =>
   outputOf(`${import.meta.dir}/play.ts`, names, bug);
 
-test("every schedule holds all invariants without an injected bug", async () => {
-  const output = await play([]);
-  expect(output.trim().split("\n")).toEqual(Object.keys(SCHEDULES).map((name) => `${name}: ok`));
-});
+const NAMES = Object.keys(SCHEDULES);
+const PARTS = Object.values(Object.groupBy(NAMES, (_, index) => Math.floor(index / 12)));
+
+test.each([...PARTS.keys()])(
+  "every schedule holds without an injected bug, part %d",
+  async (at) => {
+    const names = PARTS[at] ?? [];
+    expect((await play(names)).trim().split("\n")).toEqual(names.map((name) => `${name}: ok`));
+  },
+);
 
 /** See transactions/injected-bugs.test.ts and partitioned/schedules. */
 const ELSEWHERE: readonly string[] = [...QUICKLY_FOUND, ...Object.keys(CLUSTER_BUGS)];

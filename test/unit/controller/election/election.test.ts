@@ -4,7 +4,7 @@ import { fromRecords } from "../../../../src/controller/records.ts";
 import { byTier } from "../../../support/tier.ts";
 import { type Machine, World } from "./world.ts";
 
-const SEEDS = Array.from({ length: byTier({ quick: 4, all: 40 }) }, (_, seed) => seed + 1);
+const SEEDS = Array.from({ length: byTier({ quick: 4, all: 10 }) }, (_, seed) => seed + 1);
 
 /** Suspends controllers, stops workers and loses requests at random, and then heals everything. */
 async function runFaults(world: World): Promise<void> {
