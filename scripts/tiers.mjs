@@ -41,6 +41,7 @@ export const LONG_FILES = [
   // Long simulations, and searches over many states of a group.
   "test/simulation/partitioned/schedules/schedules.test.ts",
   "test/simulation/simulator.test.ts",
+  "test/simulation/stories/stories.test.ts",
   "test/simulation/weeks.test.ts",
   "test/unit/cli/status-recovery.test.ts",
   "test/unit/replication/stale-members.test.ts",
@@ -69,6 +70,7 @@ export const LONG_FILES = [
   "test/process/member-command.test.ts",
   "test/process/members/identity.test.ts",
   "test/process/members/under-load.test.ts",
+  "test/process/partitioned-cli.test.ts",
   "test/process/prove.test.ts",
   "test/process/shrinking.test.ts",
   "test/process/torture/network/torture.test.ts",
