@@ -53,6 +53,7 @@ export class Heartbeats {
   /** The last acknowledged report of each partition. If undefined, the next heartbeat sends all. */
   #acknowledged: ReadonlyMap<number, string> | undefined;
   #contact: Contact = { state: "none" };
+  #wasAccepted = false;
   #inFlight = false;
   #hasChanges = false;
   #lastSentMs = Number.NEGATIVE_INFINITY;
@@ -165,7 +166,9 @@ export class Heartbeats {
   #succeeded(): void {
     const { state } = this.#contact;
     this.#contact = { state: "heard" };
-    if (state === "none") {
+    // A worker may start before its controller, so the first response can follow failures.
+    if (!this.#wasAccepted) {
+      this.#wasAccepted = true;
       this.#options.logger.info("controller.heard");
     } else if (state !== "heard") {
       this.#options.logger.info("controller.back");

@@ -190,6 +190,16 @@ describe("a worker's heartbeats", () => {
     expect(heartbeats.contact).toEqual({ state: "heard" });
   });
 
+  test("log the first response as an acceptance, also after failed attempts", async () => {
+    const { clock, log, heartbeats } = startHeartbeats(async (_, count) => {
+      if (count === 1) throw new Error("no answer");
+      return ANSWER;
+    });
+    heartbeats.start();
+    await clock.advance(3_000);
+    expect(log).toEqual(["controller.lost", "controller.heard"]);
+  });
+
   test("stop when the worker stops", async () => {
     const { clock, sent, heartbeats } = startHeartbeats(async () => ANSWER);
     heartbeats.start();
