@@ -247,9 +247,8 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
 
 /** A leader sends no heartbeat while a script runs. The default fits any FAILOVER_TIMEOUT. */
 function resolveScriptTimeout({ SCRIPT_TIMEOUT: ms = 500, FAILOVER_TIMEOUT: failoverMs }: Parsed) {
-  const problem = `SCRIPT_TIMEOUT="${formatDuration(ms)}" is not allowed`;
-  if (ms < 1) throw new SettingError(`${problem}: no script could run; use at least 1ms.`);
   if (failoverMs === undefined || ms <= failoverMs / 2) return ms;
+  const problem = `SCRIPT_TIMEOUT="${formatDuration(ms)}" is not allowed`;
   throw new SettingError(
     `${problem}: a slow script would cause an election; use at most ` +
       `${formatDuration(failoverMs / 2)}, which is half of FAILOVER_TIMEOUT.`,

@@ -85,9 +85,10 @@ export function parseSize(least: number, most: number): (text: string) => number
   return (text) => {
     const value = readBytes(text);
     if (value !== undefined && value >= least && value <= most) return value;
+    const examples = least <= 512 * 1024 ? "512KiB or 1MiB" : formatBytes(16 * least);
     throw new NotAllowed(
-      `expected a size from ${formatBytes(least)} to ${formatBytes(most)}, such as 512KiB ` +
-        `or 1MiB (a bare number is bytes)${amountAdvice(text)}`,
+      `expected a size from ${formatBytes(least)} to ${formatBytes(most)}, such as ${examples} ` +
+        `(a bare number is bytes)${amountAdvice(text)}`,
     );
   };
 }
@@ -128,13 +129,14 @@ export function parseTimeout(leastMs: number, mostMs: number): (text: string) =>
  * configurations use seconds, so a bare number that is plausible only as seconds is rejected as
  * ambiguous.
  */
-export function parseDelay(mostMs: number): (text: string) => number {
+export function parseDelay(mostMs: number, leastMs = 0): (text: string) => number {
   return (text) => {
     const read = readDuration(text);
-    const allowed = `expected a duration from 0ms to ${formatDuration(mostMs)}`;
+    const allowed = `expected a duration from ${leastMs}ms to ${formatDuration(mostMs)}`;
     if (read === undefined) {
+      const example = leastMs > 0.1 ? "100ms" : "0.1ms";
       throw new NotAllowed(
-        `${allowed}, such as 0.1ms (a bare number is milliseconds)${amountAdvice(text)}`,
+        `${allowed}, such as ${example} (a bare number is milliseconds)${amountAdvice(text)}`,
       );
     }
     if (read.unit === undefined && read.amount > 0 && read.amount < 0.05) {
@@ -145,7 +147,7 @@ export function parseDelay(mostMs: number): (text: string) => number {
       );
     }
     const ms = durationMs(read.amount, read.unit ?? "ms");
-    if (ms <= mostMs) return ms;
+    if (ms >= leastMs && ms <= mostMs) return ms;
     throw new NotAllowed(allowed);
   };
 }

@@ -474,7 +474,7 @@ export const SETTINGS = {
       "How long a Lua script may run before it is stopped and its writes are discarded. It can " +
       "be at most half of FAILOVER_TIMEOUT, and at most 1500ms. A bare number is milliseconds.",
     roles: REPLICA_ROLES,
-    parse: parseDelay(SCRIPT_MS_MAX),
+    parse: parseDelay(SCRIPT_MS_MAX, 1),
   }),
   SCRIPT_MEMORY: setting({
     placeholder: "size",
