@@ -49,7 +49,7 @@ export class EntryStore {
   readonly #segments = new Segments();
   readonly #records = new Records(this.#places, this.#segments);
   readonly #table = new KeyTable(this.#places);
-  readonly #index = new KeyIndex(this.#records);
+  readonly #index = new KeyIndex(this.#records, probe);
   readonly #reclaimer = new Reclaimer(this.#segments, this.#records);
   /** How many iterations by number are in progress. Renumbering would make them miss records. */
   #iterations = 0;
@@ -103,6 +103,16 @@ export class EntryStore {
       number = places.next(number);
     }
     return NO_RECORD;
+  }
+
+  /** Sets the key for `compareKey`, as `find` does. It is cut off at over 1,000 characters. */
+  setProbe(key: string): void {
+    probe.set(key.slice(0, LONGEST_FIRST));
+  }
+
+  /** Compares a record with the key that was last looked up or renumbered; see `Compare`. */
+  compareKey(number: number, from: number): number {
+    return this.#records.compareKey(number, probe, from);
   }
 
   sequence(number: number): number {
@@ -196,7 +206,7 @@ export class EntryStore {
       number = this.#places.take(probe.hash);
       this.#records.create(number, probe, entry);
       this.#table.add(number);
-      this.#index.add(number, probe);
+      this.#index.add(number);
     } else {
       this.#reclaimer.work(this.#records.replace(number, probe, entry));
     }
@@ -205,7 +215,7 @@ export class EntryStore {
 
   /** Removes the record, whose number `find` must have just returned. */
   remove(number: number): void {
-    this.#index.remove(number, probe);
+    this.#index.remove(number);
     this.#table.remove(number);
     const freed = this.#records.remove(number);
     this.#places.release(number);
@@ -260,10 +270,10 @@ export class EntryStore {
     const to = places.nextFree(size);
     if (to !== NO_RECORD) {
       probe.set(this.#records.key(highest));
-      this.#index.renumber(to, probe);
       this.#table.remove(highest);
       this.#records.renumber(highest, to);
       this.#table.add(to);
+      this.#index.renumber(highest, to);
       renumbered(highest, to);
     }
     return true;
@@ -272,7 +282,7 @@ export class EntryStore {
   /** The first `count` records with the prefix. `after` must be null or one of its keys. */
   run({ prefix, after }: RunStart, count: number, nowMs: number): KeyRun {
     probe.set(after ?? prefix);
-    const next = this.#index.numbersFrom(probe, after !== null, count);
+    const next = this.#index.numbersFrom(after !== null, count);
     const numbers = INTERNAL_PREFIX.startsWith(prefix) ? this.#skipReserved(next, count) : next;
     return new KeyRun(this.#records, { numbers, prefix, nowMs });
   }
@@ -285,13 +295,13 @@ export class EntryStore {
     const first = numbers.findIndex((n) => records.mayBeInternal(n) && isReserved(records.key(n)));
     if (first === -1) return numbers;
     probe.set(LAST_INTERNAL_KEY);
-    const rest = this.#index.numbersFrom(probe, true, count - first);
+    const rest = this.#index.numbersFrom(true, count - first);
     return Int32Array.from([...numbers.subarray(0, first), ...rest]);
   }
 
   /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */
   from(first: string, values = true): IteratorObject<WalkedEntry> {
-    const entries = this.#index.from(first.slice(0, LONGEST_FIRST), probe, values);
+    const entries = this.#index.from(first.slice(0, LONGEST_FIRST), values);
     // A key that sorts after the truncated `first` may still sort before the full one.
     const isShort = first.length <= LONGEST_FIRST;
     return isShort ? entries : entries.filter(({ key }) => compareKeys(key, first) >= 0);

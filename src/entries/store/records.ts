@@ -30,6 +30,7 @@ import { INTERNAL_PREFIX } from "../internal-keys.ts";
 import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
+import { difference } from "./ranked-index.ts";
 import type { Segment, Segments } from "./segments.ts";
 
 const HEADER = 24;
@@ -185,20 +186,20 @@ export class Records {
     return this.#keyLength + end - valueStartAt(bytes, this.#bodyStart);
   }
 
-  /** Negative if the record's key sorts before the probe, 0 if equal, and positive otherwise. */
-  compareKey(number: number, probe: KeyProbe): number {
+  /** Negative if the record's key sorts before the probe, and 0 if it is equal; see `Compare`. */
+  compareKey(number: number, probe: KeyProbe, from = 0): number {
     const { length, bytes } = probe;
     const ownLength = this.#places.keyLength(number);
     const stored = this.#segments.at(this.#places.segment(number)).bytes;
     const start = this.#places.offset(number) + HEADER;
     const shorter = ownLength < length ? ownLength : length;
-    for (let at = 0; at < shorter; at++) {
-      const difference = (stored[start + at] as number) - (bytes[at] as number);
-      if (difference !== 0) {
-        return difference;
+    for (let at = from; at < shorter; at++) {
+      const order = (stored[start + at] as number) - (bytes[at] as number);
+      if (order !== 0) {
+        return difference(order, at);
       }
     }
-    return ownLength - length;
+    return difference(ownLength - length, shorter);
   }
 
   /** Writes the first record for this number. The probe must hold its key. */
