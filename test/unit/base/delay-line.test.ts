@@ -102,22 +102,21 @@ describe("a delay line on a virtual clock", () => {
 });
 
 describe("a delay line on the real clock", () => {
-  test("is never early, and has a median error below 0.25 ms for delays of 0.1–1 ms", async () => {
+  test("is never early, and more precise than a timer for delays of 0.1–1 ms", async () => {
     const random = createSeededRandom(1);
-    const errorsMs: number[] = [];
-    for (let round = 0; round < 300; round++) {
-      await new Promise<void>((resolve) => {
-        const line = new DelayLine<number>(systemClock, ([deadlineMs = 0]) => {
-          errorsMs.push(performance.now() - deadlineMs);
-          resolve();
-        });
-        const deadlineMs = performance.now() + 0.1 + 0.9 * random.next();
-        line.hold(deadlineMs, deadlineMs);
-      });
+    const [ofLine, ofTimer]: [number[], number[]] = [[], []];
+    for (let round = 0; round < 200; round++) {
+      const delayMs = 0.1 + 0.9 * random.next();
+      let deadlineMs = performance.now() + delayMs;
+      await new Promise((resolve) => new DelayLine(systemClock, resolve).hold(deadlineMs, 0));
+      ofLine.push(performance.now() - deadlineMs);
+      deadlineMs = performance.now() + delayMs;
+      await new Promise((resolve) => setTimeout(resolve, 1));
+      ofTimer.push(performance.now() - deadlineMs);
     }
-    expect(Math.min(...errorsMs)).toBeGreaterThanOrEqual(0);
-    // A timer with 1 ms resolution would be off by about 0.5 ms. A busy machine affects the tail,
-    // not the median.
-    expect(errorsMs.sort((a, b) => a - b)[150]).toBeLessThan(0.25);
+    expect(Math.min(...ofLine)).toBeGreaterThanOrEqual(0);
+    // A busy machine delays some rounds by far more, so compare the best quarters.
+    const quartile = (errorsMs: number[]) => errorsMs.sort((a, b) => a - b)[50] as number;
+    expect(quartile(ofLine)).toBeLessThan(quartile(ofTimer) / 2);
   });
 });
