@@ -12,7 +12,7 @@ import type { Member } from "../entries/collections/member-entry.ts";
 import { type Entry, versionOf, type Write } from "../entries/entry.ts";
 import { covers } from "../entries/internal-keys.ts";
 import { compareKeys } from "../entries/key-order.ts";
-import type { KeyRange } from "../entries/replica.ts";
+import type { KeyRange } from "../entries/key-walk.ts";
 import type { PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
@@ -209,9 +209,9 @@ export class View {
     return this.#batch.pending.orderOf(prefix, this.#source.replica.collections);
   }
 
-  /** The replica's entries from this key on, without the batch's writes and without values. */
-  storedFrom(key: string): Iterable<Entry> {
-    return this.#source.replica.from(key);
+  /** The keys of the replica's members from this one on, without the batch's writes. */
+  memberKeysFrom(key: string): Iterable<string> {
+    return this.#source.replica.collections.keysFrom(key);
   }
 
   getMember(key: string): string | undefined {

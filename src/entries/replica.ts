@@ -13,13 +13,12 @@ import { type BodyBytes, isCollectionAt, readBody, valueStartAt } from "./body.t
 import { CollectionIndex } from "./collections/collection-index.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
 import { DatabaseCounts, type DatabaseStats } from "./database-counts.ts";
-import { databaseOf } from "./databases.ts";
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
-import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
-import { compareKeys } from "./key-order.ts";
+import { isInternal } from "./internal-keys.ts";
+import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
@@ -28,15 +27,6 @@ import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionIndex } from "./version-index.ts";
 import { WriteBuffer } from "./write-buffer.ts";
-
-export interface KeyRange {
-  /** A stored prefix, which selects one database; see `storedPrefix`. */
-  readonly prefix: string;
-  /** Lists only keys after this one. Null starts at the beginning. */
-  readonly after: string | null;
-  /** If false, every value is empty and `valueBytes` gives its size, so no value is decoded. */
-  readonly values?: boolean | undefined;
-}
 
 export interface ListOptions extends KeyRange {
   /** At most this many entries, ≥ 1. */
@@ -325,10 +315,10 @@ export class Replica {
     }
   }
 
-  /** Like `all`, in key order. Concurrent writes may or may not be included. */
-  *sorted(): Generator<Entry> {
+  /** Like `all`, mostly in key order; see `walkAll`. Concurrent writes may be included. */
+  *sorted(): Generator<Entry | undefined> {
     this.flush();
-    yield* this.#store.from("");
+    yield* walkAll(this.#store, this.#collections, this.#tombstones);
   }
 
   /** Yields live entries in key order (see key-order.ts). Concurrent writes may be included. */
@@ -341,31 +331,9 @@ export class Replica {
   }
 
   /** Like `ordered`, but includes tombstones, so that each step takes a short time. */
-  *walk({ prefix, after, values = true }: KeyRange): Generator<WalkedEntry> {
+  *walk(range: KeyRange): Generator<WalkedEntry> {
     this.flush();
-    const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
-    const database = databaseOf(prefix);
-    for (const entry of this.#store.from(from, values)) {
-      const { key } = entry;
-      if (!key.startsWith(prefix)) {
-        return;
-      }
-      if (!isInternal(key) && databaseOf(key) === database) {
-        if (key !== after) {
-          yield entry;
-        }
-      } else if (key.startsWith(INTERNAL_PREFIX) && compareKeys(key, LAST_INTERNAL_KEY) < 0) {
-        // There may be half a million internal keys, and any number in the other databases.
-        yield* this.walk({ prefix, after: LAST_INTERNAL_KEY, values });
-        return;
-      }
-    }
-  }
-
-  /** Yields all entries from this key on in key order, without their values. */
-  from(key: string): Iterable<WalkedEntry> {
-    this.flush();
-    return this.#store.from(key, false);
+    yield* walkRange(this.#store, range);
   }
 
   /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */

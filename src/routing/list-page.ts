@@ -3,8 +3,9 @@ import { PAST_ALL_KEYS } from "../api/keys.ts";
 import { commonPrefixOf, type ListedEntry, prefixEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import { type SliceClock, TimeSlice } from "../base/time-slice.ts";
+import type { KeyRange } from "../entries/key-walk.ts";
 import type { ReadEntry } from "../entries/reading.ts";
-import type { KeyRange, ListOptions } from "../entries/replica.ts";
+import type { ListOptions } from "../entries/replica.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
 
 /** A page ends early once its values have this many UTF-16 units. A thousand can have a billion. */

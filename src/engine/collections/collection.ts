@@ -190,7 +190,7 @@ export class Collection {
       fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
     const keys = new Set<string>();
     let [last, next] = [-1, 0];
-    for (const { key } of this.#view.storedFrom(prefix + toDigits(cursor, SLOT_LENGTH))) {
+    for (const key of this.#view.memberKeysFrom(prefix + toDigits(cursor, SLOT_LENGTH))) {
       if (!key.startsWith(prefix)) break;
       const slot = slotOf(key);
       if (keys.size >= count && slot !== last) {

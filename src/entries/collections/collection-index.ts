@@ -14,15 +14,14 @@ import {
   type Member,
   memberOf,
   prefixOf,
+  SCORED_KIND,
   sortKeyOf,
 } from "./member-entry.ts";
-import { ID_LENGTH, KINDS } from "./metadata.ts";
+import { ID_LENGTH } from "./metadata.ts";
 import { compareScored } from "./score-order.ts";
 
 /** Sorts after every byte. */
 export const AFTER_ALL = "\u0100";
-
-const SCORED = KINDS.zset.charCodeAt(0);
 
 export class CollectionIndex {
   /** Called with the ID of a collection whose key has been deleted or replaced. */
@@ -64,6 +63,24 @@ export class CollectionIndex {
     return this.#store.key(this.#members.at(rank));
   }
 
+  /**
+   * The members' keys from this one on, in key order, until the next write. In a sorted set, whose
+   * order here is by score, tombstones and the keys after the last member are among them.
+   */
+  keysFrom(first: string): Iterable<string> {
+    if (!isScored(first)) return this.unscoredKeysFrom(first);
+    return this.#store.from(first, false).map(({ key }) => key);
+  }
+
+  /** Like `keysFrom`, for all collections but sorted sets. */
+  *unscoredKeysFrom(first: string): Generator<string> {
+    for (let rank = this.rank(first); rank < this.members; rank++) {
+      const key = this.keyAt(rank);
+      if (isScored(key)) return;
+      yield key;
+    }
+  }
+
   memberAt(rank: number): Member {
     const number = this.#members.at(rank);
     return memberOf(this.#store.key(number), valueIn(this.#store.body(number)) as string);
@@ -95,7 +112,9 @@ export class CollectionIndex {
       return this.#compareOwner(number, 0) === 0;
     }
     const kind = store.memberKind(number);
-    return kind !== 0 && kind !== SCORED && !store.isTombstone(number) && entry.type !== undefined;
+    return (
+      kind !== 0 && kind !== SCORED_KIND && !store.isTombstone(number) && entry.type !== undefined
+    );
   }
 
   /** Call this right after any entry is stored, while the store's probe holds its key. */
@@ -136,7 +155,7 @@ export class CollectionIndex {
     const kind = store.memberKind(number);
     if (kind === 0 || store.isTombstone(number)) return false;
     this.#scoredTarget = undefined;
-    if (kind !== SCORED) return true;
+    if (kind !== SCORED_KIND) return true;
     const key = store.key(number);
     this.#scoredTarget = sortKeyOf(key, memberOf(key, valueIn(store.body(number)) as string));
     return true;

@@ -23,6 +23,8 @@ export interface Member {
 }
 
 export const KIND_AT = INTERNAL_PREFIX.length;
+/** The code at KIND_AT for a sorted set. It is the highest of the kinds. */
+export const SCORED_KIND = KINDS.zset.charCodeAt(0);
 export const PREFIX_LENGTH = KIND_AT + ID_LENGTH;
 export const SLOT_LENGTH = 5;
 /** Slots are below this number. */

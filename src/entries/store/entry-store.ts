@@ -8,6 +8,7 @@
 
 import { invariant } from "../../base/invariant.ts";
 import type { BodyBytes } from "../body.ts";
+import { SCORED_KIND } from "../collections/member-entry.ts";
 import { databaseOf } from "../databases.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
@@ -148,6 +149,15 @@ export class EntryStore {
     return this.#records.memberKind(number);
   }
 
+  /**
+   * False for the members of all collections but sorted sets. The collection index has those in key
+   * order already, and a second search would double the cost of storing one.
+   */
+  isInKeyIndex(number: number): boolean {
+    const kind = this.#records.memberKind(number);
+    return kind === 0 || kind === SCORED_KIND;
+  }
+
   keyBytes(number: number): number {
     return this.#records.keyBytes(number);
   }
@@ -206,7 +216,7 @@ export class EntryStore {
       number = this.#places.take(probe.hash);
       this.#records.create(number, probe, entry);
       this.#table.add(number);
-      this.#index.add(number);
+      if (this.isInKeyIndex(number)) this.#index.add(number);
     } else {
       this.#reclaimer.work(this.#records.replace(number, probe, entry));
     }
@@ -215,7 +225,7 @@ export class EntryStore {
 
   /** Removes the record, whose number `find` must have just returned. */
   remove(number: number): void {
-    this.#index.remove(number);
+    if (this.isInKeyIndex(number)) this.#index.remove(number);
     this.#table.remove(number);
     const freed = this.#records.remove(number);
     this.#places.release(number);
@@ -273,7 +283,7 @@ export class EntryStore {
       this.#table.remove(highest);
       this.#records.renumber(highest, to);
       this.#table.add(to);
-      this.#index.renumber(highest, to);
+      if (this.isInKeyIndex(to)) this.#index.renumber(highest, to);
       renumbered(highest, to);
     }
     return true;
@@ -299,7 +309,7 @@ export class EntryStore {
     return Int32Array.from([...numbers.subarray(0, first), ...rest]);
   }
 
-  /** Yields the entries with keys ≥ `first`, in key order; see KeyIndex. */
+  /** Yields the entries with keys ≥ `first` in key order; see KeyIndex and `isInKeyIndex`. */
   from(first: string, values = true): IteratorObject<WalkedEntry> {
     const entries = this.#index.from(first.slice(0, LONGEST_FIRST), values);
     // A key that sorts after the truncated `first` may still sort before the full one.

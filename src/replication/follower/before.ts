@@ -8,7 +8,8 @@
  */
 import type { Entry } from "../../entries/entry.ts";
 import { compareKeys } from "../../entries/key-order.ts";
-import type { KeyRange, Replica } from "../../entries/replica.ts";
+import type { KeyRange } from "../../entries/key-walk.ts";
+import type { Replica } from "../../entries/replica.ts";
 
 /** The part of a replica that reads use. */
 export type Shown = Pick<Replica, "get" | "walk"> & Partial<Pick<Replica, "peek">>;

@@ -12,7 +12,7 @@ import { ENTRY_BYTES, type Replica } from "../../entries/replica.ts";
 export class SortedStaging {
   readonly replica: Replica;
   /** Set by `start`. */
-  #entries: Iterator<Entry> | undefined;
+  #entries: Iterator<Entry | undefined> | undefined;
   #done = false;
 
   constructor(replica: Replica) {
@@ -32,7 +32,7 @@ export class SortedStaging {
     this.#entries ??= this.replica.sorted();
   }
 
-  /** Passes the next entries to `stage`: at least one, and about `bytesMax` of them. */
+  /** Passes about `bytesMax` of the next entries to `stage`. It always makes progress. */
   continue(bytesMax: number, stage: (entry: Entry) => void): void {
     for (let bytes = 0; this.#entries !== undefined && bytes <= bytesMax; ) {
       const next = this.#entries.next();
@@ -40,8 +40,10 @@ export class SortedStaging {
         this.#done = true;
         return;
       }
+      bytes += ENTRY_BYTES;
+      if (next.value === undefined) continue;
       stage(next.value);
-      bytes += sizeOf(next.value) + ENTRY_BYTES;
+      bytes += sizeOf(next.value);
     }
   }
 }

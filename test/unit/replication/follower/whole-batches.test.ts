@@ -31,7 +31,8 @@ function named(entries: Iterable<Entry>): string {
   return Array.from(entries, ({ key, sequence }) => `${key}${sequence}`).join(" ");
 }
 
-const votesWith = (follower: Follower) => named(follower.holding.replica.sorted());
+const votesWith = (follower: Follower) =>
+  named(follower.holding.replica.sorted().filter((entry) => entry !== undefined));
 const shows = ({ shown }: Follower) => named([..."abcd"].flatMap((key) => shown.get(key) ?? []));
 
 describe("uncommitted entries of a page", () => {

@@ -1,0 +1,82 @@
+/** Iterates over a replica's entries in key order. The replica may change between the steps. */
+import type { CollectionIndex } from "./collections/collection-index.ts";
+import { databaseOf } from "./databases.ts";
+import type { Entry, WalkedEntry } from "./entry.ts";
+import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
+import { compareKeys } from "./key-order.ts";
+import type { EntryStore } from "./store/entry-store.ts";
+import { NO_RECORD } from "./store/places.ts";
+import type { VersionIndex } from "./version-index.ts";
+
+export interface KeyRange {
+  /** A stored prefix, which selects one database; see `storedPrefix`. */
+  readonly prefix: string;
+  /** Lists only keys after this one. Null starts at the beginning. */
+  readonly after: string | null;
+  /** If false, every value is empty and `valueBytes` gives its size, so no value is decoded. */
+  readonly values?: boolean | undefined;
+}
+
+/** How many keys are taken from an index at once. */
+const PAGE = 256;
+
+/** Yields the client keys of a range, including tombstones. */
+export function* walkRange(store: EntryStore, range: KeyRange): Generator<WalkedEntry> {
+  const { prefix, after, values = true } = range;
+  const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
+  const database = databaseOf(prefix);
+  for (const entry of store.from(from, values)) {
+    const { key } = entry;
+    if (!key.startsWith(prefix)) return;
+    if (!isInternal(key) && databaseOf(key) === database) {
+      if (key !== after) yield entry;
+    } else if (key.startsWith(INTERNAL_PREFIX) && compareKeys(key, LAST_INTERNAL_KEY) < 0) {
+      // There may be half a million internal keys, and any number in the other databases.
+      yield* walkRange(store, { prefix, after: LAST_INTERNAL_KEY, values });
+      return;
+    }
+  }
+}
+
+/**
+ * Yields every entry, in long runs of ascending keys: those of the key index, then the live members
+ * that it leaves out, and then their tombstones. Undefined is a step that found nothing.
+ */
+export function* walkAll(
+  store: EntryStore,
+  collections: CollectionIndex,
+  tombstones: VersionIndex,
+): Generator<Entry | undefined> {
+  const current = (key: string) => {
+    const number = store.find(key);
+    return number === NO_RECORD ? undefined : store.entry(number, key);
+  };
+  yield* store.from("");
+  for (let from = INTERNAL_PREFIX; ; ) {
+    const keys = collections.unscoredKeysFrom(from).take(PAGE).toArray();
+    if (keys.length === 0) break;
+    for (const key of keys) yield current(key);
+    from = `${keys.at(-1)}\0`;
+  }
+  for (let after = 0; ; ) {
+    const { keys, last } = tombstonesAbove(store, tombstones, after);
+    if (last === after) return;
+    yield undefined;
+    for (const key of keys) yield current(key);
+    after = last;
+  }
+}
+
+/** The next tombstones that the key index leaves out. A page ends with a whole batch. */
+function tombstonesAbove(store: EntryStore, tombstones: VersionIndex, after: number) {
+  const keys: string[] = [];
+  let last = after;
+  let left = PAGE;
+  for (const number of tombstones.above(after)) {
+    const sequence = store.sequence(number);
+    if (left-- <= 0 && sequence !== last) break;
+    last = sequence;
+    if (!store.isInKeyIndex(number)) keys.push(store.key(number));
+  }
+  return { keys, last };
+}
