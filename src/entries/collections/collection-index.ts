@@ -15,13 +15,15 @@ import {
   memberOf,
   prefixOf,
   SCORED_KIND,
-  sortKeyOf,
 } from "./member-entry.ts";
 import { ID_LENGTH } from "./metadata.ts";
-import { compareScored } from "./score-order.ts";
+import { ScoreProbe } from "./score-probe.ts";
 
 /** Sorts after every byte. */
 export const AFTER_ALL = "\u0100";
+
+/** All indexes share it, because searches are synchronous. */
+const scoreProbe = new ScoreProbe();
 
 export class CollectionIndex {
   /** Called with the ID of a collection whose key has been deleted or replaced. */
@@ -30,8 +32,8 @@ export class CollectionIndex {
   readonly #members = new RankedIndex((number, from) => this.#compareMember(number, from));
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
-  /** The target among the members if it is in a sorted set. Any other is the store's probe. */
-  #scoredTarget: string | undefined;
+  /** Whether the target among the members is `scoreProbe`. Otherwise it is the store's probe. */
+  #isScored = false;
   /** The target among the owners starts with an ID. */
   #ownerTarget = "";
 
@@ -144,8 +146,9 @@ export class CollectionIndex {
   }
 
   #membersAt(sortKey: string): RankedIndex {
-    this.#scoredTarget = isScored(sortKey) ? sortKey : undefined;
-    if (this.#scoredTarget === undefined) this.#store.setProbe(sortKey);
+    this.#isScored = isScored(sortKey);
+    if (this.#isScored) scoreProbe.set(sortKey);
+    else this.#store.setProbe(sortKey);
     return this.#members;
   }
 
@@ -154,10 +157,8 @@ export class CollectionIndex {
     const store = this.#store;
     const kind = store.memberKind(number);
     if (kind === 0 || store.isTombstone(number)) return false;
-    this.#scoredTarget = undefined;
-    if (kind !== SCORED_KIND) return true;
-    const key = store.key(number);
-    this.#scoredTarget = sortKeyOf(key, memberOf(key, valueIn(store.body(number)) as string));
+    this.#isScored = kind === SCORED_KIND;
+    if (this.#isScored) scoreProbe.setOf(store.body(number), store.keyBytes(number));
     return true;
   }
 
@@ -177,8 +178,7 @@ export class CollectionIndex {
 
   #compareMember(number: number, from: number): number {
     const store = this.#store;
-    const sortKey = this.#scoredTarget;
-    if (sortKey === undefined) return store.compareKey(number, from);
-    return compareScored(store.body(number), store.keyBytes(number), sortKey, from);
+    if (!this.#isScored) return store.compareKey(number, from);
+    return scoreProbe.compare(store.body(number), store.keyBytes(number), from);
   }
 }

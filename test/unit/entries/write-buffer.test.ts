@@ -12,7 +12,6 @@ const RANGE = { prefix: "", after: null };
 /** The type forces a row here for every new member of Replica. */
 const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = {
   collections: (it: Replica) => it.collections.members,
-  from: (it: Replica) => [...it.from("")],
   expiringKeys: (it) => it.expiringKeys,
   bytes: (it) => it.bytes,
   keys: (it) => it.keys,

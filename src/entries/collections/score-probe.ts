@@ -1,0 +1,84 @@
+/**
+ * A place in a sorted set, which stored members are compared with. It holds a sort key (see
+ * `sortKeyOf`) as numbers and reads a member's from its record, so that a search uses no strings.
+ */
+import { type BodyBytes, valueIn, valueStartAt } from "../body.ts";
+import { difference } from "../store/ranked-index.ts";
+import { INLINE_LENGTH, PREFIX_LENGTH, SCORE_LENGTH, SLOT_LENGTH } from "./member-entry.ts";
+
+/** Where a sort key has the start of the name, and the rest of a long one. */
+const NAME_AT = PREFIX_LENGTH + SCORE_LENGTH;
+const REST_AT = NAME_AT + INLINE_LENGTH;
+/** Follows the last unit. It sorts before every byte, so it ends any comparison. */
+const END = -1;
+
+export class ScoreProbe {
+  readonly #units = new Int32Array(REST_AT + 1);
+  #rest = "";
+
+  set(sortKey: string): void {
+    const length = Math.min(sortKey.length, REST_AT);
+    for (let at = 0; at < length; at++) this.#units[at] = sortKey.charCodeAt(at);
+    this.#units[length] = END;
+    this.#rest = sortKey.slice(REST_AT);
+  }
+
+  /** Sets it to a stored member of a sorted set, whose key ends where its body starts. */
+  setOf(body: BodyBytes, keyBytes: number): void {
+    const { bytes, bodyStart } = body;
+    const units = this.#units;
+    const keyStart = bodyStart - keyBytes;
+    const scoreStart = valueStartAt(bytes, bodyStart);
+    let at = 0;
+    for (; at < PREFIX_LENGTH; at++) units[at] = bytes[keyStart + at] as number;
+    for (; at < NAME_AT; at++) units[at] = bytes[scoreStart + at - PREFIX_LENGTH] as number;
+    for (let next = keyStart + PREFIX_LENGTH + SLOT_LENGTH; next < bodyStart && at < REST_AT; ) {
+      const byte = bytes[next++] as number;
+      units[at++] = byte > 0x7f ? decoded(byte, bytes[next++] as number) : byte;
+    }
+    units[at] = END;
+    this.#rest = at < REST_AT ? "" : restIn(body);
+  }
+
+  /** A `Compare` for a stored member of any collection. */
+  compare(body: BodyBytes, keyBytes: number, from: number): number {
+    const { bytes, bodyStart } = body;
+    const units = this.#units;
+    const keyStart = bodyStart - keyBytes;
+    let at = from;
+    for (; at < PREFIX_LENGTH; at++) {
+      const order = (bytes[keyStart + at] as number) - (units[at] as number);
+      if (order !== 0) return difference(order, at);
+    }
+    for (const start = valueStartAt(bytes, bodyStart) - PREFIX_LENGTH; at < NAME_AT; at++) {
+      const order = (bytes[start + at] as number) - (units[at] as number);
+      if (order !== 0) return difference(order, at);
+    }
+    // The name is UTF-8 in the key, so a comparison can't start in the middle of it.
+    return difference(this.#compareName(body, keyStart + PREFIX_LENGTH + SLOT_LENGTH), NAME_AT);
+  }
+
+  #compareName(body: BodyBytes, nameStart: number): number {
+    const { bytes, bodyStart } = body;
+    const units = this.#units;
+    let at = NAME_AT;
+    for (let next = nameStart; next < bodyStart && at < REST_AT; at++) {
+      const byte = bytes[next++] as number;
+      const unit = byte > 0x7f ? decoded(byte, bytes[next++] as number) : byte;
+      if (unit !== units[at]) return unit - (units[at] as number);
+    }
+    if (at < REST_AT) return END - (units[at] as number);
+    const rest = restIn(body);
+    return rest < this.#rest ? -1 : rest === this.#rest ? 0 : 1;
+  }
+}
+
+/** The byte above 127 that these two bytes of UTF-8 stand for. */
+function decoded(first: number, second: number): number {
+  return ((first & 3) << 6) | (second & 0x3f);
+}
+
+/** The part of a long name that its key does not hold. */
+function restIn(body: BodyBytes): string {
+  return (valueIn(body) as string).slice(SCORE_LENGTH);
+}
