@@ -26,6 +26,8 @@ import { type Interpreter, type OpenBatch, View } from "./view.ts";
 const BYTES_MAX = 1024 * 1024;
 /** The work counted on top of the values, for each key that a request writes and at least once. */
 const KEY_BYTES = 1024;
+/** Fewer writes are too far apart in an index to gain from sorting. */
+const SORTED_ABOVE = 512;
 
 const UNWRITTEN: Outcome = { version: null, acks: 0, required: 0 };
 
@@ -147,7 +149,9 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
     if (writes === undefined) return;
     if (this.#needsClock) writes.set(this.#parts.clock.store());
     const pending = this.#pending;
-    const items = pending ? writes.items.filter((write) => this.#hasEffect(write)) : writes.items;
+    const items = pending
+      ? withMembersSorted(writes.items.filter((write) => this.#hasEffect(write)))
+      : writes.items;
     this.#sequence = this.#leader.propose(items, this);
     if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);
     // The replica never saw the key of a collection that was created and deleted in this batch.
@@ -229,6 +233,17 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
     if (error === undefined) request.resolve(UNWRITTEN);
     else request.reject(error);
   }
+}
+
+/**
+ * Inserting many members in key order makes each search of an index follow almost the same path as
+ * the one before, in memory and on disk.
+ */
+function withMembersSorted(writes: Write[]): Write[] {
+  if (writes.length <= SORTED_ABOVE) return writes;
+  const members = writes.filter(({ key }) => isMemberKey(key));
+  members.sort((one, other) => (one.key < other.key ? -1 : 1));
+  return members.concat(writes.filter(({ key }) => !isMemberKey(key)));
 }
 
 function removesMember({ key, value }: Write): boolean {
