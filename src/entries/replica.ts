@@ -12,13 +12,14 @@
 import { type BodyBytes, isCollectionAt, readBody, valueStartAt } from "./body.ts";
 import { CollectionIndex } from "./collections/collection-index.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
-import { DatabaseCounts, type DatabaseStats } from "./database-counts.ts";
+import type { DatabaseStats } from "./database-counts.ts";
 import type { Digest } from "./digest.ts";
 import { DigestWalk } from "./digest-walk.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
-import { ExpiryIndex } from "./expiry-index.ts";
+import type { ExpiryIndex } from "./expiry-index.ts";
 import { isInternal } from "./internal-keys.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
+import { LiveKeys } from "./live-keys.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
@@ -43,13 +44,7 @@ export class Replica {
   readonly #tombstones = new VersionIndex();
   #tombstoneBytes = 0;
   #horizon = 0;
-  /** The keys that have a TTL. */
-  readonly #expiries = new ExpiryIndex();
-  /** The same for internal keys. */
-  readonly #internalExpiries = new ExpiryIndex();
-  /** How many internal keys have a value. */
-  #internal = 0;
-  readonly #databases = new DatabaseCounts();
+  readonly #live = new LiveKeys(this.#store);
   readonly #collections = new CollectionIndex(this.#store);
   /** The digests in progress. */
   readonly #walks = new Set<DigestWalk>();
@@ -67,13 +62,13 @@ export class Replica {
   /** How many client keys have a value, in all databases. */
   get keys(): number {
     this.flush();
-    return this.#store.size - this.#tombstones.size - this.#internal;
+    return this.#store.size - this.#tombstones.size - this.#live.internal;
   }
 
   /** The memory of all entries, including tombstones and indexes, but not garbage. */
   get bytes(): number {
     this.flush();
-    const expiring = this.#expiries.size + this.#internalExpiries.size;
+    const expiring = this.#live.expiring;
     const indexBytes = INDEX_BYTES * this.#store.size + EXPIRY_INDEX_BYTES * expiring;
     return this.#store.liveBytes + indexBytes + MEMBER_INDEX_BYTES * this.#collections.members;
   }
@@ -162,25 +157,25 @@ export class Replica {
   /** Whether any key has a TTL. */
   get hasExpiringKeys(): boolean {
     this.flush();
-    return this.#expiries.size + this.#internalExpiries.size > 0;
+    return this.#live.expiring > 0;
   }
 
   /** How many client keys have a TTL. */
   get expiringKeys(): number {
     this.flush();
-    return this.#expiries.size;
+    return this.#live.expiries.size;
   }
 
   /** Counts the keys of one database. `nowMs` reads the group clock. */
   databaseStats(database: number, nowMs: () => number): DatabaseStats {
     this.flush();
-    return this.#databases.stats(database, nowMs);
+    return this.#live.databases.stats(database, nowMs);
   }
 
   /** How many internal keys have a value, apart from the members of collections. */
   get internalKeys(): number {
     this.flush();
-    return this.#internal - this.#collections.members;
+    return this.#live.internal - this.#collections.members;
   }
 
   /** It is up to date until the next write. */
@@ -191,12 +186,12 @@ export class Replica {
 
   /** Up to `limit` client keys that have expired at `nowMs` on the group clock. */
   expiredKeys(nowMs: number, limit: number): string[] {
-    return this.#expiredIn(this.#expiries, nowMs, limit);
+    return this.#expiredIn(this.#live.expiries, nowMs, limit);
   }
 
   /** Up to `limit` internal keys that have expired at `nowMs` on the group clock. */
   expiredInternalKeys(nowMs: number, limit: number): string[] {
-    return this.#expiredIn(this.#internalExpiries, nowMs, limit);
+    return this.#expiredIn(this.#live.internalExpiries, nowMs, limit);
   }
 
   #expiredIn(index: ExpiryIndex, nowMs: number, limit: number): string[] {
@@ -438,8 +433,7 @@ export class Replica {
    */
   *compacting(): Generator<undefined> {
     yield* this.#store.compacting((from, to) => this.#renumber(from, to));
-    this.#expiries.trim(this.#store.highest);
-    this.#internalExpiries.trim(this.#store.highest);
+    this.#live.trim();
   }
 
   /** Updates the indexes after the store has given a record another number. */
@@ -452,8 +446,7 @@ export class Replica {
       this.#byVersion.renumber(store.sequence(to), from, to);
     }
     this.#collections.renumber(from, to);
-    this.#expiries.renumber(from, to);
-    this.#internalExpiries.renumber(from, to);
+    this.#live.renumber(from, to);
   }
 
   #put(entry: Entry, current: number): void {
@@ -491,30 +484,7 @@ export class Replica {
       this.#tombstoneBytes += TOMBSTONE_BYTES + store.keyBytes(number);
       return;
     }
-    const database = store.databaseOf(number);
-    if (database === undefined) {
-      this.#internal += 1;
-    } else {
-      this.#databases.add(database, expiresAtMs);
-    }
-    if (expiresAtMs !== undefined) {
-      (database === undefined ? this.#internalExpiries : this.#expiries).add(number, expiresAtMs);
-    }
-  }
-
-  /** The opposite of `#addToIndexes`, for a record that has a value. */
-  #removeLive(number: number): void {
-    const database = this.#store.databaseOf(number);
-    if (database === undefined) {
-      this.#internal -= 1;
-      this.#internalExpiries.remove(number);
-      return;
-    }
-    const expiresAtMs = this.#store.expiresAtMs(number);
-    this.#databases.remove(database, expiresAtMs);
-    if (expiresAtMs !== undefined) {
-      this.#expiries.remove(number);
-    }
+    this.#live.add(number, expiresAtMs);
   }
 
   /** Removes a record's entry from the indexes and digests before it leaves the store. */
@@ -530,7 +500,7 @@ export class Replica {
       this.#tombstones.remove(store.sequence(number), number);
       this.#tombstoneBytes -= TOMBSTONE_BYTES + store.keyBytes(number);
     } else {
-      this.#removeLive(number);
+      this.#live.remove(number);
     }
     if (store.epoch(number) > 0) {
       this.#byVersion.remove(store.sequence(number), number);
