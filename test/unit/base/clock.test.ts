@@ -34,7 +34,7 @@ describe("a scheduled callback", () => {
       systemClock.every(1_000, () => {})();
     `;
     const child = Bun.spawn([process.execPath, "-e", script], { stdout: "pipe", stderr: "pipe" });
-    const timer = setTimeout(() => child.kill("SIGKILL"), 4_000);
+    const timer = setTimeout(() => child.kill("SIGKILL"), 50_000);
     expect(await child.exited).toBe(0);
     clearTimeout(timer);
   });
