@@ -5,6 +5,7 @@
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { refusal } from "../../base/errors.ts";
+import { generationOf } from "../../entries/epoch.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
 import type { GroupState } from "../group-state.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
@@ -90,9 +91,16 @@ export class CandidateRole {
   }
 
   /** Yields to another leader or candidate. A manual campaign in its pre-vote continues. */
-  yieldToRival(): void {
+  yieldToRival(epoch: number): void {
     const candidate = this.#candidate;
-    if (candidate !== undefined && !(candidate.manual && !candidate.voting)) {
+    if (candidate === undefined || (candidate.manual && !candidate.voting)) {
+      return;
+    }
+    if (generationOf(epoch) < (candidate.campaign.assigned?.generation ?? 0)) {
+      // The controller has already replaced that rival, and requests are waiting for this node. So
+      // it does not back off. Its next campaign gives the rival time to hand over.
+      this.stop();
+    } else {
       this.fail(superseded());
     }
   }

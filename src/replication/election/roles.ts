@@ -220,7 +220,7 @@ export class Roles {
     }
     this.#electionTimer?.reset();
     this.#expectsSuccessor = false;
-    this.#candidateRole.yieldToRival();
+    this.#candidateRole.yieldToRival(epoch);
     const { follower } = this.#state;
     if (follower.leadership !== undefined && follower.leadership.epoch < epoch) {
       follower.unfollow();

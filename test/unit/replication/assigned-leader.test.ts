@@ -201,6 +201,18 @@ describe("a planned handover", () => {
     await workers.untilOpen("b", 1_000);
     expect(workers.valueAt("b", "k")).toBe('"k"');
   });
+
+  test("is not delayed by the late election of an earlier generation", async () => {
+    const workers = await bootstrapped();
+    await write(workers, "a", "k");
+    workers.network.stall("http://a");
+    workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b"]);
+    await workers.clock.advance(500);
+    workers.assign({ generation: 3, primary: "c", members: ABC, earlier: earlier(1, 2) }, ["c"]);
+    // Both wait for the old primary, and b stops waiting first.
+    await workers.untilOpen("c", 1_000);
+    expect(workers.valueAt("c", "k")).toBe('"k"');
+  });
 });
 
 describe("a replica that moves", () => {
