@@ -66,7 +66,7 @@ describe("a client", () => {
 
 describe("a client of a partitioned cluster", () => {
   test("works with any worker, and continues after one is killed", async () => {
-    const cluster = await startHttpWorkers({ workers: 4 });
+    const cluster = await startHttpWorkers({ workers: 4, failsFast: true });
     running = cluster;
     const urls = cluster.workers.map(({ url }) => url);
     for (const url of urls) expect(await connect(url).add("sold")).toMatchObject({ key: "sold" });

@@ -138,7 +138,7 @@ describe("watch in a partitioned cluster", () => {
   let cluster: HttpCluster;
 
   beforeAll(async () => {
-    cluster = await startHttpWorkers({ workers: 4 });
+    cluster = await startHttpWorkers({ workers: 4, failsFast: true });
   });
   afterAll(() => cluster.stop());
 

@@ -184,7 +184,7 @@ describe("a blocking read", () => {
 
 describe("when a worker is stopped", () => {
   test("watchers on the other workers get every change once and in order", async () => {
-    const own = await startHttpWorkers({ workers: 4 });
+    const own = await startHttpWorkers({ workers: 4, failsFast: true });
     const url = own.workers[0]!.url;
     const write = (key: string, value: number) =>
       call("PUT", `${url}/kv/${key}`, { value }).then(({ status }) => expect(status).toBe(200));

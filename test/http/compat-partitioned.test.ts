@@ -14,7 +14,7 @@ let cluster: HttpCluster;
 let controller: string;
 
 beforeAll(async () => {
-  cluster = await startHttpWorkers({ workers: 4 });
+  cluster = await startHttpWorkers({ workers: 4, failsFast: true });
   controller = cluster.controller.url;
 });
 afterAll(() => cluster.stop());

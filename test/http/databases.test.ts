@@ -12,16 +12,14 @@ import { startHttpGroup } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-const replicationTimeoutMs = 20_000;
-
 const STARTS = {
   async group() {
-    const group = await startHttpGroup({ followers: 1, writeQuorum: 1, replicationTimeoutMs });
+    const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
     return { ...group, urls: group.nodes.map(({ url }) => url) };
   },
   async cluster() {
     const shape = { workers: 3, partitions: 6, replicas: 2, writeQuorum: 1 };
-    const cluster = await startHttpWorkers({ ...shape, replicationTimeoutMs });
+    const cluster = await startHttpWorkers(shape);
     return { ...cluster, urls: cluster.workers.map(({ url }) => url) };
   },
 };
@@ -85,7 +83,7 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
     }
     expect((await ask("GET /digest")).body.otherDatabases).toEqual([15]);
     // What `kvnode check` would report about a node that has nothing.
-    const full = await fetchDigest("it", new NodeClient(store.urls[0] ?? "", replicationTimeoutMs));
+    const full = await fetchDigest("it", new NodeClient(store.urls[0] ?? "", 20_000));
     const [found] = (await findDifferences(full, [{ ...full, client: undefined }])).values();
     expect(found?.missing[0]).toMatch(/^[a-l] \(db 15\)$/);
     const counted = kind === "group" && { keys: 12 };

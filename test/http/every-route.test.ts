@@ -4,13 +4,18 @@ import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
+import { waitUntil } from "../support/wait-until.ts";
 
 let group: HttpGroup;
 let cluster: HttpCluster;
 
 beforeAll(async () => {
   group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  cluster = await startHttpWorkers({ workers: 2 });
+  cluster = await startHttpWorkers({ workers: 2, failsFast: true });
+  // A controller is ready only after one heartbeat timeout.
+  await waitUntil(async () => (await call("GET", `${cluster.controller.url}/ready`)).body.ready, {
+    what: "the controller to be ready",
+  });
   for (const { url } of [group.leader, cluster.workers[0]!]) {
     expect((await call("PUT", `${url}/kv/k`, { value: 1 })).status).toBe(200);
   }

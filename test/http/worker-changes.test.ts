@@ -74,7 +74,7 @@ describe("while clients write through another worker", () => {
   });
 
   test("a killed worker fails only the writes that were in progress", async () => {
-    cluster = await startHttpWorkers({ workers: 4 });
+    cluster = await startHttpWorkers({ workers: 4, failsFast: true });
     const [asked, killed] = cluster.workers as [HttpWorker, HttpWorker];
     const writers = new Writers(asked.url, 8);
     await waitUntil(() => writers.writes > 200, { what: "some writes" });

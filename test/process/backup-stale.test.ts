@@ -68,7 +68,7 @@ describe("--stale", () => {
 
   test("gathers every partition of a cluster, or fails", async () => {
     const shape = { workers: 3, replicas: 2, writeQuorum: 1, replicationTimeoutMs: 700 };
-    const { workers, controller } = await startHttpWorkers(shape);
+    const { workers, controller } = await startHttpWorkers({ ...shape, failsFast: true });
     const [asked, second, third] = workers;
     stores.push(asked!);
     const { url } = asked!;

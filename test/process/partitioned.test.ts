@@ -19,6 +19,7 @@ import type { RestartableNode } from "./torture/restartable-node.ts";
 
 const PARTITIONS = 8;
 const REPLICAS = 3;
+const WAIT_MS = 30_000;
 
 /** The write outcomes that clients received, across all tests. */
 const ledger = new Ledger();
@@ -28,7 +29,9 @@ const newDirectory = temporaryDirectories(FAST_ROOT);
 
 beforeAll(async () => {
   const shape = { partitions: PARTITIONS, replicas: REPLICAS, writeQuorum: 2 };
-  const settings = { ...shape, ballast: false, durable: true, env: { REPLICATION_TIMEOUT: "2s" } };
+  // A successor that needs longer than HEARTBEAT_TIMEOUT counts as failed, which may fail writes.
+  const timers = { heartbeatTimeout: "4s", env: { REPLICATION_TIMEOUT: "5s" } };
+  const settings = { ...shape, ...timers, ballast: false, durable: true };
   nodes = new ClusterNodes({ directory: newDirectory(), settings });
   for (const node of [nodes.controller, ...nodes.regular]) node.start();
   await placed();
@@ -44,7 +47,7 @@ async function placed(workers: readonly RestartableNode[] = nodes.regular): Prom
       if (status !== undefined) last = misplaced(status, expected);
       return last === undefined ? status : undefined;
     },
-    { what: "the replicas to be placed", timeoutMs: 20_000 },
+    { what: "the replicas to be placed", timeoutMs: WAIT_MS },
   ).catch((error: Error) => {
     throw new Error(`${error.message} (${last})`);
   });
@@ -140,9 +143,9 @@ describe("a controller and four workers", () => {
       .filter(({ primary }) => primary === victim.id)
       .map(({ partition }) => partition);
     const traffic = new Traffic("killed", victim);
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     await victim.kill();
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     const pauseMs = traffic.longestPauseMs(itsOwn);
     process.stderr.write(`without writes after a kill -9: ${pauseMs.toFixed(0)} ms\n`);
     await placed(nodes.regular.filter((worker) => worker !== victim));
@@ -153,7 +156,7 @@ describe("a controller and four workers", () => {
     victim.start();
     const back = await placed();
     expect(back.partitions[0]?.primary).toBe(victim.id);
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     expect(traffic.failures()).toEqual([]);
     expect(await traffic.end()).toEqual([]);
   });
@@ -165,16 +168,16 @@ describe("a controller and four workers", () => {
       });
     const before = decided(await placed());
     const traffic = new Traffic("alone", undefined);
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     await nodes.controller.kill();
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     const { url } = nodes.regular[0] as RestartableNode;
     await waitUntil(
       async () => (await call("GET", `${url}/status`)).body.controllerState === "lost",
       { what: "a worker to lose its controller" },
     );
     expect((await call("GET", `${url}/ready`)).status).toBe(200);
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     nodes.controller.start();
     const after = await placed();
     expect(decided(after)).toEqual(before);
@@ -185,12 +188,12 @@ describe("a controller and four workers", () => {
   test("fail no request when a worker shuts down or rejoins", async () => {
     const leaver = nodes.regular[1] as RestartableNode;
     const traffic = new Traffic("stopping", leaver);
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     await leaver.stop();
     await placed(nodes.regular.filter((worker) => worker !== leaver));
     leaver.start();
     await placed();
-    await traffic.load.writeAllKeys(10_000);
+    await traffic.load.writeAllKeys(WAIT_MS);
     expect(traffic.failures()).toEqual([]);
     expect(await traffic.end()).toEqual([]);
   });

@@ -73,7 +73,7 @@ export function startHttpNode(options: {
   readonly writeQuorum: number;
   readonly replicationTimeoutMs?: number;
 }): HttpNode {
-  const { id, addresses, writeQuorum, replicationTimeoutMs = 2000 } = options;
+  const { id, addresses, writeQuorum, replicationTimeoutMs = 20_000 } = options;
   let node: Node;
   const server = new HttpServer(replicationTimeoutMs, (link) => node.accept(link));
   const { url, port, logger, errors } = server;

@@ -34,12 +34,15 @@ export interface HttpWorker {
   leave(): Promise<void>;
 }
 
+const PATIENT_MS = 20_000;
+
 export interface HttpWorkersOptions {
   readonly workers: number;
   readonly partitions?: number;
   readonly replicas?: number;
   readonly writeQuorum?: number;
-  readonly replicationTimeoutMs?: number;
+  /** Short timeouts, for tests that kill a worker. A busy machine can trigger them too. */
+  readonly failsFast?: boolean;
   /** Delays the watch events that a worker receives from other workers. */
   readonly watchLateMs?: number;
   /** These workers lack `POST /hold` and the calls on prefixes, as in earlier releases. */
@@ -52,16 +55,17 @@ export interface HttpCluster {
   stop(): Promise<void>;
 }
 
-/** Starts w1, w2 … in memory, with fast failure detection. Resolves when all are ready. */
+/** Starts w1, w2 … in memory. Resolves when all are ready. */
 export async function startHttpWorkers(options: HttpWorkersOptions): Promise<HttpCluster> {
   const { partitions = 8, replicas = 3, writeQuorum = 2 } = options;
   const shape = { partitions, replicas, writeQuorum };
   const controller = startHttpController(new MemoryControllerStore(), {
     ...shape,
+    ...(!options.failsFast && { heartbeatTimeoutMs: PATIENT_MS, forwardTimeoutMs: PATIENT_MS }),
     // The first placement waits for this many workers.
     workers: Array.from({ length: options.workers }, (_, index) => `http://expected:${index + 1}`),
   });
-  const { replicationTimeoutMs = 2_000 } = options;
+  const replicationTimeoutMs = options.failsFast ? 2_000 : PATIENT_MS;
   const workers = Array.from({ length: options.workers }, (_, index) =>
     startHttpWorker({
       nodeId: `w${index + 1}`,
@@ -92,7 +96,7 @@ export function startHttpWorker({
   Pick<WorkerSettings, "nodeId" | "controller"> &
   Pick<HttpWorkersOptions, "watchLateMs" | "withoutHold">): HttpWorker {
   let worker: Worker;
-  const server = new HttpServer(5_000, (link) => worker.accept(link));
+  const server = new HttpServer(PATIENT_MS, (link) => worker.accept(link));
   const { url, port, logger, errors } = server;
   const settings: WorkerSettings = {
     address: url,
@@ -103,7 +107,7 @@ export function startHttpWorker({
     heartbeatIntervalMs: 100,
     minDelayMs: 0,
     maxDelayMs: 0,
-    replicationTimeoutMs: 2_000,
+    replicationTimeoutMs: PATIENT_MS,
     linkQueueBytes: 16 * MEBIBYTE,
     pendingBytes: 64 * MEBIBYTE,
     ...given,

@@ -28,6 +28,8 @@ export interface Settings {
   readonly ballast: boolean;
   /** Additional settings for the workers. */
   readonly env: Readonly<Record<string, string>>;
+  /** The default is so short that a busy machine causes failovers of its own. */
+  readonly heartbeatTimeout?: string;
 }
 
 export interface ClusterNodesOptions {
@@ -78,7 +80,8 @@ export class ClusterNodes {
     const [secondPlace, etcdPlace] = all.slice(NODES);
     const common = {
       LOG_FORMAT: "json",
-      ...HEARTBEATS,
+      HEARTBEAT_INTERVAL: "250ms",
+      HEARTBEAT_TIMEOUT: settings.heartbeatTimeout ?? "1s",
       // The controller's values apply. Different ones on a worker would only cause a warning.
       PARTITIONS: String(settings.partitions),
       REPLICAS: String(settings.replicas),
@@ -191,8 +194,6 @@ export class ClusterNodes {
     for (const gate of this.#gates.values()) gate.end();
   }
 }
-
-const HEARTBEATS = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "1s" };
 
 /** A single member. Its default peer port is free, because it has its own network namespace. */
 function etcdAt(place: Place, directory: string, logs: NodeLogs): RestartableNode {
