@@ -36,7 +36,9 @@ function meantBy(variable: string, text: string): string | undefined {
   if (name.length < LETTERS_MIN) return undefined;
   const typosMax = name.length < LETTERS_FOR_TWO_TYPOS ? 1 : 2;
   for (const [known, meant] of NAMES) {
-    if (known.length >= LETTERS_MIN && editDistance(name, known) <= typosMax) return meant;
+    // Comparing every pair in full would delay the start in a large environment.
+    if (known.length < LETTERS_MIN || Math.abs(known.length - name.length) > typosMax) continue;
+    if (editDistance(name, known) <= typosMax) return meant;
   }
   return undefined;
 }
