@@ -118,8 +118,7 @@ module.exports = {
       name: "entries-are-pure",
       comment: "src/entries holds a replica's in-memory data and may import only PURE_BASE",
       from: { path: inside("entries") },
-      // Digests hash values in their old format.
-      to: [inside("entries"), PURE_BASE, "^src/compat/sealed-value\\.ts$"],
+      to: [inside("entries"), PURE_BASE],
     }),
     ...only({
       name: "api-declares-interfaces",
@@ -157,14 +156,14 @@ module.exports = {
       name: "storage-implements-a-port",
       comment: "src/storage may import only api, entries and base",
       from: { path: inside("storage") },
-      to: [inside("storage", "compat", "api", "entries", "base"), ...OUTSIDE],
+      to: [inside("storage", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "transport-implements-ports",
       comment: "src/transport may import only api, entries, base and types from replication",
       from: { path: inside("transport") },
-      to: [inside("transport", "compat", "api", "entries", "base"), ...OUTSIDE],
-      toTypes: [inside("replication")],
+      to: [inside("transport", "api", "entries", "base"), ...OUTSIDE],
+      toTypes: [inside("replication", "engine/types")],
     }),
     ...only({
       name: "controller-knows-no-data",
@@ -201,16 +200,7 @@ module.exports = {
       comment: "src/redis must use the services of src/api, not their implementations",
       from: { path: inside("redis") },
       to: [
-        inside(
-          "redis",
-          "engine/types",
-          "engine/collections",
-          "lua",
-          "security",
-          "api",
-          "entries",
-          "base",
-        ),
+        inside("redis", "engine/types", "engine/collections", "security", "api", "entries", "base"),
 
         // Scripts and the commands on collections are functions over the view.
         "^src/engine/view\\.ts$",
@@ -222,9 +212,7 @@ module.exports = {
       comment: "src/http must use the services of src/api, not their implementations",
       from: { path: inside("http") },
       to: [
-        inside("http", "diagnosis", "engine/types", "compat", "security", "api", "entries", "base"),
-        // The console's styles are served as they are, and its script as a bundle.
-        "^src/ui/.+\\.(css|svg)$",
+        inside("http", "diagnosis", "engine/types", "security", "api", "entries", "base"),
         // The address of a new member is parsed like those in MEMBERS.
         "^src/config/(address|setting)\\.ts$",
         ...OUTSIDE,
@@ -232,10 +220,10 @@ module.exports = {
     }),
     ...only({
       name: "the-page-stands-alone",
-      comment: "src/ui runs in a browser and may import only Preact and the listed helpers",
-      from: { path: inside("ui") },
+      comment: "src/http/ui runs in a browser and may import only Preact and the listed helpers",
+      from: { path: inside("http/ui") },
       to: [
-        inside("ui"),
+        inside("http/ui"),
         "^src/base/(arrays|databases|json-text|words|collection-words|duration|order-statistic)\\.ts$",
         "^src/api/quorum-risk\\.ts$",
         "^node_modules/preact/",
@@ -243,6 +231,13 @@ module.exports = {
       // Response types.
       toTypes: [inside("api")],
     }),
+    {
+      name: "the-server-runs-no-page-code",
+      comment: "the console's styles are served as they are, and its script as a bundle",
+      severity: "error",
+      from: { path: "^src/", pathNot: inside("http/ui") },
+      to: { path: "^src/http/ui/.+\\.tsx?$" },
+    },
     {
       name: "compat-is-imported-only-by-the-app",
       comment: "the compatibility endpoints must stay removable: only http/app.ts may import them",
@@ -255,7 +250,7 @@ module.exports = {
       comment: "src/cli and src/lab reach nodes over HTTP and must not import server code",
       from: { path: inside("cli", "lab") },
       to: [
-        inside("cli", "lab", "diagnosis", "client", "base", "config", "linearizability"),
+        inside("cli", "lab", "diagnosis", "client", "base", "config"),
         // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
@@ -275,7 +270,7 @@ module.exports = {
       comment: "src/lab builds on src/cli, never the reverse: main.ts registers the lab's commands",
       severity: "error",
       from: { path: inside("cli") },
-      to: { path: inside("lab", "linearizability") },
+      to: { path: inside("lab") },
     },
     ...only({
       name: "diagnosis-only-interprets",
@@ -290,9 +285,9 @@ module.exports = {
     }),
     ...only({
       name: "the-checker-knows-no-store",
-      comment: "src/linearizability must be independent of the store that it checks",
-      from: { path: inside("linearizability") },
-      to: [inside("linearizability")],
+      comment: "src/lab/linearizability must be independent of the store that it checks",
+      from: { path: inside("lab/linearizability") },
+      to: [inside("lab/linearizability")],
     }),
     ...only({
       name: "the-client-stands-alone",
@@ -305,9 +300,10 @@ module.exports = {
     }),
     ...only({
       name: "lua-knows-no-store",
-      comment: "src/lua reaches the store only through a ScriptHost, and may import only base",
-      from: { path: inside("lua") },
-      to: [inside("lua", "base"), ...OUTSIDE],
+      comment:
+        "src/redis/lua reaches the store only through a ScriptHost, and may import only base",
+      from: { path: inside("redis/lua") },
+      to: [inside("redis/lua", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "settings-stand-alone",
@@ -316,7 +312,7 @@ module.exports = {
       to: [inside("config", "base"), ...OUTSIDE],
     }),
 
-    library("elysia", ["^src/http/", "^src/compat/transact-schema\\.ts$"]),
+    library("elysia", "^src/http/"),
     library("@elysiajs", "^src/http/"),
     library("prom-client", "^src/http/"),
     library("commander", [inside("cli", "lab"), "^src/main\\.ts$"]),

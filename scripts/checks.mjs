@@ -17,7 +17,7 @@ export async function runChecks() {
   const results = await Promise.all([
     runStep("types", BUN, TYPES),
     runStep("types-scripts", BUN, [...TYPES, "-p", "scripts"]),
-    runStep("types-page", BUN, [...TYPES, "-p", "src/ui"]),
+    runStep("types-page", BUN, [...TYPES, "-p", "src/http/ui"]),
     runStep("types-client", BUN, [...TYPES, "-p", "src/client"]),
     runStep("lint", process.execPath, LINT),
     runStep("architecture", process.execPath, ARCHITECTURE),

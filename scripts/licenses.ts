@@ -2,13 +2,13 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { wasmUrl } from "../src/lua/wasm-file.ts";
+import { wasmUrl } from "../src/redis/lua/wasm-file.ts";
 
 const PACKAGE = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/;
 const LICENSE_FILE = /^licen[sc]e/i;
 
 /** The licenses of embedded code that no package's license file covers. */
-const NOTICES = ["src/http/openapi/scalar/LICENSE", "src/lua/LICENSE"];
+const NOTICES = ["src/http/openapi/scalar/LICENSE", "src/redis/lua/LICENSE"];
 
 /** Returns the name, version and license text of every package that contains one of these files. */
 export function licensesOf(files: readonly string[]): string {

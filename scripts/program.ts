@@ -1,7 +1,7 @@
 /** Bundler options shared by the executable and the npm package. */
 import type { BunPlugin } from "bun";
 import { bundlePageScripts } from "../src/http/pages/page-script.ts";
-import { luaModule } from "../src/lua/wasm-file.ts";
+import { luaModule } from "../src/redis/lua/wasm-file.ts";
 
 /** The import of the switch that the simulator uses to enable an injected bug. */
 const SWITCH_IMPORT = /^import \{ INJECTED_BUG \} from "[^"]+\/injected-bug\.ts";$/m;

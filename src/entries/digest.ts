@@ -7,10 +7,11 @@
  *
  * The halves use multiply-and-shift mixing as in MurmurHash3 (Austin Appleby, public domain).
  */
-import { sealedValueOf } from "../compat/sealed-value.ts";
+
 import { isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { FRACTION_STEPS } from "./epoch.ts";
+import { sealedValueOf } from "./legacy/sealed-value.ts";
 
 const FIRST_FACTOR = 0x85ebca6b;
 const SECOND_FACTOR = 0xc2b2ae35;

@@ -1,12 +1,12 @@
 /** Assembles the port through which a node forwards requests. */
 import type { LeaderForward } from "../api/forward-port.ts";
 import { systemClock as clock } from "../base/clock.ts";
-import { createHttpCalls } from "../compat/http-calls.ts";
 import type { Network } from "../replication/links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Caller } from "../routing/calls/caller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { HttpSender } from "../transport/http-sender.ts";
+import { createHttpCalls } from "../transport/legacy/http-calls.ts";
 
 /** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
 export const FORWARD_MARGIN_MS = 500;

@@ -10,8 +10,8 @@
  */
 import { crc32 } from "node:zlib";
 import type { TextBytes } from "../base/utf8.ts";
-import { fromSealed, sealedValueOf } from "../compat/sealed-value.ts";
 import type { Entry } from "../entries/entry.ts";
+import { fromSealed, sealedValueOf } from "../entries/legacy/sealed-value.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
 import { allocateAligned, BLOCK_BYTES } from "./direct-file.ts";
 

@@ -17,7 +17,7 @@
  *
  * Startup migrates only as far as the first release can read, so that a node can be downgraded.
  * Version 3 has the same tables as version 2, and marks a file with data that the first release
- * would misread (see src/compat/batch-format.ts). Version 4 comes with the upgrade marker.
+ * would misread (see src/storage/legacy/batch-format.ts). Version 4 comes with the upgrade marker.
  * In a controller's file, version 2 marks a cluster with hash tags, and version 3 the marker.
  */
 import type { Database } from "bun:sqlite";

@@ -12,7 +12,6 @@ import {
   UPGRADE_MARKER,
 } from "../api/storage.ts";
 import { runAtOnce } from "../base/time-slice.ts";
-import { BATCH_VERSION, needsBatchFormat } from "../compat/batch-format.ts";
 import type { Entry } from "../entries/entry.ts";
 import { passesCheck } from "./check-thread.ts";
 import { Compaction, type CompactionLimits } from "./compaction.ts";
@@ -21,6 +20,7 @@ import { type DatabaseOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { toOpeningError, toStorageError } from "./disk-error.ts";
 import { FLUSHES_DRIVE } from "./drive.ts";
+import { BATCH_VERSION, needsBatchFormat } from "./legacy/batch-format.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
 import { type Connected, Reconnecting } from "./reconnecting.ts";

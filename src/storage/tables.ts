@@ -1,10 +1,10 @@
 /** Reads and writes the rows of a node's database. */
 import type { Database, SQLQueryBindings, Statement } from "bun:sqlite";
-import { hasSealedRows, sealedRows, withSealedRows } from "../compat/sealed-rows.ts";
 import { BODY_ROWS } from "./body-rows.ts";
 import { logChecksum, recordChecksum } from "./checksum.ts";
 import { DamagedRow } from "./disk-error.ts";
 import { type EntryRows, EntryTable } from "./entry-table.ts";
+import { hasSealedRows, sealedRows, withSealedRows } from "./legacy/sealed-rows.ts";
 import type { LogStart } from "./log-record.ts";
 import { BODY_VERSION, NODE_SCHEMA, raise, readPragma, versionOf } from "./schema.ts";
 import { Transactions } from "./transactions.ts";

@@ -24,7 +24,6 @@ import {
   optional,
   UINT32,
 } from "../base/codec.ts";
-import { SEALED_ENTRY } from "../compat/protocol-3.ts";
 import { isValidBody } from "../entries/body.ts";
 import { DATABASE_PREFIX_LENGTH } from "../entries/databases.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -34,6 +33,7 @@ import { QUORUM_KEY, type QuorumState, type QuorumTerms } from "../entries/quoru
 import type { Provenance, VoteState } from "../replication/election/vote-count.ts";
 import type { Building } from "../replication/follower/holding.ts";
 import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
+import { SEALED_ENTRY } from "./legacy/protocol-3.ts";
 
 const LONGEST_KEY_UNITS = MAX_KEY_BYTES + DATABASE_PREFIX_LENGTH;
 const KEY_TOO_LONG = "a key is too long";

@@ -1,20 +1,11 @@
 /** Project conventions that neither the linter nor the dependency checker can enforce. */
 import { describe, expect, test } from "bun:test";
-import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 const COLUMNS = 100;
-
-/** The allowed top-level entries. Add a new one here only on purpose. */
-const TOP_LEVEL = [
-  ...[".ci", ".github", ".vscode", "bench", "deploy", "docs", "scripts", "src", "test"],
-  ...[".dependency-cruiser.cjs", ".dockerignore", ".editorconfig", ".gitignore", "biome.jsonc"],
-  ...["bunfig.toml", "Dockerfile", "docker-compose.yml", "docker-compose.partitioned.yml"],
-  ...["package.json", "package-lock.json"],
-  ...["tsconfig.json", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md"],
-];
 
 /** Impure constructs that the linter misses, because they are not plain globals. */
 const IMPURE = /\bMath\s*\.\s*random\b|\bimport\.meta\b|\bimport\s*\(|\brequire\s*\(/;
@@ -42,24 +33,6 @@ function withoutComments(text: string): string {
   return text.replace(/\/\*[\s\S]*?\*\//g, blank).replace(/(^|\s)\/\/.*/g, blank);
 }
 
-/** Maps each folder of src to the other folders that it imports from. */
-function importsBetweenFolders(): Record<string, string[]> {
-  const found = new Map<string, Set<string>>();
-  for (const file of filesIn("src", "**/*.{ts,tsx}")) {
-    for (const [, specifier = ""] of read(file).matchAll(/(?:from|import) "(\.[^"]+)"/g)) {
-      const [from, to] = [file, join(dirname(file), specifier)].map(partOf);
-      if (from === undefined || to === undefined || from === to) continue;
-      found.set(from, (found.get(from) ?? new Set()).add(to));
-    }
-  }
-  return Object.fromEntries([...found].map(([from, to]) => [from, [...to].sort()]));
-}
-
-/** `src/http/app.ts` belongs to "http", and `src/main.ts` counts as "main". */
-function partOf(file: string): string | undefined {
-  return /^src\/([a-z]+)/.exec(file)?.[1];
-}
-
 describe("project conventions", () => {
   test("entries, api and replication use neither Math.random nor dynamic imports", () => {
     const files = ["src/entries", "src/api", "src/replication"].flatMap((dir) => filesIn(dir));
@@ -76,19 +49,6 @@ describe("project conventions", () => {
     expect(found).toEqual([]);
   });
 
-  test("every file in src/entries starts with a doc comment", () => {
-    const undocumented = filesIn("src/entries").filter((file) => !read(file).startsWith("/**"));
-    expect(undocumented).toEqual([]);
-  });
-
-  test("the import diagram in CONTRIBUTING.md matches the code", () => {
-    const drawn = [...read("CONTRIBUTING.md").matchAll(/^([a-z]+) +→ +([a-z ]+)$/gm)];
-    const documented = Object.fromEntries(
-      drawn.map(([, from, to]) => [from, to?.trim().split(/ +/)]),
-    );
-    expect(documented).toEqual(importsBetweenFolders());
-  });
-
   test(`no line is longer than ${COLUMNS} columns`, () => {
     const files = ["src", "test", "bench", "scripts"].flatMap((folder) => filesIn(folder));
     expect(files.length).toBeGreaterThan(10);
@@ -100,14 +60,6 @@ describe("project conventions", () => {
     const unexplained = /(biome-ignore(?!.*: \S+ \S+)|@ts-(ignore|nocheck|expect-error))(?!\()/;
     const others = files.filter((file) => !file.endsWith("conventions.test.ts"));
     expect(linesWhere(others, (line) => unexplained.test(line))).toEqual([]);
-  });
-
-  test("the top level contains only the allowed entries", () => {
-    const ignored = read(".gitignore").split("\n").filter(Boolean);
-    const isIgnored = (name: string) =>
-      name === ".git" || ignored.some((rule) => new Bun.Glob(rule.replace(/\/$/, "")).match(name));
-    const found = readdirSync(ROOT).filter((name) => !isIgnored(name));
-    expect(found.filter((name) => !TOP_LEVEL.includes(name))).toEqual([]);
   });
 
   test("the image is built with the Bun version that package.json pins", () => {

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom, randomBelow } from "../../src/base/random.ts";
-import { checkLinearizable } from "../../src/linearizability/check.ts";
-import type { Operation, OperationOutcome } from "../../src/linearizability/history.ts";
+import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
+import type { Operation, OperationOutcome } from "../../src/lab/linearizability/history.ts";
 import { byTier } from "../support/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";

@@ -3,7 +3,7 @@
  * request and its response; an indeterminate one at any point after its request, or never.
  */
 import { type Random, randomBelow } from "../../src/base/random.ts";
-import type { Operation, OperationOutcome } from "../../src/linearizability/history.ts";
+import type { Operation, OperationOutcome } from "../../src/lab/linearizability/history.ts";
 
 export interface SimulationOptions {
   readonly random: Random;

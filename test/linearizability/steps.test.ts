@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom } from "../../src/base/random.ts";
-import { counts, endOf, type Operation } from "../../src/linearizability/history.ts";
+import { counts, endOf, type Operation } from "../../src/lab/linearizability/history.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 import { type Model, type Step, searchSteps } from "./steps.ts";

@@ -1,7 +1,7 @@
 /** A real group's writes, deletes and linearizable reads stay linearizable under faults. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { createSeededRandom } from "../../src/base/random.ts";
-import { checkLinearizable } from "../../src/linearizability/check.ts";
+import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import { type Recording, startRecording } from "../linearizability/recorder.ts";
 import { call } from "../support/call.ts";
 import {

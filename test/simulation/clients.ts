@@ -7,7 +7,7 @@
 
 import { KvError } from "../../src/base/errors.ts";
 import type { Random } from "../../src/base/random.ts";
-import type { OperationOutcome } from "../../src/linearizability/history.ts";
+import type { OperationOutcome } from "../../src/lab/linearizability/history.ts";
 import { deleteAt, putAt, type WriteAnswer } from "../support/writes.ts";
 import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";

@@ -1,5 +1,5 @@
 /** The result of a run, for groups and clusters alike, and the final checks on its history. */
-import { checkLinearizable } from "../../src/linearizability/check.ts";
+import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import { findLoss } from "./invariants/final-state.ts";
 import type { Violation } from "./invariants/violation.ts";
 import type { TraceLine } from "./trace.ts";

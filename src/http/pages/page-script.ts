@@ -29,7 +29,7 @@ export async function bundlePageScripts(): Promise<Readonly<Record<string, strin
 
 async function bundle(entry: string): Promise<string> {
   const { outputs, logs } = await Bun.build({
-    entrypoints: [`${import.meta.dir}/../../${entry}`],
+    entrypoints: [`${import.meta.dir}/../${entry}`],
     target: "browser",
     // Browsers do not load modules from file URLs, and the stories can be opened as a file.
     format: "iife",

@@ -1,10 +1,10 @@
 /** The stories page. Every node serves it at `/stories`, and it can be exported as static files. */
 import { Elysia } from "elysia";
-import base from "../../ui/styles/base.css" with { type: "text" };
-import forms from "../../ui/styles/forms.css" with { type: "text" };
-import frame from "../../ui/styles/frame.css" with { type: "text" };
-import look from "../../ui/styles/stories.css" with { type: "text" };
 import { describeRoute } from "../openapi/openapi.ts";
+import base from "../ui/styles/base.css" with { type: "text" };
+import forms from "../ui/styles/forms.css" with { type: "text" };
+import frame from "../ui/styles/frame.css" with { type: "text" };
+import look from "../ui/styles/stories.css" with { type: "text" };
 import { pageScript } from "./page-script.ts";
 import { PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
 

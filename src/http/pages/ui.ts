@@ -1,10 +1,10 @@
 /** Serves the console at `/` and its assets under `/ui/`. */
 import { Elysia } from "elysia";
 import type { Session } from "../../api/session.ts";
-import icon from "../../ui/icon.svg" with { type: "text" };
 import { tokenOf } from "../access/caller.ts";
 import { tagOf, unchanged } from "../request/entity-tags.ts";
 import { jsonOf, REVALIDATE } from "../response/answers.ts";
+import icon from "../ui/icon.svg" with { type: "text" };
 import { pageScript } from "./page-script.ts";
 import { CONSOLE_STYLES } from "./styles.ts";
 

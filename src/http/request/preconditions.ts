@@ -1,9 +1,9 @@
 /** Parses a write's precondition and idempotency headers. */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { ALIAS_HEADER, parseRequestId, type RequestId } from "../../api/idempotency-key.ts";
+import { toOldOperation } from "../../api/legacy/transact.ts";
 import type { Condition, Transaction } from "../../api/transaction.ts";
 import { sha256Prefix } from "../../base/hash.ts";
-import { toOldOperation } from "../../compat/transact.ts";
 import { invalidRequest } from "./body.ts";
 import { type EntityTag, parseTags } from "./entity-tags.ts";
 

@@ -1,5 +1,5 @@
 /** Statistics of a history. */
-import type { Operation, OperationOutcome } from "../../linearizability/history.ts";
+import type { Operation, OperationOutcome } from "../linearizability/history.ts";
 
 /** The outcomes and latency of one kind of operation. */
 export interface KindFigures {

@@ -9,8 +9,8 @@ import { type Random, randomBelow } from "../../base/random.ts";
 import { NeverSentError } from "../../cli/call-errors.ts";
 import { type NodeRequest, pathOfKey, type Reply } from "../../cli/node-client.ts";
 import { pause } from "../../client/time.ts";
-import { type Answer, type Question, toOperation } from "../../linearizability/answered-call.ts";
-import type { Operation } from "../../linearizability/history.ts";
+import { type Answer, type Question, toOperation } from "../linearizability/answered-call.ts";
+import type { Operation } from "../linearizability/history.ts";
 import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
 
 export interface LoadOptions {

@@ -4,8 +4,8 @@
 import { CommandError } from "../../base/exit-code.ts";
 import { randomId, systemRandom } from "../../base/random.ts";
 import { pause } from "../../client/time.ts";
-import { checkLinearizable, type Verdict } from "../../linearizability/check.ts";
-import type { Operation } from "../../linearizability/history.ts";
+import { checkLinearizable, type Verdict } from "../linearizability/check.ts";
+import type { Operation } from "../linearizability/history.ts";
 import { type FaultInjector, type Incident, makeFaults, untilHealthy } from "./faults.ts";
 import { Load } from "./load.ts";
 import { removeKeys } from "./remove-keys.ts";

@@ -1,10 +1,10 @@
 /** EVAL and SCRIPT. A script runs at the leader (scripts/run.ts). */
 import type { CalledScript } from "../../api/call.ts";
-import type { Script } from "../../lua/lua.ts";
-import { shebangOf } from "../../lua/shebang.ts";
 import { toInteger, toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";
+import type { Script } from "../lua/lua.ts";
+import { shebangOf } from "../lua/shebang.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";

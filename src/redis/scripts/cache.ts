@@ -4,7 +4,7 @@
  */
 import { hash } from "node:crypto";
 import type { Peers } from "../../api/peers.ts";
-import type { Script } from "../../lua/lua.ts";
+import type { Script } from "../lua/lua.ts";
 import { ScriptShelf } from "./shelf.ts";
 
 /** `SCRIPT LOAD` and `EVAL` have separate limits, so generated scripts can't evict loaded ones. */

@@ -2,7 +2,7 @@
 import type { Call, CalledScript } from "../../api/call.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Interpreted, View } from "../../engine/view.ts";
-import { BudgetExceeded, type Script } from "../../lua/lua.ts";
+import { BudgetExceeded, type Script } from "../lua/lua.ts";
 import { isCompileError, scriptOf } from "./cache.ts";
 import type { Scripts } from "./scripts.ts";
 import { type ScriptParts, ScriptSession } from "./session.ts";

@@ -7,7 +7,7 @@ import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
-import { needsUpgrade } from "../../engine/old-features.ts";
+import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
 import { protocolOf } from "../../replication/links/builds.ts";
 import type { Link, Network } from "../../replication/links/network.ts";

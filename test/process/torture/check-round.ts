@@ -1,5 +1,5 @@
 /** The final checks of a round, after all nodes have restarted and all writes have stopped. */
-import type { Operation } from "../../../src/linearizability/history.ts";
+import type { Operation } from "../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { check } from "./checks.ts";
 import type { Counts } from "./counts.ts";

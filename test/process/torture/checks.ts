@@ -1,6 +1,6 @@
 /** Checks the guarantees after a round, once all nodes are running again. */
-import { checkLinearizable } from "../../../src/linearizability/check.ts";
-import type { Operation } from "../../../src/linearizability/history.ts";
+import { checkLinearizable } from "../../../src/lab/linearizability/check.ts";
+import type { Operation } from "../../../src/lab/linearizability/history.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger, StoredValue } from "./ledger.ts";
 import type { Member, Members } from "./members.ts";

@@ -1,5 +1,5 @@
 /** The statistics that all kinds of torture run share. */
-import type { Operation } from "../../../src/linearizability/history.ts";
+import type { Operation } from "../../../src/lab/linearizability/history.ts";
 
 export class Counts {
   rounds = 0;

@@ -3,7 +3,7 @@
  * Then all nodes are restarted and the result is checked.
  */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/linearizability/history.ts";
+import type { Operation } from "../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { writeBallast } from "./ballast.ts";
 import { checkRound } from "./check-round.ts";

@@ -3,7 +3,7 @@
  * Values are unique, so each value identifies the operation that wrote it.
  */
 import type { Version } from "../../../src/entries/version.ts";
-import type { Operation, OperationOutcome } from "../../../src/linearizability/history.ts";
+import type { Operation, OperationOutcome } from "../../../src/lab/linearizability/history.ts";
 
 export interface LoggedOperation {
   readonly id: number;

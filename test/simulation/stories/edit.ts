@@ -2,7 +2,12 @@
  * Turns a recording into a story. It adds nothing, but omits what does not affect the clients'
  * keys: heartbeats, leader discovery and repeated acks.
  */
-import { CLIENT, type NodeState, type StoryRun, type Tone } from "../../../src/ui/stories/story.ts";
+import {
+  CLIENT,
+  type NodeState,
+  type StoryRun,
+  type Tone,
+} from "../../../src/http/ui/stories/story.ts";
 import { wordsOfAction } from "./action-words.ts";
 import type { Beat, BeatContent, DraftArrow } from "./beats.ts";
 import { askedLabel, responseWords } from "./client-words.ts";

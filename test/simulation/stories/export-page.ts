@@ -7,5 +7,8 @@ export async function exportPage(folder: string): Promise<void> {
   for (const [name, part] of Object.entries(STORY_PARTS)) {
     await Bun.write(`${folder}/${name}`, await part.text());
   }
-  await Bun.write(`${folder}/icon.svg`, Bun.file(`${import.meta.dir}/../../../src/ui/icon.svg`));
+  await Bun.write(
+    `${folder}/icon.svg`,
+    Bun.file(`${import.meta.dir}/../../../src/http/ui/icon.svg`),
+  );
 }

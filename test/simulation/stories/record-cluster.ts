@@ -1,7 +1,7 @@
 /** Runs one scripted schedule on a partitioned cluster and records its single partition. */
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { HeartbeatAnswer } from "../../../src/api/heartbeat.ts";
-import type { NodeState } from "../../../src/ui/stories/story.ts";
+import type { NodeState } from "../../../src/http/ui/stories/story.ts";
 import { nameOf } from "../invariants/operation-log.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { Clients } from "../partitioned/clients.ts";

@@ -1,5 +1,5 @@
 /** Runs one scripted schedule without any other faults, and records it. */
-import type { NodeState } from "../../../src/ui/stories/story.ts";
+import type { NodeState } from "../../../src/http/ui/stories/story.ts";
 import { Clients } from "../clients.ts";
 import { drawParameters } from "../draw-parameters.ts";
 import { nameOf } from "../invariants/operation-log.ts";

@@ -1,8 +1,13 @@
 /** Checks that the published stories match what the simulator records from the current code. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { bugStepOf, divergenceOf } from "../../../src/ui/stories/divergence.ts";
-import { pack, unpack } from "../../../src/ui/stories/packed.ts";
-import { type Classic, rowsOf, type Story, type StoryRun } from "../../../src/ui/stories/story.ts";
+import { bugStepOf, divergenceOf } from "../../../src/http/ui/stories/divergence.ts";
+import { pack, unpack } from "../../../src/http/ui/stories/packed.ts";
+import {
+  type Classic,
+  rowsOf,
+  type Story,
+  type StoryRun,
+} from "../../../src/http/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";

@@ -2,9 +2,13 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { TextBytes } from "../../../src/base/utf8.ts";
-import { fromSealed, type SealedEntry, sealedValueOf } from "../../../src/compat/sealed-value.ts";
 import { bodyLength, isValidBody, readBody, writeBody } from "../../../src/entries/body.ts";
 import { type Entry, toEntry, type Write } from "../../../src/entries/entry.ts";
+import {
+  fromSealed,
+  type SealedEntry,
+  sealedValueOf,
+} from "../../../src/entries/legacy/sealed-value.ts";
 import { bytesOf, toJson } from "../../../src/entries/value.ts";
 import { arbitraryBody } from "../../support/arbitrary-writes.ts";
 

@@ -1,7 +1,7 @@
 /** The stored field names are part of the file format, whatever the code calls the fields. */
 import { expect, test } from "bun:test";
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
-import { sealedValueOf } from "../../../src/compat/sealed-value.ts";
+import { sealedValueOf } from "../../../src/entries/legacy/sealed-value.ts";
 import { jointQuorum, quorumToValue, stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { recordFromJson, recordToJson } from "../../../src/storage/record-json.ts";
 

@@ -1,8 +1,8 @@
 /** The Activity view's choice of node, and its words for where the time went. */
 import { expect, test } from "bun:test";
 import type { OverviewNode } from "../../../src/api/overview.ts";
-import { selectionOf } from "../../../src/ui/activity/selection.ts";
-import { adviceFor, describeShares, sharesOf } from "../../../src/ui/activity/time-split.ts";
+import { selectionOf } from "../../../src/http/ui/activity/selection.ts";
+import { adviceFor, describeShares, sharesOf } from "../../../src/http/ui/activity/time-split.ts";
 
 const NONE = { queueMs: 0, diskMs: 0, followersMs: 0, leaderMs: 0, otherMs: 0 };
 

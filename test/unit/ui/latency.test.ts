@@ -1,14 +1,14 @@
 /** The latency of recent writes: runs with equal settings, quantiles, and the chart. */
 import { describe, expect, test } from "bun:test";
-import { latencyChart, niceMax } from "../../../src/ui/lab/quorum/latency-chart.ts";
+import { latencyChart, niceMax } from "../../../src/http/ui/lab/quorum/latency-chart.ts";
 import {
   addSample,
   quantile,
   SAMPLES_MAX,
   type Sample,
   toRuns,
-} from "../../../src/ui/lab/quorum/samples.ts";
-import { writesBetween } from "../../../src/ui/lab/quorum/write-clock.ts";
+} from "../../../src/http/ui/lab/quorum/samples.ts";
+import { writesBetween } from "../../../src/http/ui/lab/quorum/write-clock.ts";
 
 const sample = (required: number, ms: number, network = "no delay"): Sample => {
   return { required, ms, network, writes: 1 };

@@ -8,7 +8,7 @@ import {
   layoutStrip,
   partitionAt,
   squares,
-} from "../../../src/ui/overview/partition-map.ts";
+} from "../../../src/http/ui/overview/partition-map.ts";
 
 const DESKTOP = 816;
 const PHONE = 315;

@@ -1,8 +1,8 @@
 /** The text and chart of a write trace, for each possible outcome. */
 import { expect, test } from "bun:test";
 import type { ObservedReplica, SeenWrite } from "../../../src/api/write-trace.ts";
-import { waterfall } from "../../../src/ui/lab/quorum/waterfall.ts";
-import { summaryOf } from "../../../src/ui/lab/quorum/write-trace.ts";
+import { waterfall } from "../../../src/http/ui/lab/quorum/waterfall.ts";
+import { summaryOf } from "../../../src/http/ui/lab/quorum/write-trace.ts";
 
 const copy = (node: string, delayMs: number, confirmed = true): ObservedReplica => ({
   ...{ node, delayMs, leftMs: delayMs },

@@ -4,8 +4,8 @@
  * operation ended before another started, and that can be a matter of microseconds.
  */
 import { duration } from "../../../base/words.ts";
-import type { Violation } from "../../../linearizability/check.ts";
-import { endOf, type Operation } from "../../../linearizability/history.ts";
+import type { Violation } from "../../linearizability/check.ts";
+import { endOf, type Operation } from "../../linearizability/history.ts";
 import type { Trial } from "../trial.ts";
 
 /** A set of related operations, labeled with a letter. */

@@ -1,6 +1,6 @@
 /** Renders the report of a run as a self-contained HTML page. */
 import { count, duration } from "../../../base/words.ts";
-import type { Violation } from "../../../linearizability/check.ts";
+import type { Violation } from "../../linearizability/check.ts";
 import { figuresOf, type KindFigures, longestGap } from "../figures.ts";
 import type { Trial } from "../trial.ts";
 import { judgementOf } from "../words.ts";

@@ -3,7 +3,7 @@
  * leader is replaced. Then the network is restored and the result is checked.
  */
 import { type Random, randomBelow } from "../../../../src/base/random.ts";
-import type { Operation } from "../../../../src/linearizability/history.ts";
+import type { Operation } from "../../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { checkRound } from "../check-round.ts";
 import { LeaderSearch } from "../leader-search.ts";

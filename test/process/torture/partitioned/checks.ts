@@ -1,7 +1,7 @@
 /** Checks the guarantees after a round, once all replicas are placed. */
 import { partitionOf } from "../../../../src/api/placement.ts";
 import type { PartitionView } from "../../../../src/api/status.ts";
-import type { Operation } from "../../../../src/linearizability/history.ts";
+import type { Operation } from "../../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { checkHistory, checkNodeData, differences, finalReads, type NodeData } from "../checks.ts";
 import type { StoredValue } from "../ledger.ts";

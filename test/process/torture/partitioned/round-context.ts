@@ -1,6 +1,6 @@
 /** The state and helpers that the faults of a round use. */
 import { type Random, randomBelow } from "../../../../src/base/random.ts";
-import type { Operation } from "../../../../src/linearizability/history.ts";
+import type { Operation } from "../../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import type { FillableDisk } from "../fillable-disk.ts";
 import type { Ledger } from "../ledger.ts";

@@ -2,7 +2,7 @@
  * One round. While clients write and read through random workers, faults are injected. Then all
  * nodes are restarted and the result is checked.
  */
-import type { Operation } from "../../../../src/linearizability/history.ts";
+import type { Operation } from "../../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { Load } from "../load.ts";
 import { Programs } from "../programs.ts";

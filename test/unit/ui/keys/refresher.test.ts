@@ -1,6 +1,6 @@
 /** How often the Keys view repeats a request. */
 import { afterEach, beforeEach, expect, jest, test } from "bun:test";
-import { Refresher } from "../../../../src/ui/keys/refresher.ts";
+import { Refresher } from "../../../../src/http/ui/keys/refresher.ts";
 
 beforeEach(() => void jest.useFakeTimers());
 afterEach(() => void jest.useRealTimers());

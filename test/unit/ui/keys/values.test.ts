@@ -2,13 +2,18 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { memberTexts } from "../../../../src/base/json-text.ts";
-import { verdictOf } from "../../../../src/ui/keys/entry.ts";
-import { fromHex, hexDump, toHex } from "../../../../src/ui/keys/hex.ts";
-import { compactJson, formatJson, splitAtNames } from "../../../../src/ui/keys/json-format.ts";
-import { ancestorsOf, commonPrefix, pathOfKey } from "../../../../src/ui/keys/paths.ts";
-import { describeValue, EDITABLE_MAX, takeValue, typedOf } from "../../../../src/ui/keys/typed.ts";
-import { fromJson, type Plain, previewOf, valueIn } from "../../../../src/ui/keys/values.ts";
-import { countdown, timeLeft } from "../../../../src/ui/keys/wording.ts";
+import { verdictOf } from "../../../../src/http/ui/keys/entry.ts";
+import { fromHex, hexDump, toHex } from "../../../../src/http/ui/keys/hex.ts";
+import { compactJson, formatJson, splitAtNames } from "../../../../src/http/ui/keys/json-format.ts";
+import { ancestorsOf, commonPrefix, pathOfKey } from "../../../../src/http/ui/keys/paths.ts";
+import {
+  describeValue,
+  EDITABLE_MAX,
+  takeValue,
+  typedOf,
+} from "../../../../src/http/ui/keys/typed.ts";
+import { fromJson, type Plain, previewOf, valueIn } from "../../../../src/http/ui/keys/values.ts";
+import { countdown, timeLeft } from "../../../../src/http/ui/keys/wording.ts";
 
 const SEEDED = { seed: 1 };
 

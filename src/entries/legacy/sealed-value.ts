@@ -1,0 +1,59 @@
+/**
+ * Values in protocol 3 and in node files 2 and 3, which hold only strings. A value is JSON text,
+ * with raw bytes as base64. One with an expiry time, a client version or raw bytes is *sealed*:
+ *
+ *   U+0001 · the header as JSON · a line feed · the value as JSON
+ *
+ * Converting an entry and converting it back changes nothing that a client can see.
+ */
+import type { Entry } from "../entry.ts";
+import { fromJson, toJson } from "../value.ts";
+import type { Version } from "../version.ts";
+
+const SEAL = "\u0001";
+
+interface Header {
+  readonly version?: Version | undefined;
+  readonly endsMs?: number | undefined;
+  readonly raw?: true | undefined;
+}
+
+/** An entry whose value may be sealed. */
+export interface SealedEntry extends Version {
+  readonly key: string;
+  readonly value: string | undefined;
+}
+
+/** Whether this value of an old format has a header. */
+export function isSealed(value: string | undefined): boolean {
+  return value?.startsWith(SEAL) === true;
+}
+
+/** The entry's value in the old formats. */
+export function sealedValueOf(entry: Entry): string | undefined {
+  const { value: stored, type, clientVersion, expiresAtMs } = entry;
+  if (stored === undefined) return undefined;
+  const { value, raw } = toJson({ value: stored, type });
+  if (clientVersion === undefined && expiresAtMs === undefined && raw === undefined) return value;
+  const version = clientVersion && { epoch: clientVersion.epoch, sequence: clientVersion.sequence };
+  // The order of the fields matters, because digests cover this text.
+  const header: Header = { version, endsMs: expiresAtMs, raw };
+  return `${SEAL}${JSON.stringify(header)}\n${value}`;
+}
+
+/** Converts an entry from the old formats. Throws if its header is malformed. */
+export function fromSealed(entry: SealedEntry): Entry {
+  const { key, value: text, epoch, sequence } = entry;
+  if (text === undefined || !isSealed(text)) return entry;
+  const end = text.indexOf("\n");
+  const { version, endsMs, raw }: Header = JSON.parse(text.slice(SEAL.length, end));
+  const numbers = [
+    endsMs ?? 0,
+    ...(version === undefined ? [] : [version.epoch, version.sequence]),
+  ];
+  if (!numbers.every((each) => Number.isFinite(each) && each >= 0 && each < 2 ** 53)) {
+    throw new SyntaxError("the header of a sealed value has an invalid number");
+  }
+  const { value, type } = fromJson({ value: text.slice(end + 1), ...(raw && { raw }) });
+  return { key, value, type, expiresAtMs: endsMs, clientVersion: version, epoch, sequence };
+}

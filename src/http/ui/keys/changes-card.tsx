@@ -1,0 +1,115 @@
+/** The newest changes under the searched prefix. */
+import { useEffect, useMemo } from "preact/hooks";
+import { clockTime } from "../../../base/words.ts";
+import { Card } from "../parts/card.tsx";
+import { useLive } from "../shell/contexts.ts";
+import { type ChangeRow, type ChangesState, ROWS_MAX } from "./changes.ts";
+import { usePlace } from "./place.ts";
+import { useNow, useRedraw } from "./use-redraw.ts";
+import { timeLeft } from "./wording.ts";
+
+const HEADINGS = ["Time", "Key", "Value", "TTL", "Version"];
+
+const STATES: Readonly<Record<ChangesState, string>> = {
+  stopped: "Not watching.",
+  connecting: "Connecting …",
+  live: "Writes appear here as they commit.",
+  "catching up": "Catching up. Missed writes may be shown merged.",
+  sampling: "Too many writes to show all. Search for a prefix to see fewer.",
+  lost: "Not connected. Retrying …",
+};
+
+export function ChangesCard() {
+  const { changes, tree, hrefWith } = usePlace();
+  const { running } = useLive();
+  const redraw = useRedraw(150);
+  useEffect(() => {
+    redraw();
+    return changes.observe(redraw);
+  }, [changes, redraw]);
+  // Sampling ends without an event.
+  useNow(changes.state === "sampling");
+  const { prefix } = tree.root;
+  let lines = 0;
+  const rows = changes.rows
+    .filter((row) => row.count === 0 || row.changes.some(({ key }) => key.startsWith(prefix)))
+    .reverse()
+    .filter((row) => {
+      lines += row.changes.length;
+      return lines <= ROWS_MAX;
+    });
+  const state = running ? STATES[changes.state] : "Paused. Changes appear when you resume.";
+  const view = hrefWith({ key: undefined, new: undefined });
+  return (
+    <Card title="Changes" class="keys-changes" actions={<p class="hint">{state}</p>}>
+      {rows.length > 0 && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it
+        <div class="table-scroll" tabIndex={0}>
+          <table aria-label="Changes, newest first">
+            <thead>
+              <tr>
+                {HEADINGS.map((heading) => (
+                  <th key={heading} scope="col">
+                    {heading}
+                  </th>
+                ))}
+              </tr>
+            </thead>
+            {rows.map((row) => (
+              <Write key={row.number} row={row} view={view} hrefWith={hrefWith} />
+            ))}
+          </table>
+        </div>
+      )}
+    </Card>
+  );
+}
+
+interface WriteProps {
+  readonly row: ChangeRow;
+  /** Changes whenever `hrefWith` would return other links. */
+  readonly view: string;
+  readonly hrefWith: (changed: { key: string; new: undefined }) => string;
+}
+
+function Write({ row, view, hrefWith }: WriteProps) {
+  return useMemo(() => <tbody>{linesOf(row, hrefWith)}</tbody>, [row, view]);
+}
+
+function linesOf({ at, changes, count }: ChangeRow, hrefWith: WriteProps["hrefWith"]) {
+  const remark = (text: string) => (
+    <tr>
+      <td />
+      <td class="quiet" colSpan={4}>
+        {text}
+      </td>
+    </tr>
+  );
+  if (count === 0) return remark("Some changes are missing here.");
+  const time = at === undefined ? "earlier" : clockTime(at);
+  return (
+    <>
+      {changes.map(({ key, preview, ttlMs, version }, index) => (
+        <tr key={key}>
+          <td class="quiet">{index === 0 && time}</td>
+          <th scope="row">
+            {/* The tree is the way to a key by keyboard. These links move too quickly. */}
+            <a href={hrefWith({ key, new: undefined })} title={key} tabIndex={-1}>
+              {key}
+            </a>
+          </th>
+          <td>
+            {preview === undefined ? (
+              <span class="keys-gone">deleted</span>
+            ) : (
+              <code>{preview}</code>
+            )}
+          </td>
+          <td class="quiet">{ttlMs !== undefined && timeLeft(ttlMs)}</td>
+          <td class="quiet">{index === 0 ? version : "same batch"}</td>
+        </tr>
+      ))}
+      {count > changes.length && remark(`and ${count - changes.length} more`)}
+    </>
+  );
+}

@@ -1,0 +1,178 @@
+/**
+ * One open level of the tree. After a change it is listed again instead of patched: an event does
+ * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
+ */
+import type { CollectionKind } from "../../../base/collection-words.ts";
+import type { Ask, Reply } from "../net/reply.ts";
+import { expiryOf } from "./entry.ts";
+import { levelQuery, prefixQuery } from "./paths.ts";
+import { Refresher } from "./refresher.ts";
+import type { Collection } from "./values.ts";
+
+export interface Usage {
+  readonly keys: number;
+  readonly bytes: number;
+}
+
+export interface LevelUsage extends Usage {
+  /** Largest first. */
+  readonly prefixes: readonly (Usage & { readonly prefix: string })[];
+}
+
+export type Child =
+  | { readonly kind: "prefix"; readonly path: string }
+  | {
+      readonly kind: "key";
+      readonly path: string;
+      readonly bytes: number;
+      readonly expiresAt: number | undefined;
+      readonly collection?: Collection;
+    };
+
+export interface LevelParts {
+  readonly ask: Ask;
+  /** Sends one request at a time, so that slow counts never use up the browser's connections. */
+  readonly askInTurn: Ask;
+  readonly base: string;
+  readonly isLive: () => boolean;
+  readonly onChange: () => void;
+}
+
+interface Item {
+  readonly key: string;
+  readonly bytes: number;
+  readonly ttl?: string;
+  readonly type?: CollectionKind;
+  readonly size?: number;
+}
+
+interface Page {
+  readonly items: readonly Item[];
+  readonly prefixes: readonly string[];
+  readonly next: string | null;
+}
+
+export const PAGE_ROWS = 100;
+const LIMIT_MAX = 1_000;
+const LIST_TIMEOUT_MS = 15_000;
+
+export class Level {
+  readonly prefix: string;
+  /** In key order. Undefined until the first listing arrives. */
+  children: readonly Child[] | undefined;
+  hasMore = false;
+  failure: Reply | undefined;
+  usage: LevelUsage | undefined;
+  usageFailure: Reply | undefined;
+  /** The usage of the prefixes among the children. */
+  sizes = new Map<string, Usage>();
+  readonly #parts: LevelParts;
+  readonly #listing: Refresher;
+  readonly #counting: Refresher;
+  #wanted = PAGE_ROWS;
+  #countsAtOnce = true;
+
+  constructor(prefix: string, parts: LevelParts) {
+    this.prefix = prefix;
+    this.#parts = parts;
+    const { isLive } = parts;
+    this.#listing = new Refresher({
+      run: (signal) => this.#list(signal),
+      restMs: (tookMs) => Math.min(3_000, Math.max(500, 3 * tookMs)),
+      isLive,
+    });
+    // Counting visits every key below the prefix.
+    this.#counting = new Refresher({
+      run: (signal) => this.#count(signal),
+      restMs: (tookMs) => Math.max(2_000, 30 * tookMs),
+      isLive,
+    });
+  }
+
+  /** Lists and counts now, because the user has asked for it or has changed a key. */
+  load(): void {
+    this.#countsAtOnce = true;
+    void this.#listing.now();
+  }
+
+  /** Lists and counts again soon. */
+  touch(): void {
+    this.#listing.soon();
+  }
+
+  showMore(): void {
+    this.#wanted += PAGE_ROWS;
+    // The last count may not cover the new rows.
+    this.#countsAtOnce ||= this.usage?.prefixes.length === LIMIT_MAX;
+    void this.#listing.now();
+  }
+
+  stop(): void {
+    this.#listing.stop();
+    this.#counting.stop();
+  }
+
+  async #list(stopped: AbortSignal): Promise<void> {
+    const { ask, base, onChange } = this.#parts;
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(LIST_TIMEOUT_MS)]);
+    const children: Child[] = [];
+    let next: string | null = null;
+    do {
+      const limit = Math.min(LIMIT_MAX, this.#wanted - children.length);
+      const after: string = next === null ? "" : `&after=${encodeURIComponent(next)}`;
+      const path = `${base}/kv?${levelQuery(this.prefix)}&values=false&limit=${limit}${after}`;
+      const reply = await ask({ path, signal });
+      if (stopped.aborted) return;
+      if (!reply.ok) {
+        this.failure = reply;
+        if (reply.status === 0 || reply.status >= 500) this.#listing.soon();
+        return onChange();
+      }
+      const page = reply.body as unknown as Page;
+      for (const child of childrenOf(page)) children.push(child);
+      next = page.next;
+    } while (next !== null && children.length < this.#wanted);
+    this.children = children;
+    this.hasMore = next !== null;
+    this.failure = undefined;
+    onChange();
+    if (this.#countsAtOnce) void this.#counting.now();
+    else this.#counting.soon();
+    this.#countsAtOnce = false;
+  }
+
+  async #count(signal: AbortSignal): Promise<void> {
+    const { askInTurn, base, onChange } = this.#parts;
+    const usageOf = (query: string) => askInTurn({ path: `${base}/usage?${query}`, signal });
+    const reply = await usageOf(`${levelQuery(this.prefix)}&limit=${LIMIT_MAX}`);
+    if (signal.aborted) return;
+    this.usageFailure = reply.ok ? undefined : reply;
+    if (!reply.ok) return onChange();
+    this.usage = reply.body as unknown as LevelUsage;
+    const sizes = new Map<string, Usage>(this.usage.prefixes.map((one) => [one.prefix, one]));
+    // The response has only the largest prefixes. The others are small, so they count quickly.
+    const children = sizes.size < LIMIT_MAX ? [] : (this.children ?? []);
+    const others = children.filter(({ kind, path }) => kind === "prefix" && !sizes.has(path));
+    for (const { path } of others) {
+      const last = this.sizes.get(path);
+      if (last !== undefined) sizes.set(path, last);
+    }
+    this.sizes = sizes;
+    onChange();
+    for (const { path } of others) {
+      const one = await usageOf(prefixQuery(path));
+      if (signal.aborted || !one.ok) return;
+      sizes.set(path, one.body as unknown as Usage);
+      onChange();
+    }
+  }
+}
+
+function childrenOf({ items, prefixes }: Page): Child[] {
+  const children: Child[] = prefixes.map((path) => ({ kind: "prefix", path }));
+  for (const { key, bytes, ttl, type, size = 0 } of items) {
+    const more = type && { collection: { type: "collection", kind: type, size } as const };
+    children.push({ kind: "key", path: key, bytes, expiresAt: expiryOf(ttl), ...more });
+  }
+  return children.sort((a, b) => (a.path < b.path ? -1 : 1));
+}

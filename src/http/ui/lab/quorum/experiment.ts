@@ -1,0 +1,115 @@
+/** Sends writes to the leader, at one quorum or at each in turn, and records their latency. */
+import type { ConfigAnswer } from "../../../../api/config.ts";
+import type { Ask, Reply } from "../../net/reply.ts";
+import { LEADER, network } from "./leader.ts";
+import type { LeaderSettings } from "./leader-settings.ts";
+import { addSample, type Sample } from "./samples.ts";
+import { readWriteClock, type WriteClock, writesBetween } from "./write-clock.ts";
+
+/** Enough writes for a median, but few enough to finish quickly. */
+export const WRITES_PER_RUN = 40;
+
+export const LATENCY_KEY = "lab/latency";
+
+export class Experiment {
+  readonly #ask: Ask;
+  readonly #settings: LeaderSettings;
+  samples: readonly Sample[] = [];
+  running: "burst" | "sweep" | undefined;
+  /** The request that ended the last run early. */
+  failure: { readonly reply: Reply; readonly isWrite: boolean } | undefined;
+  /** Called when any of the above changes. */
+  onChange = () => {};
+  #stopAsked = false;
+  #clock: WriteClock | undefined;
+  /** Readings must not overtake each other, or writes would be counted twice. */
+  #reading = Promise.resolve();
+
+  constructor(ask: Ask, settings: LeaderSettings) {
+    this.#ask = ask;
+    this.#settings = settings;
+  }
+
+  /** Records all writes since the last call, including those of other clients. */
+  observe({ writeQuorum, minDelay, maxDelay }: ConfigAnswer): Promise<void> {
+    const conditions = { required: writeQuorum, network: network(minDelay, maxDelay) };
+    this.#reading = this.#reading.then(async () => {
+      const clock = await readWriteClock(this.#ask);
+      const between = writesBetween(this.#clock, clock);
+      this.#clock = clock;
+      if (between === undefined) return;
+      const { writes, meanMs: ms } = between;
+      this.samples = addSample(this.samples, { ...conditions, ms, writes });
+      this.onChange();
+    });
+    return this.#reading;
+  }
+
+  /** Ignores the writes since the last reading, because another node leads or nobody watched. */
+  skip(): void {
+    this.#clock = undefined;
+  }
+
+  clear(): void {
+    this.samples = [];
+    this.failure = undefined;
+    this.onChange();
+  }
+
+  stop(): void {
+    this.#stopAsked = true;
+  }
+
+  burst(): Promise<void> {
+    return this.#run("burst", (config) => this.#write(config));
+  }
+
+  /** Measures each quorum from 1 to `followers`, then returns to the present one. */
+  sweep(followers: number): Promise<void> {
+    return this.#run("sweep", async (before) => {
+      const set = (writeQuorum: number) =>
+        this.#settings.change({ writeQuorum }, { temporary: true });
+      this.clear();
+      for (let quorum = 1; quorum <= followers && this.#goesOn; quorum++) {
+        const config = this.#configIn(await set(quorum));
+        if (config !== undefined) await this.#write(config);
+      }
+      // Temporary changes from before the sweep outlast it.
+      const back = before.revert ? set(before.writeQuorum) : this.#settings.restore();
+      this.#configIn(await back);
+    });
+  }
+
+  get #goesOn(): boolean {
+    return !this.#stopAsked && this.failure === undefined;
+  }
+
+  async #write(config: ConfigAnswer): Promise<void> {
+    const path = `${LEADER}/kv/${encodeURIComponent(LATENCY_KEY)}`;
+    this.skip();
+    await this.observe(config);
+    for (let number = 1; number <= WRITES_PER_RUN && this.#goesOn; number++) {
+      const reply = await this.#ask({ method: "PUT", path, body: `{"value":${number}}` });
+      if (reply.ok) await this.observe(config);
+      else this.failure = { reply, isWrite: true };
+    }
+  }
+
+  #configIn(reply: Reply): ConfigAnswer | undefined {
+    if (reply.ok) return reply.body as unknown as ConfigAnswer;
+    this.failure ??= { reply, isWrite: false };
+    return undefined;
+  }
+
+  async #run(name: "burst" | "sweep", work: (config: ConfigAnswer) => Promise<void>) {
+    if (this.running !== undefined) return;
+    this.running = name;
+    this.#stopAsked = false;
+    this.failure = undefined;
+    this.onChange();
+    const config = this.#configIn(await this.#ask({ path: `${LEADER}/config` }));
+    if (config !== undefined) await work(config);
+    this.running = undefined;
+    this.onChange();
+  }
+}

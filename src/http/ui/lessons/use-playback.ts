@@ -1,0 +1,80 @@
+/** Plays the steps of a run in order, however fast or slowly they arrive. */
+import { useEffect, useMemo, useState } from "preact/hooks";
+import type { LessonStep } from "../../../api/lessons.ts";
+import { type Frame, frameAt } from "./frame.ts";
+import { timelineOf } from "./timeline.ts";
+
+/** A hidden tab gets no animation frames, and must not skip ahead when it is shown again. */
+const FRAME_MAX_MS = 250;
+
+export interface Playback {
+  readonly index: number;
+  /** Undefined until the first step has arrived. */
+  readonly frame: Frame | undefined;
+  readonly playing: boolean;
+  /** The last step of a finished run is shown in full. */
+  readonly isAtEnd: boolean;
+  readonly pause: () => void;
+  /** Plays a step from its beginning, and then the following ones. */
+  readonly playFrom: (index: number) => void;
+  /** Shows a step as a still picture. */
+  readonly show: (index: number) => void;
+}
+
+/** `isComplete` says that no more steps will arrive. */
+export function usePlayback(steps: readonly LessonStep[], isComplete: boolean): Playback {
+  const [{ index, atMs, playing }, setPosition] = useState({ index: 0, atMs: 0, playing: true });
+  const prefersStills = useReducedMotion();
+  const step = steps[index];
+  const timeline = useMemo(() => step && timelineOf(step), [step]);
+  const shownMs = playing && !prefersStills ? atMs : Number.POSITIVE_INFINITY;
+  const frame = step && timeline && frameAt(step.scene, timeline, shownMs);
+  const isLast = index >= steps.length - 1;
+  const isAtEnd = isComplete && isLast && frame?.isStill !== false;
+  const moves = frame?.isStill === false;
+  const restMs = playing && !moves && !isLast ? (timeline?.endMs ?? 0) - atMs : undefined;
+
+  // Both effects check the position, because the user may have moved on since they began.
+  useEffect(() => {
+    if (!moves) return undefined;
+    let lastMs = performance.now();
+    const tick = () => {
+      const passedMs = Math.min(FRAME_MAX_MS, performance.now() - lastMs);
+      lastMs = performance.now();
+      setPosition((now) => (now.playing ? { ...now, atMs: now.atMs + passedMs } : now));
+      request = requestAnimationFrame(tick);
+    };
+    let request = requestAnimationFrame(tick);
+    return () => cancelAnimationFrame(request);
+  }, [moves]);
+  useEffect(() => {
+    if (restMs === undefined) return undefined;
+    const timer = setTimeout(() => {
+      const next = { index: index + 1, atMs: 0, playing: true };
+      setPosition((now) => (now.playing && now.index === index ? next : now));
+    }, restMs);
+    return () => clearTimeout(timer);
+  }, [restMs, index]);
+
+  const goTo = (wanted: number, plays: boolean) => {
+    const within = Math.max(0, Math.min(wanted, steps.length - 1));
+    setPosition({ index: within, atMs: 0, playing: plays });
+  };
+  return {
+    ...{ index, frame, isAtEnd, playing: playing && !isAtEnd },
+    pause: () => goTo(index, false),
+    playFrom: (wanted) => goTo(wanted, true),
+    show: (wanted) => goTo(wanted, false),
+  };
+}
+
+function useReducedMotion(): boolean {
+  const query = useMemo(() => matchMedia("(prefers-reduced-motion: reduce)"), []);
+  const [matches, setMatches] = useState(query.matches);
+  useEffect(() => {
+    const follow = () => setMatches(query.matches);
+    query.addEventListener("change", follow);
+    return () => query.removeEventListener("change", follow);
+  }, [query]);
+  return matches;
+}

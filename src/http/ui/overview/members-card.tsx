@@ -1,0 +1,102 @@
+/** The members of a group, with the controls to add, remove and promote one. */
+import { useState } from "preact/hooks";
+import type { Overview, OverviewNode } from "../../../api/overview.ts";
+import { size } from "../../../base/words.ts";
+import { Button, Denied } from "../parts/button.tsx";
+import { Card } from "../parts/card.tsx";
+import { Field, Form } from "../parts/form.tsx";
+import { Answer } from "../parts/note.tsx";
+import { Pill } from "../parts/pill.tsx";
+import { Table } from "../parts/table.tsx";
+import { adding, promoting, removing } from "./member-actions.ts";
+import { STATE_TONES } from "./nodes-card.tsx";
+import { useAdmin } from "./use-admin.ts";
+
+const HEADINGS = ["Name", "Address", "Role", "State", "Epoch", "Keys", "Lag", "Memory", "Actions"];
+
+export function MembersCard({ overview }: { readonly overview: Overview }) {
+  const { note, run, isBusy } = useAdmin();
+  /** The node whose promotion was refused, but would succeed if forced. */
+  const [forceable, setForceable] = useState<OverviewNode>();
+  const promote = async (node: OverviewNode, force: boolean) => {
+    const reply = await run(promoting(node, force));
+    if (reply !== undefined) setForceable(reply.body.forceHelps === true ? node : undefined);
+  };
+  const admin = { small: true, needs: "admin", disabled: isBusy } as const;
+  return (
+    <Card title="Members">
+      <Table label="Members" headings={HEADINGS} class="members-table">
+        {overview.nodes.map((node) => (
+          <tr key={node.address}>
+            <Facts node={node} />
+            <td>
+              <div class="member-actions">
+                {mayLead(node) && (
+                  <Button
+                    {...admin}
+                    label={`Promote ${node.name}`}
+                    onClick={() => promote(node, false)}
+                  >
+                    Promote
+                  </Button>
+                )}
+                <Button
+                  {...admin}
+                  label={`Remove ${node.name}`}
+                  onClick={() => run(removing(node))}
+                >
+                  Remove
+                </Button>
+              </div>
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <Form
+        class="add-member"
+        onSubmit={({ address = "", readOnly }) => run(adding(address.trim(), readOnly === "on"))}
+      >
+        <Field label="Address of a running, empty node">
+          <input name="address" placeholder="db4:5000" autocomplete="off" required />
+        </Field>
+        <label>
+          <input name="readOnly" type="checkbox" /> Read-only
+        </label>
+        <Button needs="admin" disabled={isBusy}>
+          Add member
+        </Button>
+      </Form>
+      <Denied needs="admin" />
+      <Answer note={note} />
+      {forceable !== undefined && overview.leader === null && (
+        <div class="buttons">
+          <Button look="danger" needs="admin" onClick={() => promote(forceable, true)}>
+            Force the promotion of {forceable.name}
+          </Button>
+        </div>
+      )}
+    </Card>
+  );
+}
+
+function mayLead({ role, state }: OverviewNode): boolean {
+  return (role === "follower" || role === "candidate") && state !== "down";
+}
+
+function Facts({ node }: { readonly node: OverviewNode }) {
+  const { name, address, role, state, epoch, keys, lagEntries, memory } = node;
+  return (
+    <>
+      <th scope="row">{name}</th>
+      <td>{address === "" ? "–" : <a href={address}>{address}</a>}</td>
+      <td>{role ?? "–"}</td>
+      <td>
+        <Pill tone={STATE_TONES[state]}>{state}</Pill>
+      </td>
+      <td>{epoch ?? "–"}</td>
+      <td>{keys?.toLocaleString("en") ?? "–"}</td>
+      <td>{lagEntries?.toLocaleString("en") ?? "–"}</td>
+      <td>{memory ? `${size(memory.usedBytes)} of ${size(memory.limitBytes)}` : "–"}</td>
+    </>
+  );
+}

@@ -1,0 +1,55 @@
+/** The Overview: what needs attention, the nodes, their traffic, and the members or partitions. */
+import type { Note } from "../../../api/overview.ts";
+import { Card } from "../parts/card.tsx";
+import { Banner } from "../parts/note.tsx";
+import { useDenial, useOverview } from "../shell/contexts.ts";
+import { FirstKeysCard } from "./first-keys-card.tsx";
+import { MembersCard } from "./members-card.tsx";
+import { NodesCard } from "./nodes-card.tsx";
+import { PartitionsCard } from "./partitions-card.tsx";
+import { TrafficCard } from "./traffic-card.tsx";
+
+export function OverviewView() {
+  const { overview, rates, isStale } = useOverview();
+  const denial = useDenial("status");
+  if (denial !== undefined) {
+    return (
+      <Banner finding={{ tone: "warn", title: "You can't see the nodes.", sentence: denial }} />
+    );
+  }
+  if (overview === undefined) return null;
+  const { headline, warnings, partitioned, leader } = overview;
+  const isBusy = !isStale && (rates.at(-1)?.writesPerSecond ?? 0) > 0;
+  return (
+    <>
+      {!isStale && <Banner finding={headline} />}
+      <div class="overview">
+        <div class="stack">
+          <NodesCard overview={overview} isBusy={isBusy} />
+          {warnings.length > 0 && <Warnings warnings={warnings} />}
+        </div>
+        <div class="stack">
+          <TrafficCard rates={rates} />
+          <FirstKeysCard />
+        </div>
+      </div>
+      {partitioned ? <PartitionsCard controller={leader} /> : <MembersCard overview={overview} />}
+    </>
+  );
+}
+
+/** They are below the picture, so that it does not jump when one appears during a failover. */
+function Warnings({ warnings }: { readonly warnings: readonly Note[] }) {
+  return (
+    <Card title="Warnings">
+      <ul class="warnings">
+        {warnings.map(({ message, commands }) => (
+          <li key={message}>
+            {message}
+            {commands.length > 0 && <pre>{commands.join("\n")}</pre>}
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}

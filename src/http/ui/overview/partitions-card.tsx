@@ -1,0 +1,122 @@
+/** The partition map of a cluster, with the controls to drain a worker. */
+import { useMemo, useState } from "preact/hooks";
+import type { ControllerStatus, MoveView, WorkerView } from "../../../api/status.ts";
+import { ago, count, duration } from "../../../base/words.ts";
+import { usePoll } from "../net/use-poll.ts";
+import { viaNode } from "../net/via.ts";
+import { Button, Denied } from "../parts/button.tsx";
+import { Card } from "../parts/card.tsx";
+import { Answer } from "../parts/note.tsx";
+import { Pill } from "../parts/pill.tsx";
+import { useWidth } from "../parts/use-width.ts";
+import { useSession } from "../shell/contexts.ts";
+import { STATE_TONES } from "./nodes-card.tsx";
+import { PartitionFinder, type Selection } from "./partition-finder.tsx";
+import { indexReplicas, layoutStrip } from "./partition-map.ts";
+import { Legend, Strip } from "./strip.tsx";
+import { type AdminAction, useAdmin } from "./use-admin.ts";
+
+const MOVES_SHOWN = 8;
+
+/** `controller` is the name of the leading controller, or null if none responds. */
+export function PartitionsCard({ controller }: { readonly controller: string | null }) {
+  const isHere = useSession().kind === "controller";
+  const base = isHere ? "" : viaNode(controller ?? "");
+  const { data: status, refresh } = usePoll<ControllerStatus>(
+    controller ? `${base}/status` : undefined,
+  );
+  const [element, width] = useWidth();
+  const [selection, select] = useState<Selection>();
+  const { note, run } = useAdmin();
+  const replicas = useMemo(() => indexReplicas(status ?? { partitions: [] }), [status]);
+  const layout = layoutStrip(status?.partitions.length ?? 0, width);
+  const workers = (status?.workers ?? []).toSorted((one, other) =>
+    one.id.localeCompare(other.id, "en", { numeric: true }),
+  );
+  return (
+    <Card title="Partitions" actions={<Legend />}>
+      <div ref={element}>
+        <ul class="workers" aria-label="Workers">
+          {workers.map((worker) => (
+            <li key={worker.id}>
+              <WorkerFacts
+                worker={worker}
+                onDrain={() => run(draining(worker, base)).then(refresh)}
+              />
+              <Strip
+                worker={worker.id}
+                layout={layout}
+                replicas={replicas}
+                selected={selection?.partition}
+                onPoint={(partition) => select({ partition })}
+              />
+            </li>
+          ))}
+        </ul>
+      </div>
+      {controller === null && <p class="quiet">The map needs a running controller.</p>}
+      {status?.workers.length === 0 && <p class="quiet">Workers appear here as they register.</p>}
+      <Denied needs="admin" />
+      <Answer note={note} />
+      {status && status.partitions.length > 0 && (
+        <div class="look">
+          <PartitionFinder
+            partitions={status.partitions}
+            base={base}
+            selection={selection}
+            onSelect={select}
+          />
+          <Moves moves={status.moving} />
+        </div>
+      )}
+    </Card>
+  );
+}
+
+function WorkerFacts({ worker, onDrain }: { worker: WorkerView; onDrain(): unknown }) {
+  const { id, status, heartbeatAgeMs, partitions, primaries, address } = worker;
+  const action = status === "draining" ? "Stop draining" : "Drain";
+  return (
+    <div class="worker-facts">
+      <h3>{id}</h3> <Pill tone={STATE_TONES[status]}>{status}</Pill>{" "}
+      <span class="quiet">
+        {heartbeatAgeMs === null ? "no heartbeat yet" : `heartbeat ${ago(heartbeatAgeMs)}`}
+      </span>{" "}
+      <span>
+        {count(partitions, "replica")}, {count(primaries, "primary", "primaries")}
+      </span>{" "}
+      <span class="quiet address">{address}</span>
+      <Button small needs="admin" label={`${action} ${id}`} onClick={onDrain}>
+        {action}
+      </Button>
+    </div>
+  );
+}
+
+function draining({ id, status }: WorkerView, base: string): AdminAction {
+  const undo = status === "draining";
+  const body = JSON.stringify(undo ? { worker: id, undo } : { worker: id });
+  const text =
+    "Its partitions move to other workers while reads and writes continue. It stays empty until " +
+    "you stop draining it.";
+  return {
+    question: undo ? undefined : { title: `Drain ${id}?`, text, yes: `Drain ${id}` },
+    call: { method: "POST", path: `${base}/admin/drain`, body },
+    busy: "Asking the controller …",
+    done: undo ? `${id} accepts partitions again.` : `Draining ${id}.`,
+  };
+}
+
+function Moves({ moves }: { readonly moves: readonly MoveView[] }) {
+  return (
+    <ul class="moves" aria-label="Moving partitions">
+      {moves.slice(0, MOVES_SHOWN).map(({ partition, worker, since }) => (
+        <li key={`${partition} ${worker}`}>
+          Partition {partition} is moving to {worker}{" "}
+          <span class="quiet">{duration(Math.max(0, Date.now() - Date.parse(since)))}</span>
+        </li>
+      ))}
+      {moves.length > MOVES_SHOWN && <li class="quiet">and {moves.length - MOVES_SHOWN} more</li>}
+    </ul>
+  );
+}

@@ -1,0 +1,36 @@
+/** Feedback on an action, and statements about health. */
+import type { Finding } from "../../../api/overview.ts";
+import { explain, type Failure, type Reply } from "../net/reply.ts";
+
+export interface Note {
+  readonly tone: "ok" | "busy" | Failure["kind"];
+  readonly title: string;
+  readonly sentence: string;
+}
+
+/** Explains why a request failed. */
+export function failureNote(reply: Reply, { isWrite = false } = {}): Note {
+  const { kind, title, sentence } = explain(reply, { isWrite });
+  return { tone: kind, title: `${title}.`, sentence };
+}
+
+/** The result of an action. Render it even without a note, so that screen readers announce one. */
+export function Answer({ note }: { readonly note: Note | undefined }) {
+  return (
+    <div class="answer" role="status">
+      {note && (
+        <p class={`note note-${note.tone}`}>
+          <strong>{note.title}</strong> {note.sentence}
+        </p>
+      )}
+    </div>
+  );
+}
+
+export function Banner({ finding: { tone, title, sentence } }: { readonly finding: Finding }) {
+  return (
+    <p class={`headline headline-${tone}`} role="status">
+      <strong>{title}</strong> {sentence}
+    </p>
+  );
+}

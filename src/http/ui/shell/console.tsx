@@ -1,0 +1,108 @@
+/** The shell of the console: the session, the periodic updates, and the view that the URL names. */
+import type { FunctionComponent } from "preact";
+import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
+import type { Finding, Overview } from "../../../api/overview.ts";
+import type { Session } from "../../../api/session.ts";
+import { ActivityView } from "../activity/activity-view.tsx";
+import { KeysView } from "../keys/keys-view.tsx";
+import { LabView } from "../lab/lab-view.tsx";
+import { usePoll } from "../net/use-poll.ts";
+import { OverviewView } from "../overview/overview-view.tsx";
+import { TrafficHistory } from "../overview/traffic.ts";
+import { ConfirmProvider } from "../parts/confirm.tsx";
+import { Banner, failureNote } from "../parts/note.tsx";
+import { LiveContext, OverviewContext, SessionContext, useDenial, useSession } from "./contexts.ts";
+import { Header, VIEW_TITLES } from "./header.tsx";
+import type { RouteParameters, ViewName } from "./route.ts";
+import { useRoute } from "./use-route.ts";
+
+const COMPONENTS: Readonly<Record<ViewName, FunctionComponent<{ parameters: RouteParameters }>>> = {
+  overview: OverviewView,
+  keys: KeysView,
+  activity: ActivityView,
+  lab: LabView,
+};
+
+const INVALID_TOKEN: Finding = {
+  tone: "bad",
+  title: "Your token is no longer valid.",
+  sentence: "Reload the page and enter a valid token as the password.",
+};
+
+export function Console() {
+  const { data: session, failure } = usePoll<Session>("/ui/session", Number.POSITIVE_INFINITY);
+  const [paused, setPaused] = useState(false);
+  const [rejected, setRejected] = useState(false);
+  const running = useIsVisible() && !paused && !rejected;
+  const onUnauthenticated = useCallback(() => setRejected(true), []);
+  const live = useMemo(() => ({ running, onUnauthenticated }), [running, onUnauthenticated]);
+  if (session === undefined) {
+    return failure ? <Banner finding={{ ...failureNote(failure), tone: "bad" }} /> : null;
+  }
+  return (
+    <SessionContext.Provider value={session}>
+      <LiveContext.Provider value={live}>
+        <ConfirmProvider>
+          <Frame paused={paused} onPause={setPaused} rejected={rejected} />
+        </ConfirmProvider>
+      </LiveContext.Provider>
+    </SessionContext.Provider>
+  );
+}
+
+function Frame(props: { paused: boolean; onPause(paused: boolean): void; rejected: boolean }) {
+  const { paused, onPause, rejected } = props;
+  const session = useSession();
+  const seesNodes = useDenial("status") === undefined;
+  const home = session.kind === "lab" ? "lab" : seesNodes ? "overview" : "keys";
+  const { view, parameters } = useRoute(home);
+  // A token with a prefix may not see the nodes, but the console must still notice a dead server.
+  const { data, failure, refresh } = usePoll<Overview>(seesNodes ? "/overview" : "/ui/session");
+  const overview = seesNodes ? data : undefined;
+  const isStale = rejected || failure !== undefined;
+  const [traffic] = useState(() => new TrafficHistory());
+  const state = useMemo(() => {
+    if (overview !== undefined && !isStale) traffic.add(overview.nodes, performance.now());
+    return { overview, isStale, rates: traffic.rates, refresh };
+  }, [overview, isStale, traffic, refresh]);
+  const trouble = rejected ? INVALID_TOKEN : failure && unresponsive(session);
+  const health = trouble ?? overview?.headline;
+
+  const alarm = health === undefined || health.tone === "ok" ? "" : `${health.title} `;
+  useEffect(() => {
+    document.title = `${alarm}${VIEW_TITLES[view]} – kvnode ${session.node}`;
+  }, [alarm, view, session.node]);
+
+  const View = COMPONENTS[view];
+  return (
+    <OverviewContext.Provider value={state}>
+      <Header view={view} health={health} paused={paused} onPause={onPause} />
+      <main class={trouble ? "is-stale" : undefined}>
+        <h1 class="unseen">{VIEW_TITLES[view]}</h1>
+        {trouble && <Banner finding={trouble} />}
+        <View parameters={parameters} />
+      </main>
+    </OverviewContext.Provider>
+  );
+}
+
+function unresponsive({ kind, node }: Session): Finding {
+  const sentence = {
+    lab: "kvnode cluster has exited and stopped its nodes.",
+    controller: "Workers keep serving reads and writes, but failover needs a controller.",
+    worker: "Restart it. Its partitions fail over to other workers.",
+    member: "Restart it, or open the console of another node.",
+  }[kind];
+  const title = `${node} is not responding.`;
+  return { tone: "bad", title, sentence: `${sentence} What you see here is out of date.` };
+}
+
+function useIsVisible(): boolean {
+  const [visible, setVisible] = useState(!document.hidden);
+  useEffect(() => {
+    const follow = () => setVisible(!document.hidden);
+    document.addEventListener("visibilitychange", follow);
+    return () => document.removeEventListener("visibilitychange", follow);
+  }, []);
+  return visible;
+}
