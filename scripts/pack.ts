@@ -46,7 +46,11 @@ for (const [from, to] of [
 writeFileSync(join(STAGE, "LICENSES-OF-OTHERS"), licensesOf(Object.keys(metafile.inputs)));
 const { name, version, description, license, type, engines, optionalDependencies } = packageJson;
 const manifest = {
-  ...{ name, version, description, license, type },
+  name,
+  version,
+  description,
+  license,
+  type,
   engines: { node: engines.node },
   bin: { kvnode: "launch.mjs" },
   ...CLIENT_MANIFEST,

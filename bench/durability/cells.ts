@@ -60,9 +60,14 @@ function toCell(setting: Setting, which: Outcome, runs: readonly Outcome[]): Cel
   const lost = runs.map((run) => run.lost);
   const reallyLost = reallyLostOf(which);
   return {
-    ...{ mode, writeQuorum, nodesLost, runs: runs.length },
+    mode,
+    writeQuorum,
+    nodesLost,
+    runs: runs.length,
     acknowledged: sum(runs.map((run) => run.acknowledged)),
-    ...{ lostMean: mean(lost), lostMin: min(lost), lostMax: max(lost) },
+    lostMean: mean(lost),
+    lostMin: min(lost),
+    lostMax: max(lost),
     expected: expectedLoss(setting, writeQuorum, reallyLost),
     guaranteed: isGuaranteed(writeQuorum, reallyLost),
     refusals: runs.filter(({ forced }) => forced).length,

@@ -70,7 +70,12 @@ export async function runExperiment(which: Case, options: ExperimentOptions): Pr
     if (made !== undefined) await rm(made, { recursive: true, force: true });
   });
   await using group = await Group.start({
-    ...{ followers, numbered: true, writeQuorum, minDelayMs, maxDelayMs, dataDirectory },
+    followers,
+    numbered: true,
+    writeQuorum,
+    minDelayMs,
+    maxDelayMs,
+    dataDirectory,
     logDirectory: join(options.logDirectory, name),
   });
   const load = await startPacedWrites(group.leader, {

@@ -47,16 +47,27 @@ export function survivalPlot(results: Results): Plot | undefined {
       ...base,
       title: [base.title, ...panels.map(panelTitle)],
       grid: panels.map(({ left, columns }) => ({
-        ...{ left, top: PANEL_TOP, width: columns * CELL, height: rows * CELL },
+        left,
+        top: PANEL_TOP,
+        width: columns * CELL,
+        height: rows * CELL,
       })),
       xAxis: panels.map(({ mode, columns }, gridIndex) => ({
-        ...{ ...xAxis, ...common, gridIndex, max: columns - 0.5, nameGap: 32 },
+        ...xAxis,
+        ...common,
+        gridIndex,
+        max: columns - 0.5,
+        nameGap: 32,
         name: mode === "disk-kept" ? "Nodes killed" : "Nodes lost, including the leader",
         axisLine: { show: false },
         axisLabel: { ...xAxis.axisLabel, fontSize: 16, customValues: numbersTo(columns) },
       })),
       yAxis: panels.map((_, gridIndex) => ({
-        ...{ ...yAxis, ...common, gridIndex, max: rows - 0.5, nameGap: 34 },
+        ...yAxis,
+        ...common,
+        gridIndex,
+        max: rows - 0.5,
+        nameGap: 34,
         name: gridIndex === 0 ? "Write quorum W" : "",
         axisLabel: { ...yAxis.axisLabel, fontSize: 16, customValues: numbersTo(rows) },
       })),
@@ -98,7 +109,11 @@ function placePanels(results: Results): Panel[] {
 function panelTitle({ mode, left }: Panel) {
   const [text, subtext] = PANEL_TEXTS[mode];
   return {
-    ...{ text, subtext, left: left - 5, top: PANEL_TOP - 60, itemGap: 4 },
+    text,
+    subtext,
+    left: left - 5,
+    top: PANEL_TOP - 60,
+    itemGap: 4,
     textStyle: { fontSize: 17, color: INK },
     subtextStyle: { fontSize: 14, color: INK_SOFT },
   };
@@ -108,7 +123,8 @@ function cellSeries({ cells }: Panel, index: number): CustomSeriesOption {
   return {
     type: "custom",
     silent: true,
-    ...{ xAxisIndex: index, yAxisIndex: index },
+    xAxisIndex: index,
+    yAxisIndex: index,
     data: cells.map(({ nodesLost, writeQuorum }) => [nodesLost, writeQuorum]),
     renderItem: ({ dataIndex }, api) => {
       const cell = cells[dataIndex];
@@ -127,15 +143,26 @@ function cellSeries({ cells }: Panel, index: number): CustomSeriesOption {
           {
             type: "text",
             style: {
-              ...{ x, y: cell.guaranteed ? y : y - 7, text: numberOf(cell), fill: ink },
-              ...{ align: "center", verticalAlign: "middle", fontSize: 20, fontWeight: "bold" },
+              x,
+              y: cell.guaranteed ? y : y - 7,
+              text: numberOf(cell),
+              fill: ink,
+              align: "center",
+              verticalAlign: "middle",
+              fontSize: 20,
+              fontWeight: "bold",
             },
           },
           {
             type: "text",
             style: {
-              ...{ x, y: y + 14, text: cell.guaranteed ? "" : cell.expected.toFixed(0), fill: ink },
-              ...{ align: "center", verticalAlign: "middle", fontSize: 13 },
+              x,
+              y: y + 14,
+              text: cell.guaranteed ? "" : cell.expected.toFixed(0),
+              fill: ink,
+              align: "center",
+              verticalAlign: "middle",
+              fontSize: 13,
             },
           },
         ],
@@ -168,7 +195,10 @@ function guaranteeLine(index: number, rows: number): LineSeriesOption {
   return {
     type: "line",
     silent: true,
-    ...{ xAxisIndex: index, yAxisIndex: index, symbol: "none", z: 5 },
+    xAxisIndex: index,
+    yAxisIndex: index,
+    symbol: "none",
+    z: 5,
     data: [...steps.flat(), [rows - 0.5, rows - 1.5]],
     lineStyle: { width: 4, color: INK, cap: "round", join: "round" },
   };

@@ -40,7 +40,9 @@ const onClosed = (socket: Socket<Connection>) => socket.data.closed(socket);
 const handlers = {
   data: (socket: Socket<Connection>, chunk: Buffer) => socket.data.received(socket, chunk),
   drain: (socket: Socket<Connection>) => socket.data.drained(socket),
-  ...{ end: onClosed, close: onClosed, error: onClosed },
+  end: onClosed,
+  close: onClosed,
+  error: onClosed,
 };
 
 export class Connection {

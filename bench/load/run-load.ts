@@ -71,7 +71,10 @@ async function loadScripts(name: ScriptName, spec: LoadSpec): Promise<Protocol> 
   const { options, target } = redisServerOf(spec);
   const protocol = await redisScripts(name, options);
   await runClosedLoop({
-    ...{ ...target, ca: spec.ca, clients: 1, requests: protocol.scripts.length },
+    ...target,
+    ca: spec.ca,
+    clients: 1,
+    requests: protocol.scripts.length,
     codec: redis({ replicas: 0 }).codec,
     request: (index) => Buffer.from(toCommand("SCRIPT", "LOAD", protocol.scripts[index] ?? "")),
   });

@@ -76,7 +76,10 @@ async function runRound(
   const affected = new Set(primariesOf(before, cluster.addressOf(victim)));
   const { addresses } = cluster;
   const writers = startPartitionWriters({
-    ...{ addresses, partitions, pauseMs, prefix: `round-${round}` },
+    addresses,
+    partitions,
+    pauseMs,
+    prefix: `round-${round}`,
   });
   await Bun.sleep(WARM_UP_MS + BASELINE_MS);
   const killedAtMs = performance.now();

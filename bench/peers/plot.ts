@@ -19,9 +19,16 @@ export function ratioPlot(
   const max = Math.ceil(2 * Math.max(1.1, ...values.flat().map((each) => Number(each) || 0))) / 2;
   const [width, height] = [(WIDTH - LEFT) / panels.length - GAP, points.length * ROW_PIXELS];
   const bars = values.map((data, at) => ({
-    ...{ type: "bar" as const, xAxisIndex: at, yAxisIndex: at, data, color: BAR_COLOR },
+    type: "bar" as const,
+    xAxisIndex: at,
+    yAxisIndex: at,
+    data,
+    color: BAR_COLOR,
     label: {
-      ...{ show: true, position: "insideLeft" as const, color: INK, fontSize: 14 },
+      show: true,
+      position: "insideLeft" as const,
+      color: INK,
+      fontSize: 14,
       formatter: ({ value }: { value: unknown }) => Number(value).toFixed(2),
     },
     markLine: { ...REDIS_LINE, data: [{ xAxis: 1 }] },
@@ -34,8 +41,12 @@ export function ratioPlot(
     grid: panels.map((_, at) => ({ left: LEFT + at * (width + GAP), top: TOP, width, height })),
     xAxis: panels.map(({ name }, gridIndex) => ({ ...xAxis, gridIndex, name })),
     yAxis: panels.map((_, gridIndex) => ({
-      ...{ ...base.xAxis, type: "category" as const, data: points },
-      ...{ gridIndex, inverse: true, show: gridIndex === 0 },
+      ...base.xAxis,
+      type: "category" as const,
+      data: points,
+      gridIndex,
+      inverse: true,
+      show: gridIndex === 0,
     })),
     series: [...bars, { type: "scatter", ...marks, data: goals }],
   };

@@ -18,14 +18,20 @@ export function line(of: Line): LineSeriesOption {
   const { name, color, width, points, dashed = false, marked = false } = of;
   const bold = marked && width >= 3;
   return {
-    ...{ type: "line", name, data: points.map((point) => [...point]) },
+    type: "line",
+    name,
+    data: points.map((point) => [...point]),
     symbol: marked ? (bold ? "circle" : "emptyCircle") : "none",
     symbolSize: 8,
     lineStyle: { color, width, type: dashed ? "dashed" : "solid" },
     itemStyle: { color },
     endLabel: {
-      ...{ show: name !== "", formatter: name, color: textColorOf(color), fontSize: 14 },
-      ...{ fontWeight: bold ? "bold" : "normal", distance: 12 },
+      show: name !== "",
+      formatter: name,
+      color: textColorOf(color),
+      fontSize: 14,
+      fontWeight: bold ? "bold" : "normal",
+      distance: 12,
     },
     labelLayout: { moveOverlap: "shiftY" },
   };

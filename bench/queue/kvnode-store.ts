@@ -15,7 +15,10 @@ export async function startKvnodeStore(options: StoreOptions): Promise<Store> {
   await using onError = new AsyncDisposableStack();
   const proxies = onError.use(new AsyncDisposableStack());
   const group = await Group.start({
-    ...{ followers: 2, writeQuorum: 1, numbered: true, logDirectory },
+    followers: 2,
+    writeQuorum: 1,
+    numbered: true,
+    logDirectory,
     failoverTimeout: `${timeoutMs}ms`,
     proxyOf: (port) => delayPort(port, delayMs, proxies),
     settingsOf: (slot) => ({ REDIS_PORT: String(ports[slot]), REPLICATION_TIMEOUT }),

@@ -39,7 +39,10 @@ export async function analyze(lab: Lab, results: Mutable<Results>, bench: Bench)
   };
   const reads = async ({ quorum, reads: wanted }: ReadStep) => {
     const found = await runStaleReads({
-      ...{ ...load, followers: lab.followers, quorum, reads: wanted },
+      ...load,
+      followers: lab.followers,
+      quorum,
+      reads: wanted,
       maxDelayMs: setting.maxDelayMs,
       onProgress: (done) => progress.update(done),
     });

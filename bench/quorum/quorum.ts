@@ -107,13 +107,16 @@ export const quorum = defineBenchmark({
       const asked = delaysOf(options);
       found.results = {
         setting: {
-          ...{ ...options, followers },
+          ...options,
+          followers,
           staleReads: options.staleReads ?? Math.ceil(options.writes * 0.3),
           minDelayMs: asked.minDelayMs ?? held.minDelayMs,
           maxDelayMs: asked.maxDelayMs ?? held.maxDelayMs,
         },
         environment: describeEnvironment(name),
-        ...{ runs: [], staleReads: [], consistency: undefined },
+        runs: [],
+        staleReads: [],
+        consistency: undefined,
       };
       await analyze(lab, found.results, bench);
     } finally {
@@ -172,7 +175,9 @@ async function takeSubject(options: QuorumOptions): Promise<Subject> {
     return { lab, name: `running cluster at ${target}`, leave: () => lab.configure(before) };
   }
   const group = await Group.start({
-    ...{ followers: OWN_FOLLOWERS, writeQuorum: Math.max(...quorums), ...delaysOf(options) },
+    followers: OWN_FOLLOWERS,
+    writeQuorum: Math.max(...quorums),
+    ...delaysOf(options),
     logDirectory: join(out, "logs"),
   });
   const { name } = nodeCommand();

@@ -29,8 +29,12 @@ export async function runWrites(
   const { leader, keys, random, ...watch } = options;
   const { host } = new URL(leader);
   return runClosedLoop({
-    ...{ ...toTarget(leader), ...watch, clients: step.clients, requests: step.writes },
-    ...{ timeoutMs: TIMEOUT_MS, keepBodies: true },
+    ...toTarget(leader),
+    ...watch,
+    clients: step.clients,
+    requests: step.writes,
+    timeoutMs: TIMEOUT_MS,
+    keepBodies: true,
     request(index) {
       const path = `/kv/key-${randomBelow(random, keys)}`;
       return toRequest({ method: "PUT", path, host, json: `{"value":"value-${index}"}` });

@@ -71,7 +71,12 @@ export class LongRun {
     const settings: Record<string, string> = { TOMBSTONE_MAX_AGE: `${tombstoneAgeMs(options)}ms` };
     await using deployment = await session.deploy(name, (at) =>
       startKvnode({
-        ...{ ...at, followers: 2, quorum: 1, resp: true, onDisk, numbered: true },
+        ...at,
+        followers: 2,
+        quorum: 1,
+        resp: true,
+        onDisk,
+        numbered: true,
         failoverTimeout: `${options.failoverMs}ms`,
         settingsOf: () => ({ ...settings, LOG_LEVEL: "info" }),
       }),
@@ -253,9 +258,13 @@ async function load(session: Session, deployment: KvnodeDeployment, options: Run
   for (let firstKey = 0; firstKey < options.keys; firstKey += KEYS_PER_FILL) {
     const point = {
       workload: "session-writes",
-      ...{ connections: 1, ttlSeconds: LOADED_TTL_SECONDS },
-      ...{ firstKey, keys: Math.min(KEYS_PER_FILL, options.keys - firstKey) },
-      ...{ valueBytes: options.valueBytes, pipeline: KEYS_PER_PIPELINE, json: false },
+      connections: 1,
+      ttlSeconds: LOADED_TTL_SECONDS,
+      firstKey,
+      keys: Math.min(KEYS_PER_FILL, options.keys - firstKey),
+      valueBytes: options.valueBytes,
+      pipeline: KEYS_PER_PIPELINE,
+      json: false,
     } as const;
     await session.fill({ system: "kvnode", deployment: { ...deployment, connect }, point });
   }

@@ -40,8 +40,13 @@ export class Sessions {
     this.#traffic = traffic;
     this.#clients = targets.map(({ hostname: host, port }) =>
       new Redis({
-        ...{ host, port, commandTimeout: TIMEOUT_MS, retryStrategy: () => RETRY_MS },
-        ...{ enableOfflineQueue: false, enableReadyCheck: false, maxRetriesPerRequest: 0 },
+        host,
+        port,
+        commandTimeout: TIMEOUT_MS,
+        retryStrategy: () => RETRY_MS,
+        enableOfflineQueue: false,
+        enableReadyCheck: false,
+        maxRetriesPerRequest: 0,
         autoResendUnfulfilledCommands: false,
       }).on("error", () => {}),
     );

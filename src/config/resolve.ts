@@ -83,10 +83,15 @@ function resolveGroupNode(
   const replicaSettings = resolveReplicas(parsed);
   return {
     settings: {
-      ...{ role, ...common, ...replicaSettings.settings },
-      ...{ followers, members: parsed.MEMBERS, writeQuorum: quorum.value },
+      role,
+      ...common,
+      ...replicaSettings.settings,
+      followers,
+      members: parsed.MEMBERS,
+      writeQuorum: quorum.value,
       defaultQuorum: parsed.WRITE_QUORUM === undefined,
-      ...{ failoverMs: parsed.FAILOVER_TIMEOUT, readLevel: parsed.READ_LEVEL },
+      failoverMs: parsed.FAILOVER_TIMEOUT,
+      readLevel: parsed.READ_LEVEL,
     },
     notes: { ...replicaSettings.notes, WRITE_QUORUM: quorum.note },
   };
@@ -153,7 +158,10 @@ function resolveWorker(common: CommonSettings, parsed: Parsed): Resolved<WorkerS
   const quorum = resolveReplicaQuorum(parsed);
   return {
     settings: {
-      ...{ role: "worker", ...common, ...replicaSettings.settings, ...resolveLiveness(parsed) },
+      role: "worker",
+      ...common,
+      ...replicaSettings.settings,
+      ...resolveLiveness(parsed),
       partitions: parsed.PARTITIONS ?? DEFAULT_PARTITIONS,
       replicas: parsed.REPLICAS ?? DEFAULT_REPLICAS,
       writeQuorum: quorum.value ?? DEFAULT_REPLICA_QUORUM,
@@ -170,7 +178,10 @@ function resolveController(common: CommonSettings, parsed: Parsed): Resolved<Con
   const quorum = resolveReplicaQuorum(parsed);
   return {
     settings: {
-      ...{ role: "controller", ...common, workers, ...resolveLiveness(parsed) },
+      role: "controller",
+      ...common,
+      workers,
+      ...resolveLiveness(parsed),
       dataDirectory: parsed.DATA_DIR ?? resolve(join("kvnode-data", common.nodeId)),
       etcd: resolveEtcd(parsed),
       partitions: parsed.PARTITIONS,

@@ -380,7 +380,9 @@ export const SETTINGS = {
       "rotate it, set NEW,OLD to accept both. A trailing comma (NEW,) also admits nodes " +
       "without a secret.",
     parse: parseSecrets,
-    ...{ asWritten: true, unquotable: true, secret: true },
+    asWritten: true,
+    unquotable: true,
+    secret: true,
   }),
   PEER_SECRET_FILE: file("none", "A file that contains PEER_SECRET."),
   MAX_MEMORY: setting({

@@ -87,7 +87,11 @@ export function identityOfFirst(
     );
   }
   return {
-    ...{ id: randomId(random), name: configured.cluster, partitions, replicas, writeQuorum },
+    id: randomId(random),
+    name: configured.cluster,
+    partitions,
+    replicas,
+    writeQuorum,
     ...(enablesHashTags(heartbeat) && { hashTags: true }),
   };
 }

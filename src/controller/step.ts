@@ -19,7 +19,7 @@ export interface Step {
 /** The assignment with these changes, as its next revision. */
 export function revise(
   { assignment }: View,
-  change: Partial<Pick<Assignment, "earlier" | "learners" | "retained">>,
+  change: Partial<Pick<Assignment, "begun" | "earlier" | "learners" | "retained">>,
 ): Assignment {
   return { ...assignment, ...change, revision: assignment.revision + 1 };
 }

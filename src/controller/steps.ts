@@ -75,7 +75,8 @@ function dropEarlier(view: View): Step | undefined {
   const kept = [...former.values()].filter((copy) => isWorthKeeping(view, copy));
   return {
     assignment: revise(view, {
-      ...{ earlier: [], begun: true },
+      earlier: [],
+      begun: true,
       retained: [...assignment.retained, ...kept],
     }),
   };

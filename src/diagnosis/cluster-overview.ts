@@ -36,7 +36,11 @@ export function clusterOverview(seen: SeenCluster): Overview {
     const [view, own] = [views.get(id), reports.statuses.get(id)];
     const counts = own && { primaries: own.primaries, replicas: own.partitions.length };
     return {
-      ...{ name: id, address, role: "worker", epoch: null, lagEntries: lags.get(id) ?? null },
+      name: id,
+      address,
+      role: "worker",
+      epoch: null,
+      lagEntries: lags.get(id) ?? null,
       state: stateOf(view, own),
       partitions: view
         ? { primaries: view.primaries, replicas: view.partitions }

@@ -67,7 +67,10 @@ export function planRecovery(members: readonly Member[], leader: Answering): Rec
   // If all nodes have no disks or were restored from copies, no better data can turn up.
   const isAllThere = allReply && (!durable || rolledBackOf(listed).length >= votesLacking);
   return {
-    ...{ leader, silent, votesLacking, followers },
+    leader,
+    silent,
+    votesLacking,
+    followers,
     needsForce: votesLacking > 0 && !isAllThere,
     followersLacking: Math.max(0, writeQuorum - followers),
   };

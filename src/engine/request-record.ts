@@ -79,7 +79,8 @@ export function decodeRecord(text: string): RequestRecord {
   if ("void" in record) return record;
   const results = record.results.map(
     ({ raw, value, version, ...result }): DraftResult => ({
-      ...{ ...absent(result.key), ...result },
+      ...absent(result.key),
+      ...result,
       ...(value !== undefined && fromJson({ value, ...(raw && { raw }) })),
       version: version === "own" ? OWN_VERSION : version,
     }),

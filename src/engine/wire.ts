@@ -105,8 +105,14 @@ const FAILURE = oneOf(FAILURES);
 
 /** The bits that say which fields a result has. */
 const HAS = {
-  ...{ value: 1, version: 2, ttlMs: 4, existed: 8 },
-  ...{ tombstone: 16, failed: 32, written: 64, messages: 128 },
+  value: 1,
+  version: 2,
+  ttlMs: 4,
+  existed: 8,
+  tombstone: 16,
+  failed: 32,
+  written: 64,
+  messages: 128,
 } as const;
 
 const RESULTS = list<Result>(

@@ -9,7 +9,9 @@ export function listClients(clients: ReadonlySet<Client>, limit: number): Excerp
   const items = active.slice(0, limit).map((client) => {
     const { id, address, labels, token, command } = client;
     return {
-      ...{ id, address, name: labels.name },
+      id,
+      address,
+      name: labels.name,
       library: `${labels["lib-name"]} ${labels["lib-ver"]}`.trim(),
       tokenName: token?.name ?? "",
       lastCommand: command?.typed ?? "",

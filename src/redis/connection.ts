@@ -125,7 +125,9 @@ export class Connection {
   #openMailbox(): Mailbox {
     const { client } = this;
     const mailbox = new Mailbox({
-      ...{ socket: this.#socket, earlier: this.#outbox, address: client.address },
+      socket: this.#socket,
+      earlier: this.#outbox,
+      address: client.address,
       ledger: client.server.channels.deliveries,
       isListening: () => !client.quits && !client.ended && client.subscriber?.count !== 0,
     });

@@ -235,7 +235,10 @@ export class GroupState {
     this.update({
       // It may have voted in any generation up to the current one; see Roles.assign.
       ...see(this.record, this.#assigned?.assignment.generation ?? 0),
-      ...{ ...nothing, synced: 0, half: false, incarnationRecords: [] },
+      ...nothing,
+      synced: 0,
+      half: false,
+      incarnationRecords: [],
       incarnation: randomId(this.options.random),
       rolledBack: { synced, watermark, commitWatermark },
     });

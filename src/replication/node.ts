@@ -138,7 +138,9 @@ export class Node {
     this.clock = parts.clock;
     this.lab = { minDelayMs: settings.minDelayMs, maxDelayMs: settings.maxDelayMs };
     this.configRevert = new ConfigRevert({
-      ...{ lab: this.lab, clock: parts.clock, logger: parts.logger },
+      lab: this.lab,
+      clock: parts.clock,
+      logger: parts.logger,
       leader: () => (role === "worker" ? undefined : this.group.leader),
     });
     this.durable = storage.durable;

@@ -32,7 +32,10 @@ export class SecureDialler implements Dialer {
     if (authority === undefined) return undefined;
     const name = hostnameOf(address);
     return {
-      ...{ ...own, ...TRUST_INTERMEDIATES, ca: authority, rejectUnauthorized: true },
+      ...own,
+      ...TRUST_INTERMEDIATES,
+      ca: authority,
+      rejectUnauthorized: true,
       ...(isIP(name) === 0 && { servername: name }),
       // Verify the configured name, not the IP address that the connection was made to.
       checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),

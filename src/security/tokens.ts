@@ -83,8 +83,11 @@ export class Tokens implements Disposable {
     const removed = [...gone.values()].map(({ token }) => describe(token));
     if (added.length + removed.length === 0) return;
     this.#logger.info("audit", {
-      ...{ who: "TOKENS_FILE", from: this.#path, what: "tokens" },
-      ...{ asked: { added, removed }, outcome: "done" },
+      who: "TOKENS_FILE",
+      from: this.#path,
+      what: "tokens",
+      asked: { added, removed },
+      outcome: "done",
     });
   }
 }

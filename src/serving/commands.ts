@@ -20,8 +20,12 @@ export interface CommandParts {
 export function createCommands({ settings, service, peers, logger }: CommandParts) {
   const parts = { ...settings, peers, logger, clock: systemClock };
   const server = {
-    ...{ service, peers, counts: new Counts(), maxValueBytes: settings.maxValueBytes },
-    ...{ scripts: new Scripts(parts), channels: new Channels(parts) },
+    service,
+    peers,
+    counts: new Counts(),
+    maxValueBytes: settings.maxValueBytes,
+    scripts: new Scripts(parts),
+    channels: new Channels(parts),
   };
   const partitionOf = (key: string) => service.partitioned?.partitionOf(key) ?? 0;
   return { server, interpreter: createInterpreter({ server, partitionOf }) };

@@ -76,21 +76,21 @@ export interface ServeOptions<S> extends ServeInput<S> {
 export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings>(
   options: ServeOptions<S>,
 ): Promise<void> {
-  const { configured, described, logger, owner, requestMsMax, create, onLinkRules } = options;
+  const { configured, logger, owner, create } = options;
   sharpenSleeps();
-  const { redisPort } = configured;
   let served: Served | undefined;
   let progress = "";
+  const report = (phrase: string) => (progress = phrase);
   const metrics = createMetrics({ ...configured, events: logger.counts });
   const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
   const garbage = createGarbage(configured.maxMemoryBytes);
   const meter = collecting(garbage, metrics.links);
-  const faults = injectFaults(onLinkRules);
+  const faults = injectFaults(options.onLinkRules);
   const sockets = createPeerSockets((link) => (served as Served).node.accept(link), meter, faults);
-  const { nodeId, dataDirectory: directory } = configured;
+  const { nodeId, redisPort, dataDirectory: directory } = configured;
   const role = configured.role === "worker" ? "worker" : "follower";
   return serveProcess({
-    ...{ configured, described, logger, owner, requestMsMax },
+    ...options,
     peers: {
       handlers: sockets.handlers,
       // A loading node accepts no links, so the others consider it down.
@@ -98,11 +98,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
     },
     whileStarting: (request) => answerWhileLoading(request, { node: nodeId, role, progress }),
     async start({ port, connections, security, stalls, stopping: signal, closeLast }) {
-      const report = (phrase: string) => {
-        progress = phrase;
-      };
-      const loading = loadStorage({ ...configured, directory, logger, garbage, signal, report });
-      const storage = await loading.catch(failStartup);
+      const loading = { ...configured, directory, logger, garbage, signal, report };
+      const storage = await loadStorage(loading).catch(failStartup);
       closeLast(storage);
       const settings = withListeningPort(configured, port);
       const network = createWebSocketNetwork(meter, faults);
@@ -132,8 +129,12 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       });
       const openRedis = (port: number) =>
         new RedisListener({
-          ...{ ...shared, ...security, ...server, port },
-          ...{ meter: metrics, durable: directory !== undefined },
+          ...shared,
+          ...security,
+          ...server,
+          port,
+          meter: metrics,
+          durable: directory !== undefined,
           received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
       const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
@@ -149,9 +150,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
           garbage.made(REQUEST_GARBAGE_BYTES);
           return app.fetch(request);
         },
-        async end() {
-          await Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]);
-        },
+        end: () => Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]),
       };
     },
   });

@@ -46,7 +46,7 @@ export interface Owner {
 export interface Application {
   fetch(request: Request): Response | Promise<Response>;
   /** Shuts down gracefully, finishing the requests in progress. */
-  end(): void | Promise<void>;
+  end(): void | Promise<unknown>;
 }
 
 export interface ServeOptions<Link> extends ServeInput<CommonSettings> {

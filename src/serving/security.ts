@@ -43,7 +43,9 @@ export function startSecurity(
     tokens,
     authFailures: new AuthFailures({ clock, logger, waitingMax }),
     peers: new PeerSessions({
-      ...{ secrets, clock, overTls: certificates.server !== undefined },
+      secrets,
+      clock,
+      overTls: certificates.server !== undefined,
       isOwnAddress: (target) => isOwnAddress(withListeningPort(configured, port()), target),
     }),
   };

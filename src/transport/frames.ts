@@ -260,7 +260,10 @@ const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   page: inEpoch("page", { page: OLD_PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compared: inEpoch("compared", { ...comparedWith(OLD_ENTRIES), horizon: constant(undefined) }),
   heartbeat: inEpoch("heartbeat", {
-    ...{ sequence: COUNT, commitWatermark: COUNT, stableWatermark: COUNT, round: COUNT },
+    sequence: COUNT,
+    commitWatermark: COUNT,
+    stableWatermark: COUNT,
+    round: COUNT,
     raisesHorizon: constant(undefined),
   }),
   acknowledge: inEpoch("acknowledge", { receivedBytes: COUNT, ack: OLD_ACK }),

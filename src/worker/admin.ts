@@ -35,8 +35,13 @@ export function workerAdmin(parts: ReadinessOptions, topology: WorkerTopology): 
       ...upkeepOf(node),
       possibleLoss: [...node.groups.values()].flatMap(({ possibleLoss }) => possibleLoss),
       // These describe a single group.
-      ...{ leader: null, epoch: 0, promised: 0, watermark: 0, commitWatermark: 0 },
-      ...{ followers: [], members: [] },
+      leader: null,
+      epoch: 0,
+      promised: 0,
+      watermark: 0,
+      commitWatermark: 0,
+      followers: [],
+      members: [],
     }),
 
     counters: () => ({

@@ -134,7 +134,11 @@ export function clusterRanges(parts: RangeParts) {
   ): ClusterWatch {
     const opened: ClusterWatch = new ClusterWatch(
       {
-        ...{ clock, address, outdated, partitions, workersWith: sources },
+        clock,
+        address,
+        outdated,
+        partitions,
+        workersWith: sources,
         open: (to, asked) => (to === address ? watchReplicas(asked) : forward.watch(to, asked)),
         closed: () => watches.delete(opened),
       },

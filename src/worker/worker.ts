@@ -33,6 +33,7 @@ const POLL_INTERVAL_MS = 10;
 const LINGER_MS = 300;
 
 type OfNode =
+  | "rebalanceBytesPerSecond"
   | "nodeId"
   | "address"
   | "cluster"

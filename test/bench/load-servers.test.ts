@@ -39,7 +39,11 @@ const TIMEOUT_MS = 30_000;
 
 function load(protocol: ProtocolSpec, port: number, more: Partial<LoadSpec["workload"]>): LoadSpec {
   return {
-    ...{ protocol, targets: [{ hostname, port }], clients: 4, seconds: 10, requests: 200 },
+    protocol,
+    targets: [{ hostname, port }],
+    clients: 4,
+    seconds: 10,
+    requests: 200,
     workload: { keys: KEYS, valueBytes: 100, ...more },
   };
 }
@@ -72,7 +76,8 @@ describe.skipIf(!hasRedis)(`Redis${missing("redis-server", hasRedis)}`, () => {
   async function sendCommand(port: number, command: string): Promise<string> {
     const reply = Promise.withResolvers<string>();
     const socket = await Bun.connect({
-      ...{ hostname, port },
+      hostname,
+      port,
       socket: { data: (_, chunk) => reply.resolve(chunk.toString()) },
     });
     socket.write(`${command}\r\n`);

@@ -207,8 +207,14 @@ test("only a lost acknowledged write is reported as an error", () => {
   const [which] = clusterCases(partitioned.read(["--quick"])!);
   if (which === undefined) throw new Error("expected at least one failover case");
   const kill = (round: number, lost: number) => ({
-    ...{ case: which, round, lost, affectedGapsMs: [1], otherGapsMs: [1], acknowledged: 10 },
-    ...{ unacknowledged: 3, timeline: [] },
+    case: which,
+    round,
+    lost,
+    affectedGapsMs: [1],
+    otherGapsMs: [1],
+    acknowledged: 10,
+    unacknowledged: 3,
+    timeline: [],
   });
   const errorsOf = (...rounds: ReturnType<typeof kill>[]) => {
     const results = emptyResults();

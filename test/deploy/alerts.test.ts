@@ -332,8 +332,10 @@ describe("alerts of a single node", () => {
       await start(url, { DATA_DIR: newDirectory() });
       await untilReady([url]);
       const real = adjusted(await scrape([url]), {
-        ...{ kvnode_memory_limit_bytes: 1_000, kvnode_memory_used_bytes: 550 },
-        ...{ process_resident_memory_bytes: 600, kvnode_storage_commit_seconds_count: 0 },
+        kvnode_memory_limit_bytes: 1_000,
+        kvnode_memory_used_bytes: 550,
+        process_resident_memory_bytes: 600,
+        kvnode_storage_commit_seconds_count: 0,
       });
       const healthy = { scrape: real, minutes: 1 };
       type Values = Record<string, number>;

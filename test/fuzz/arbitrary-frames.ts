@@ -172,7 +172,11 @@ export function greetingOf(session: Session, knowledge: GroupKnowledge): WireFra
   const address = "http://127.0.0.1:9";
   return binary(
     encoder.encode({
-      ...{ type: "hello", cluster, instance: "fuzz", node: "fuzz", address },
+      type: "hello",
+      cluster,
+      instance: "fuzz",
+      node: "fuzz",
+      address,
     }),
   );
 }

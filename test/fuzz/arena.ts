@@ -204,7 +204,10 @@ export class Arena {
     const disk = (name: NodeName) => ({ DATA_DIR: join(this.#directory, name) });
     const follower = (name: NodeName, port: number) =>
       startNode({
-        ...{ ...common, ROLE: "follower", NODE_ID: name, PORT: String(port) },
+        ...common,
+        ROLE: "follower",
+        NODE_ID: name,
+        PORT: String(port),
         // One node runs in memory, to cover both storage modes.
         ...(name === "follower2" ? {} : disk(name)),
       });

@@ -8,8 +8,12 @@ import { fuzz } from "./run.ts";
 
 /** Limited by time rather than count, because the machine may be busy. */
 const SHORT = {
-  ...{ requests: 1_500, frames: 6_000, settings: 500 },
-  ...{ minutes: 4 / 60, laps: 1, shrinkMsMax: 15_000 },
+  requests: 1_500,
+  frames: 6_000,
+  settings: 500,
+  minutes: 4 / 60,
+  laps: 1,
+  shrinkMsMax: 15_000,
 };
 
 test("nodes survive arbitrary input, refuse it with a message and keep their data", async () => {

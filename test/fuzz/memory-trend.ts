@@ -39,7 +39,8 @@ export class MemoryRecord {
     const nodes = [...(this.#samples[0]?.sizes.keys() ?? [])];
     return nodes.flatMap((node) =>
       (["rss", "heap"] as const).map((what) => ({
-        ...{ node, what },
+        node,
+        what,
         early: this.#median(second, node, what),
         late: this.#median(last, node, what),
       })),

@@ -145,7 +145,9 @@ class FuzzRun {
     const result = fc.check(property, { numRuns: settings, seed });
     if (!result.failed) return;
     this.#failures.push({
-      ...{ campaign: "settings", seed, path: result.counterexamplePath ?? "" },
+      campaign: "settings",
+      seed,
+      path: result.counterexamplePath ?? "",
       message: String(result.errorInstance),
       counterexample: fc.stringify(result.counterexample),
     });

@@ -18,7 +18,10 @@ async function ask(method: string, path: string, body?: unknown) {
   const { fetch } = createApp({
     service: group.leader.service,
     logger: silentLogger,
-    ...{ maxValueBytes: 1024, pendingBytes: 1024, forwardTimeoutMs: 100, version: "0" },
+    maxValueBytes: 1024,
+    pendingBytes: 1024,
+    forwardTimeoutMs: 100,
+    version: "0",
   });
   const text = body === undefined ? null : JSON.stringify(body);
   const answered = fetch(new Request(`http://leader${path}`, { method, body: text }));

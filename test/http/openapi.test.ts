@@ -161,8 +161,12 @@ test.if(FULL_SUITE)(
       }`,
     );
     const compilerOptions = {
-      ...{ strict: true, noEmit: true, skipLibCheck: true },
-      ...{ target: "es2022", module: "preserve", types: [] },
+      strict: true,
+      noEmit: true,
+      skipLibCheck: true,
+      target: "es2022",
+      module: "preserve",
+      types: [],
     };
     writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions }));
     await run(folder, join(MODULES, "typescript/bin/tsc"));

@@ -63,7 +63,10 @@ describe("/overview at a follower", () => {
     const after = await untilOverview(all);
     expect(writesOf(after) - writesOf(before)).toBe(1);
     expect(after).toMatchObject({
-      ...{ partitioned: false, leader: "leader", writeQuorum: 1, headline: { tone: "ok" } },
+      partitioned: false,
+      leader: "leader",
+      writeQuorum: 1,
+      headline: { tone: "ok" },
       links: [
         { from: "leader", to: "follower1", up: true },
         { from: "leader", to: "follower2", up: true },

@@ -64,7 +64,9 @@ describe.each([
   test("usage counts each key once, and says when it leaves out prefixes", async () => {
     const largest = { prefix: "t/a/", keys: 3, bytes: 22 };
     expect(await get("/usage?prefix=t/")).toEqual({
-      ...{ keys: 9, bytes: 64, truncated: false },
+      keys: 9,
+      bytes: 64,
+      truncated: false,
       prefixes: [
         largest,
         { prefix: "t/😀/", keys: 1, bytes: 10 },

@@ -12,7 +12,13 @@ import { simulateRegister } from "./simulate-register.ts";
 const operation =
   (kind: Operation["kind"], outcome: OperationOutcome) =>
   (value: string | undefined, invokedAtMs: number, returnedAtMs?: number): Operation => ({
-    ...{ client: 0, key: "k", kind, value, invokedAtMs, returnedAtMs, outcome },
+    client: 0,
+    key: "k",
+    kind,
+    value,
+    invokedAtMs,
+    returnedAtMs,
+    outcome,
   });
 const write = operation("write", "ok");
 const read = operation("read", "ok");

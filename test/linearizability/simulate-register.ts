@@ -61,7 +61,10 @@ function planOne(
   const effects = { ok: duringMs, unknown: afterMs, refused: Number.POSITIVE_INFINITY };
   return {
     operation: {
-      ...{ client, key: "k", kind, outcome },
+      client,
+      key: "k",
+      kind,
+      outcome,
       value: kind === "write" ? written : undefined,
       invokedAtMs: startMs,
       returnedAtMs: outcome === "unknown" ? undefined : endMs,

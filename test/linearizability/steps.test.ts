@@ -36,7 +36,9 @@ describe("the general checker", () => {
   test("agrees with brute force on register histories with one response changed", () => {
     const found = { yes: 0, no: 0 };
     const histories = fc.record({
-      ...{ seed: fc.nat(), changed: fc.nat(15), value: fc.constantFrom("1", "2", undefined) },
+      seed: fc.nat(),
+      changed: fc.nat(15),
+      value: fc.constantFrom("1", "2", undefined),
     });
     fc.assert(
       fc.property(histories, ({ seed, changed, value }) => {

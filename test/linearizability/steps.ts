@@ -72,7 +72,8 @@ export function searchSteps<State, Call extends Step>(
     const choices = choicesOf(
       available.map((index) => [index, callAt(index)] as const),
       {
-        ...{ model, state },
+        model,
+        state,
       },
     );
     if (choices.length === 0 && (stuck === undefined || order.length > longest.length)) {

@@ -124,7 +124,10 @@ describe("the command line", () => {
     "kvnode %s reports an unreachable node in one sentence, with exit code 3",
     async (command) => {
       const values: Record<string, string[]> = {
-        ...{ get: ["a"], put: ["a", "1"], delete: ["a"], check: ["--wait", "0s"] },
+        get: ["a"],
+        put: ["a", "1"],
+        delete: ["a"],
+        check: ["--wait", "0s"],
       };
       const node = `http://127.0.0.1:${freePort()}`;
       const args = [command, ...(values[command] ?? []), "--node", node];

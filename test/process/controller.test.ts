@@ -15,9 +15,15 @@ const ONE_LINE = /^kvnode: [^\n]+\.\n$/;
 
 async function startIn(directory: string, env: Record<string, string> = {}) {
   const started = startNode({
-    ...{ ROLE: "controller", HOST: "127.0.0.1", PORT: String(freePort()), DATA_DIR: directory },
-    ...{ LOG_FORMAT: "json", HEARTBEAT_INTERVAL: "50ms", HEARTBEAT_TIMEOUT: "500ms" },
-    ...{ CHECK_INTERVAL: "50ms", ...env },
+    ROLE: "controller",
+    HOST: "127.0.0.1",
+    PORT: String(freePort()),
+    DATA_DIR: directory,
+    LOG_FORMAT: "json",
+    HEARTBEAT_INTERVAL: "50ms",
+    HEARTBEAT_TIMEOUT: "500ms",
+    CHECK_INTERVAL: "50ms",
+    ...env,
   });
   await waitUntil(async () => (await call("GET", `${started.url}/health`)).status === 200, {
     what: "the controller to start",

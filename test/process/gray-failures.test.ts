@@ -68,8 +68,12 @@ async function startCluster(partitions: number, envOf: (id: string) => Env) {
   const timers = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s" };
   const shared = { ...COMMON, ...timers, PARTITIONS: String(partitions) };
   const controller = start({
-    ...{ ...shared, ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" },
-    ...{ PORT: String(freePort()), DATA_DIR: newDirectory() },
+    ...shared,
+    ROLE: "controller",
+    NODE_ID: "controller",
+    CHECK_INTERVAL: "100ms",
+    PORT: String(freePort()),
+    DATA_DIR: newDirectory(),
   });
   const workers = ["w1", "w2", "w3"].map((id) => {
     const place = { ROLE: "worker", NODE_ID: id, PORT: String(freePort()) };

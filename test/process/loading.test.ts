@@ -108,7 +108,10 @@ test("a worker answers while it loads its partitions", async () => {
   const shared = { PARTITIONS: "4", REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
   const PORT = String(freePort());
   const { url: CONTROLLER } = nodes.start({
-    ...{ ...shared, ROLE: "controller", DATA_DIR: directory(), WORKERS: `127.0.0.1:${PORT}` },
+    ...shared,
+    ROLE: "controller",
+    DATA_DIR: directory(),
+    WORKERS: `127.0.0.1:${PORT}`,
   });
   const first = nodes.start({ ...shared, NODE_ID: "w1", PORT, CONTROLLER, DATA_DIR: directory() });
   await nodes.ready(first);

@@ -20,8 +20,14 @@ function startController(directory: string, env: Readonly<Record<string, string>
 
 function workerEnv(id: string, controller: GroupNode, directory: string) {
   return {
-    ...{ ROLE: "worker", NODE_ID: id, CONTROLLER: controller.url, DATA_DIR: directory },
-    ...{ HOST: "127.0.0.1", PORT: String(freePort()), REPLICAS: "2", PARTITIONS: "8" },
+    ROLE: "worker",
+    NODE_ID: id,
+    CONTROLLER: controller.url,
+    DATA_DIR: directory,
+    HOST: "127.0.0.1",
+    PORT: String(freePort()),
+    REPLICAS: "2",
+    PARTITIONS: "8",
     ...LIVENESS,
   };
 }

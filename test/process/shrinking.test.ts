@@ -54,14 +54,22 @@ async function start(shape: Shape, options: { durable: boolean; replicas?: numbe
       : [worker, worker];
   if (shape !== "group") {
     startNode({
-      ...{ ...common, ...cluster, ROLE: "controller", NODE_ID: "controller" },
-      ...{ PORT: `${controllerPort}`, WORKERS: addresses.join(), CHECK_INTERVAL: "100ms" },
+      ...common,
+      ...cluster,
+      ROLE: "controller",
+      NODE_ID: "controller",
+      PORT: `${controllerPort}`,
+      WORKERS: addresses.join(),
+      CHECK_INTERVAL: "100ms",
       DATA_DIR: join(directory, "controller"),
     });
   }
   const nodes = roles.map((role, at) =>
     startNode({
-      ...{ ...common, ...role, NODE_ID: `node${at}`, PORT: `${ports[at]}` },
+      ...common,
+      ...role,
+      NODE_ID: `node${at}`,
+      PORT: `${ports[at]}`,
       ...(at === 0 && { REDIS_PORT: `${redisPort}` }),
       ...(durable && { DATA_DIR: join(directory, `node${at}`) }),
     }),

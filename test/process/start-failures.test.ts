@@ -32,7 +32,8 @@ test.skipIf(typeof disk === "string")("a full disk is temporary in every role", 
   const filler = join(disk.path, "filler");
   expect(() => writeFileSync(filler, Buffer.alloc(5 << 20))).toThrow("ENOSPC");
   const roles = ["leader", "worker", "controller"].map((ROLE) => ({
-    ...{ ROLE, DATA_DIR: join(disk.path, ROLE) },
+    ROLE,
+    DATA_DIR: join(disk.path, ROLE),
     ...(ROLE === "worker" && { CONTROLLER: `127.0.0.1:${freePort()}` }),
   }));
   for (const end of await Promise.all(roles.map((env) => nodes.start(env).finished))) {

@@ -55,9 +55,19 @@ test("every command has one row, which matches its help and the docs", () => {
 });
 
 const ARGUMENTS: Readonly<Record<string, string>> = {
-  ...{ get: "app/a", put: "app/p 1", delete: "app/p", add: "app/n 1", batch: "batch.json" },
-  ...{ settle: "app/a first", lock: "app/lock -- true", import: "rows.jsonl", prove: "--for 1s" },
-  ...{ backup: "all.kvbackup", restore: "empty.kvbackup", drain: "w1 --undo", check: "--wait 10m" },
+  get: "app/a",
+  put: "app/p 1",
+  delete: "app/p",
+  add: "app/n 1",
+  batch: "batch.json",
+  settle: "app/a first",
+  lock: "app/lock -- true",
+  import: "rows.jsonl",
+  prove: "--for 1s",
+  backup: "all.kvbackup",
+  restore: "empty.kvbackup",
+  drain: "w1 --undo",
+  check: "--wait 10m",
   quorum: "1",
 };
 const BELOW = { read: undefined, write: "read", admin: "write" } as const;

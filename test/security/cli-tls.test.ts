@@ -18,8 +18,11 @@ const mutual = nodes.start({ ...ours.env, TLS_CLIENT_CA: ours.tls.TLS_CA });
 const misnamed = nodes.start(theirs.tls);
 const token = ours.tokens.write;
 const GOOD = {
-  ...{ KVNODE_URL: mutual.url, KVNODE_TOKEN: token, TLS_CA: "ca.pem" },
-  ...{ KVNODE_CERT: "node.pem", KVNODE_CERT_KEY: "node.key" },
+  KVNODE_URL: mutual.url,
+  KVNODE_TOKEN: token,
+  TLS_CA: "ca.pem",
+  KVNODE_CERT: "node.pem",
+  KVNODE_CERT_KEY: "node.key",
 };
 const run = (line: string, env = {}) =>
   runKvnode(line.split(" "), { cwd, env: { ...GOOD, ...env } });

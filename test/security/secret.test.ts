@@ -80,7 +80,8 @@ test("both ends must prove the secret", async () => {
   const [none, other] = await Promise.all([startFollower({}), startFollower({ PEER_SECRET: "x" })]);
   let links = 0;
   using mirror = Bun.serve({
-    ...{ hostname: "127.0.0.1", port: 0 },
+    hostname: "127.0.0.1",
+    port: 0,
     fetch({ headers }) {
       if (headers.has("upgrade")) links += 1;
       const last = headers.get(HANDSHAKE_HEADER)?.split(" ").at(-1) ?? "";

@@ -10,9 +10,16 @@ const CHANGING = 0.4;
 
 /** A well-behaved group, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
-  ...{ durable: true, failoverMs: undefined, oldProtocolNodes: 0, limits: {} },
-  ...{ replicationTimeoutMs: 2_000, linkQueueBytes: 16 * 1024 * 1024 },
-  ...{ pendingBytes: 64 * 1024 * 1024, minDelayMs: 0, maxDelayMs: 0, clockDrift: 0 },
+  durable: true,
+  failoverMs: undefined,
+  oldProtocolNodes: 0,
+  limits: {},
+  replicationTimeoutMs: 2_000,
+  linkQueueBytes: 16 * 1024 * 1024,
+  pendingBytes: 64 * 1024 * 1024,
+  minDelayMs: 0,
+  maxDelayMs: 0,
+  clockDrift: 0,
   network: { delayMs: 1, spread: 1, gridMs: 0, loss: 0, duplication: 0, reordering: 0 },
 } as const satisfies Partial<Parameters>;
 

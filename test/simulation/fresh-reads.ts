@@ -157,7 +157,8 @@ export class FreshReads {
   /** Calls `check` if the node serves the read as fresh. */
   #read(slot: number, key: string, check: (read: FreshRead) => void): void {
     callNode<FreshRead | undefined>(this.#world, {
-      ...{ slot, latency: this.#random.next() ** 4 },
+      slot,
+      latency: this.#random.next() ** 4,
       perform: (process) => readFresh(process, key),
       ended: (end) => {
         if (typeof end === "object" && "answer" in end && end.answer !== undefined) {

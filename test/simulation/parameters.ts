@@ -159,7 +159,11 @@ export function withMemberChanges(drawn: Parameters, random: Random): Parameters
     return [name, /Member$|ReadOnly$/.test(name) ? rate : rate * calm];
   });
   return {
-    ...{ ...drawn, nodes, writeQuorum, oldProtocolNodes: 0, rates: Object.fromEntries(rates) },
+    ...drawn,
+    nodes,
+    writeQuorum,
+    oldProtocolNodes: 0,
+    rates: Object.fromEntries(rates),
     faultsMs: logUniform(random, 2_000, 10_000),
     membership: { spares: between(random, 1, 3), defaultQuorum },
   };

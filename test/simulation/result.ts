@@ -50,11 +50,22 @@ export function resultOf(
     return log.operations.filter((each) => each.outcome === outcome).length;
   };
   return {
-    ...{ seed, described, violation, hash: trace.hash, lines: trace.lines },
+    seed,
+    described,
+    violation,
+    hash: trace.hash,
+    lines: trace.lines,
     sums: {
-      ...{ steps, virtualMs: clock.nowMs(), faults, operations: log.operations.length },
-      ...{ acknowledged: count("ok"), refused: count("refused"), unknown: count("unknown") },
-      ...{ undecided, sharedBatches, changedGroups },
+      steps,
+      virtualMs: clock.nowMs(),
+      faults,
+      operations: log.operations.length,
+      acknowledged: count("ok"),
+      refused: count("refused"),
+      unknown: count("unknown"),
+      undecided,
+      sharedBatches,
+      changedGroups,
     },
   };
 }

@@ -128,7 +128,10 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   stopReviving();
   const sites = world.members.filter(({ counts, retired }) => counts && !retired);
   restoreDisks({
-    ...{ world, seed: parameters.seed, sites, keyOf: (name) => name },
+    world,
+    seed: parameters.seed,
+    sites,
+    keyOf: (name) => name,
     running: ({ process }) =>
       process && { ...process, group: process.node.group, upgraded: process.node.upgraded },
     nudge(random) {

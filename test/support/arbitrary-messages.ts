@@ -61,7 +61,9 @@ const roles = fc.constantFrom("joining", "voter", "leaving", "removing", "read-o
 const slots = fc.array(fc.nat(9), { maxLength: 4 });
 const membership = fc.option(
   fc.record({
-    ...{ revision: fc.nat(9), nextSlot: fc.nat(9), defaultQuorum: fc.boolean() },
+    revision: fc.nat(9),
+    nextSlot: fc.nat(9),
+    defaultQuorum: fc.boolean(),
     members: fc
       .array(fc.record({ address: name, name, role: roles }), { maxLength: 4 })
       .map((others) =>
@@ -71,10 +73,8 @@ const membership = fc.option(
         })),
       ),
     outgoing: fc.option(fc.record({ slots, writeQuorum: fc.nat(9) }), { nil: undefined }),
-    ...{
-      formerAddresses: fc.array(name, { maxLength: 2 }),
-      formerNames: fc.array(name, { maxLength: 2 }),
-    },
+    formerAddresses: fc.array(name, { maxLength: 2 }),
+    formerNames: fc.array(name, { maxLength: 2 }),
     incarnationRecords: fc.constant([]),
   }),
   { nil: undefined },
@@ -101,8 +101,16 @@ const rolledBack = fc.option(
 );
 const provenance = fc.record({ slot: uint32, positions: members, history, rolledBack });
 const voteState = fc.record({
-  ...{ blank: fc.boolean(), incarnation: name, before: epoch, led: epoch, synced: epoch },
-  ...{ watermark: count, commitWatermark: count, sequence: count, quorum, incarnationRecords },
+  blank: fc.boolean(),
+  incarnation: name,
+  before: epoch,
+  led: epoch,
+  synced: epoch,
+  watermark: count,
+  commitWatermark: count,
+  sequence: count,
+  quorum,
+  incarnationRecords,
   forcedEpoch: epoch,
   horizon: count,
   provenance: fc.option(provenance, { nil: undefined }),
@@ -127,13 +135,17 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   leave: fc.record({ type: fc.constant("leave"), group: uint32 }),
   calls: fc.record({
     type: fc.constant("calls"),
-    ...{ offset: count, confirmed: count, last: fc.boolean() },
+    offset: count,
+    confirmed: count,
+    last: fc.boolean(),
     bytes: fc.uint8Array().map((bytes) => Buffer.from(bytes)),
   }),
   preVote: fc.record({
     type: fc.constant("preVote"),
     positions,
-    ...{ group: uint32, copy, generation: copy },
+    group: uint32,
+    copy,
+    generation: copy,
     defers: fc.option(fc.boolean(), { nil: undefined }),
   }),
   lead: fc.record({
@@ -151,7 +163,10 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   campaign: fc.record({ type: fc.constant("campaign"), ...scope, successor: uint32 }),
   announce: fc.record({
     type: fc.constant("announce"),
-    ...{ group: uint32, groupId: name, slot: uint32, incarnation: name },
+    group: uint32,
+    groupId: name,
+    slot: uint32,
+    incarnation: name,
   }),
   state: fc.record({
     type: fc.constant("state"),
@@ -195,13 +210,19 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   fetched: fc.record({
     type: fc.constant("fetched"),
     ...scope,
-    ...{ incarnation: name, above: count, upTo: count, last: fc.boolean(), entries },
+    incarnation: name,
+    above: count,
+    upTo: count,
+    last: fc.boolean(),
+    entries,
   }),
   recordIncarnation: fc.record({ type: fc.constant("recordIncarnation"), group: uint32, ...note }),
   incarnationRecorded: fc.record({
     type: fc.constant("incarnationRecorded"),
     ...scope,
-    ...{ slot: uint32, incarnation: name, blank: fc.boolean() },
+    slot: uint32,
+    incarnation: name,
+    blank: fc.boolean(),
   }),
   entries: fc.record({
     type: fc.constant("entries"),
@@ -228,7 +249,11 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   compared: fc.record({
     type: fc.constant("compared"),
     ...scope,
-    ...{ from: count, upTo: count, entries, absent: keys, horizon: count },
+    from: count,
+    upTo: count,
+    entries,
+    absent: keys,
+    horizon: count,
   }),
   heartbeat: fc.record({
     type: fc.constant("heartbeat"),
@@ -255,12 +280,15 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
   requestBarrier: fc.record({
     type: fc.constant("requestBarrier"),
     ...scope,
-    ...{ number: count, receivedBytes: count },
+    number: count,
+    receivedBytes: count,
   }),
   barrier: fc.record({
     type: fc.constant("barrier"),
     ...scope,
-    ...{ number: count, sequence: count, clockMs: count },
+    number: count,
+    sequence: count,
+    clockMs: count,
   }),
 };
 

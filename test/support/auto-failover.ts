@@ -32,7 +32,9 @@ export async function startAutoFailover(
     timeoutMs: 60_000,
   });
   return {
-    ...{ process, port, url: `http://127.0.0.1:${port}` },
+    process,
+    port,
+    url: `http://127.0.0.1:${port}`,
     worker: (number) => `http://127.0.0.1:${port + number}`,
     pidOf: (node) => Number(new RegExp(`^${node} +\\S+ +(\\d+)`, "m").exec(process.stdout())?.[1]),
     leader: /^(worker\d) .* leader$/m.exec(process.stdout())?.[1] ?? "none",

@@ -124,8 +124,11 @@ export function startHttpWorker({
     forward: (node) => watchingLate(createForward(node, network), watchLateMs),
   });
   const callee = new Callee({
-    ...{ node: worker.node, service: worker.service.partitioned.here },
-    ...{ maxValueBytes: MAX_VALUE_BYTES, clock: systemClock, logger },
+    node: worker.node,
+    service: worker.service.partitioned.here,
+    maxValueBytes: MAX_VALUE_BYTES,
+    clock: systemClock,
+    logger,
   });
   const app = createApp({
     service: worker.service,

@@ -48,8 +48,12 @@ export function processFleet() {
   /** Returns the settings of its workers. */
   function startController(): Env {
     const { url } = start({
-      ...{ ...CLUSTER, ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" },
-      ...{ PORT: String(freePort()), DATA_DIR: newDirectory() },
+      ...CLUSTER,
+      ROLE: "controller",
+      NODE_ID: "controller",
+      CHECK_INTERVAL: "100ms",
+      PORT: String(freePort()),
+      DATA_DIR: newDirectory(),
     });
     return { ...CLUSTER, ROLE: "worker", CONTROLLER: url };
   }

@@ -39,8 +39,10 @@ export function removeAnswerOf(key: string, answer: TransactionAnswer): RemoveAn
   const [result] = answer.results;
   const version = answer.version ?? result?.tombstone;
   const entry = version && {
-    ...{ key, value: undefined },
-    ...{ epoch: version.epoch, sequence: version.sequence },
+    key,
+    value: undefined,
+    epoch: version.epoch,
+    sequence: version.sequence,
   };
   return { existed: result?.existed === true, entry, ...countsOf(answer) };
 }

@@ -19,8 +19,12 @@ export async function changeMembers(fleet: Fleet, old: readonly string[]): Promi
 
   const { HOST = "", FAILOVER_TIMEOUT } = first.env;
   const added = startNode({
-    ...{ HOST, PORT: String(freePort()), NODE_ID: "added", DATA_DIR: newDirectory() },
-    ...{ ROLE: "follower", ...(FAILOVER_TIMEOUT && { FAILOVER_TIMEOUT }) },
+    HOST,
+    PORT: String(freePort()),
+    NODE_ID: "added",
+    DATA_DIR: newDirectory(),
+    ROLE: "follower",
+    ...(FAILOVER_TIMEOUT && { FAILOVER_TIMEOUT }),
   });
   await waitUntil(() => fetch(`${added.url}/health`), { what: "the new node to listen" });
   const [follower, last] = fleet.places.filter((place) => place !== first) as [Place, Place];

@@ -36,7 +36,9 @@ if (role === "HTTP") {
   const answer = JSON.stringify({ key: "key-00000001", version: "1.100000", acks: quorum });
   const json = { headers: new Headers({ "content-type": "application/json" }) };
   Bun.serve({
-    ...{ hostname, port, development: false },
+    hostname,
+    port,
+    development: false,
     async fetch(request) {
       await request.text();
       await new Promise<void>((confirmed) => relay.write(shape.entryBytes, confirmed));
@@ -53,7 +55,8 @@ if (role === "HTTP") {
 
 // The port after the peer port receives the shape.
 Bun.serve({
-  ...{ hostname, port: peerPort + 1 },
+  hostname,
+  port: peerPort + 1,
   async fetch(request) {
     shape = (await request.json()) as Shape;
     return new Response();

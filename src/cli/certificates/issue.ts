@@ -36,7 +36,10 @@ export function issueCertificate(order: CertificateOrder): KeyPair {
   const issuer = authority === undefined ? own : contentOf(authority.cert);
   const keyIdentifier = new x509.KeyIdentifier(idOf(issuer));
   const tbsCertificate = new x509.TBSCertificate({
-    ...{ ...own, version: x509.Version.v3, issuer: issuer.subject, signature: ECDSA_WITH_SHA256 },
+    ...own,
+    version: x509.Version.v3,
+    issuer: issuer.subject,
+    signature: ECDSA_WITH_SHA256,
     // The first byte keeps the number positive.
     serialNumber: Uint8Array.of(1, ...randomBytes(16)).buffer,
     validity: new x509.Validity({ notBefore, notAfter }),

@@ -5,8 +5,13 @@ export const FILE_FORMATS = ["jsonl", "json", "csv", "tsv"] as const;
 export type FileFormat = (typeof FILE_FORMATS)[number];
 
 const BY_EXTENSION: Readonly<Record<string, FileFormat>> = {
-  ...{ jsonl: "jsonl", ndjson: "jsonl", json: "json" },
-  ...{ csv: "csv", txt: "csv", tsv: "tsv", tab: "tsv" },
+  jsonl: "jsonl",
+  ndjson: "jsonl",
+  json: "json",
+  csv: "csv",
+  txt: "csv",
+  tsv: "tsv",
+  tab: "tsv",
 };
 
 /** Infers the format from the file extension. Returns undefined for an unknown extension. */

@@ -163,8 +163,13 @@ export class Election {
       throw error;
     });
     const term: Term = new Term({
-      ...{ settings: { ...settings, shared: true }, clock, random, logger },
-      ...{ counters: this.counters, leadership, records },
+      settings: { ...settings, shared: true },
+      clock,
+      random,
+      logger,
+      counters: this.counters,
+      leadership,
+      records,
       onFailure: (error) => this.#commitFailed(term, error),
     });
     term.controller.start();

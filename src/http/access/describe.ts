@@ -20,7 +20,9 @@ export function withAccess(method: string, path: string, detail: DocumentDecorat
   const role = { "x-kvnode-role": rule.needs };
   if (rule.needs === "nothing") return { ...detail, ...role, security: [] };
   return {
-    ...{ ...detail, ...role, security: [{ token: [] }, { password: [] }, {}] },
+    ...detail,
+    ...role,
+    security: [{ token: [] }, { password: [] }, {}],
     description: `${detail.description ?? ""}\n\n${sentenceOf(rule)}`.trim(),
     responses: { ...errorAnswers(["unauthenticated", "forbidden"]), ...detail.responses },
   } as DocumentDecoration;

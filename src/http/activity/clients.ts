@@ -42,13 +42,23 @@ function readLimit(text: string | undefined): number {
 }
 
 const CLIENT: RedisClient = {
-  ...{ id: 7, address: "10.0.0.7:51234", name: "web", library: "ioredis 5.4.1" },
-  ...{ tokenName: "shop", lastCommand: "GET", subscriptions: 0, ageMs: 60_000, idleMs: 12 },
+  id: 7,
+  address: "10.0.0.7:51234",
+  name: "web",
+  library: "ioredis 5.4.1",
+  tokenName: "shop",
+  lastCommand: "GET",
+  subscriptions: 0,
+  ageMs: 60_000,
+  idleMs: 12,
 };
 
 const WATCH: OpenWatch = {
-  ...{ address: "10.0.0.8:40112", tokenName: "shop" },
-  ...{ kind: "stream", prefix: "config/", ageMs: 90_000 },
+  address: "10.0.0.8:40112",
+  tokenName: "shop",
+  kind: "stream",
+  prefix: "config/",
+  ageMs: 90_000,
 };
 
 const LIST: ClientList = {

@@ -32,9 +32,21 @@ export function slowlog({ service: { nodeId: node }, slow: { log } }: HttpParts)
 }
 
 const REQUEST: SlowRequest = {
-  ...{ id: 17, at: "2025-01-01T12:00:00.000Z", protocol: "redis", operation: "INCR" },
-  ...{ keys: ["visits"], keyCount: 1, client: "10.0.0.7:51234", clientName: "web", outcome: "ok" },
-  ...{ totalMs: 41.5, queueMs: 19.5, diskMs: 1.25, followersMs: 20.5, leaderMs: 0, otherMs: 0.25 },
+  id: 17,
+  at: "2025-01-01T12:00:00.000Z",
+  protocol: "redis",
+  operation: "INCR",
+  keys: ["visits"],
+  keyCount: 1,
+  client: "10.0.0.7:51234",
+  clientName: "web",
+  outcome: "ok",
+  totalMs: 41.5,
+  queueMs: 19.5,
+  diskMs: 1.25,
+  followersMs: 20.5,
+  leaderMs: 0,
+  otherMs: 0.25,
 };
 
 const REQUEST_SCHEMA = schemaOf({ ...REQUEST, db: 1 }, Object.keys(REQUEST), {

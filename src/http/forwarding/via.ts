@@ -105,14 +105,18 @@ function docOf({ method, parameter, path, example }: ExampleCall) {
       "The console uses this because the browser may not be able to reach the other nodes.",
     parameters: [
       {
-        ...{ ...inPath, name: parameter, example: parameter === "node" ? "leader" : "any" },
+        ...inPath,
+        name: parameter,
+        example: parameter === "node" ? "leader" : "any",
         description:
           "A node's ID. In a group, `leader` is the current leader, and `id:leader` a node " +
           "with that ID. " +
           "In a partitioned cluster, `any` is any live worker.",
       },
       {
-        ...{ ...inPath, name: "path", example: path },
+        ...inPath,
+        name: "path",
+        example: path,
         description: "The path on that node, including the query.",
       },
     ],

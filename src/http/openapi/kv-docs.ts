@@ -39,7 +39,11 @@ export const STORED_OR_COLLECTION = {
 };
 
 const WRITTEN = {
-  ...{ key: "greeting", version: "1.42", acks: 3, required: 3, node: "leader" },
+  key: "greeting",
+  version: "1.42",
+  acks: 3,
+  required: 3,
+  node: "leader",
 } satisfies Written;
 const WRITTEN_FIELDS = {
   version: VERSION,

@@ -171,7 +171,10 @@ export const DELETE_BATCH_DOC = describeRoute({
 });
 
 const USAGE_STEP = {
-  ...{ prefix: "", delimiters: ["/"], partitions: [7], after: null },
+  prefix: "",
+  delimiters: ["/"],
+  partitions: [7],
+  after: null,
 } satisfies UsageStep;
 const PAGE = { ...SUMS, partitions: [7], next: null } satisfies UsagePage;
 

@@ -27,8 +27,13 @@ const ERRORS = [
 ];
 
 const PATCHED = {
-  ...{ key: "greeting", value: "hello", version: "1.42", ttl: "1h" },
-  ...{ acks: 3, required: 3, node: "leader" },
+  key: "greeting",
+  value: "hello",
+  version: "1.42",
+  ttl: "1h",
+  acks: 3,
+  required: 3,
+  node: "leader",
 } satisfies Entry & Confirmed;
 
 export const PATCH_DOC = describeRoute({
@@ -115,7 +120,9 @@ const DONE = {
     { key: "{shop}/sold", value: 12, version: "1.44" },
     { key: "{shop}/order/7", version: "1.44" },
   ],
-  ...{ acks: 3, required: 3, node: "leader" },
+  acks: 3,
+  required: 3,
+  node: "leader",
 } satisfies BatchAnswer;
 
 export const BATCH_DOC = describeRoute({

@@ -69,7 +69,10 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
   function open(port: number, tls: ServerTls | undefined, reusePort: boolean): Server<Data> {
     try {
       return Bun.serve<Data>({
-        ...{ hostname: host, port, reusePort, ...(tls && { tls }) },
+        hostname: host,
+        port,
+        reusePort,
+        ...(tls && { tls }),
         development: false,
         idleTimeout: idleSeconds(options),
         maxRequestBodySize: REQUEST_BYTES_MAX,

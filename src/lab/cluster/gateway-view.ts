@@ -42,8 +42,13 @@ function partitionOf(seen: readonly SeenProcess[], leader: SeenProcess | undefin
   const isHealthy = members.every(({ state }) => state === "synced");
   const epoch = leader?.status?.epoch ?? null;
   return {
-    ...{ partition: 0, generation: epoch ?? 0, epoch, primary: leader?.node.plan.id ?? null },
-    ...{ members, missing, needed: 0 },
+    partition: 0,
+    generation: epoch ?? 0,
+    epoch,
+    primary: leader?.node.plan.id ?? null,
+    members,
+    missing,
+    needed: 0,
     state:
       leader?.status?.ready !== true
         ? "taking over"
@@ -58,7 +63,9 @@ function partitionOf(seen: readonly SeenProcess[], leader: SeenProcess | undefin
 /** A controller's `GET /map` response: the location of one key, or the whole map. */
 export function placeOf({ partitions }: ClusterView, key: string | null): JsonBody {
   const places = partitions.map(({ partition, generation, primary, members, state }) => ({
-    ...{ partition, epoch: generation, state },
+    partition,
+    epoch: generation,
+    state,
     primary: members.find(({ id }) => id === primary)?.address ?? null,
     replicas: members.filter(({ id }) => id !== primary).map(({ address }) => address),
     members: members.map(({ lagEntries: _, ...member }) => member),

@@ -42,7 +42,11 @@ export function openGateway(options: GatewayOptions): Listeners<Server<undefined
   const draining = new Set<string>();
   const open = (tls: ServerTls | undefined, reusePort: boolean) =>
     Bun.serve({
-      ...{ hostname: host, port, development: false, reusePort, ...(tls && { tls }) },
+      hostname: host,
+      port,
+      development: false,
+      reusePort,
+      ...(tls && { tls }),
       // A watch stream can be idle for a long time.
       idleTimeout: 0,
       fetch: (request) => answer(request, options, draining),
@@ -139,9 +143,15 @@ async function forward(
     const tls = security.dialer.tlsFor(plan.address) as BunFetchRequestInitTLS | undefined;
     try {
       const reply = await fetch(plan.address + path, {
-        ...{ method: request.method, headers, body, redirect: "manual", signal: request.signal },
+        method: request.method,
+        headers,
+        body,
+        redirect: "manual",
+        signal: request.signal,
         // On a reused connection, the runtime may resend a write by itself.
-        ...{ keepalive: false, decompress: false, ...(tls && { tls }) },
+        keepalive: false,
+        decompress: false,
+        ...(tls && { tls }),
       });
       const told = new Headers(reply.headers);
       for (const name of HOP_HEADERS) told.delete(name);

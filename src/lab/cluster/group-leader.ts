@@ -37,7 +37,9 @@ export function groupLeaderFinder(nodes: () => readonly ChildNode[]): LeaderFind
     const id = leader?.node.plan.id;
     const silent = own !== undefined && own.status === undefined;
     return {
-      ...{ leader: id, named: id, generation: leader?.status?.epoch },
+      leader: id,
+      named: id,
+      generation: leader?.status?.epoch,
       silentSince: silent && id === undefined ? "its first missed response" : undefined,
       why: silent ? `${known} is not responding` : "leadership was handed over",
     };
@@ -80,7 +82,9 @@ export async function untilLed(running: RunningCluster): Promise<StartedGroup | 
     const isMember = ({ plan }: ChildNode) =>
       [...members, ...learners].some((address) => isSamePlace(address, plan.address));
     return {
-      ...{ leaderUrl, writeQuorum: writeQuorum ?? 0, followers: members.length - 1 },
+      leaderUrl,
+      writeQuorum: writeQuorum ?? 0,
+      followers: members.length - 1,
       others: nodes.filter((node) => node !== leader?.node && isMember(node)),
       removed: nodes.filter((node) => node !== leader?.node && !isMember(node)),
     };

@@ -98,8 +98,12 @@ function failoverSettings(shared: Environment, flags: Environment): Record<strin
   const { HEARTBEAT_INTERVAL = "100ms", HEARTBEAT_TIMEOUT, CHECK_INTERVAL, WRITE_QUORUM } = shared;
   const { writeQuorum = LAB.writeQuorum, heartbeatTimeoutMs } = readPlanned(
     {
-      ...{ ROLE: "controller", REPLICAS: String(LAB.replicas) },
-      ...{ HEARTBEAT_INTERVAL, HEARTBEAT_TIMEOUT, CHECK_INTERVAL, WRITE_QUORUM },
+      ROLE: "controller",
+      REPLICAS: String(LAB.replicas),
+      HEARTBEAT_INTERVAL,
+      HEARTBEAT_TIMEOUT,
+      CHECK_INTERVAL,
+      WRITE_QUORUM,
     },
     ["controller"],
   );

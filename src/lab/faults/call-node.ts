@@ -20,7 +20,8 @@ export async function callNode(lab: LocalLab, name: unknown, call: NodeCall): Pr
   const { method, path, body } = call;
   try {
     const answer = await fetch(node.url + path, {
-      ...{ method, body: JSON.stringify(body) },
+      method,
+      body: JSON.stringify(body),
       headers: { "content-type": "application/json" },
       signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
     });

@@ -36,7 +36,9 @@ export function labApi(lab: LocalLab): LabHandler {
       callNode(lab, node, { method: "POST", path: "/admin/promote", body: { force: false } }),
     "/lab/write": ({ node, key, value }) =>
       callNode(lab, node, {
-        ...{ method: "PUT", path: `/kv/${encodeURIComponent(String(key))}`, body: { value } },
+        method: "PUT",
+        path: `/kv/${encodeURIComponent(String(key))}`,
+        body: { value },
       }),
   };
   return async (request) => {

@@ -73,12 +73,15 @@ function listen(
     .find((one) => one <= 65_535 && findTakenPorts(HOST, [one]).length === 0);
   if (port === undefined) return undefined;
   return Bun.serve({
-    ...{ hostname: HOST, port },
+    hostname: HOST,
+    port,
     fetch(request, server) {
       // The proxy has its own time limits, and deleting a large prefix may take minutes.
       if (request.url.includes("/via/")) server.timeout(request, 0);
       return fetch(request);
     },
-    ...{ development: false, reusePort: false, idleTimeout: IDLE_SECONDS },
+    development: false,
+    reusePort: false,
+    idleTimeout: IDLE_SECONDS,
   });
 }

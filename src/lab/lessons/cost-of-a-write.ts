@@ -33,7 +33,10 @@ export const costOfAWrite: Lesson = {
     );
     const range = `${duration(minOf(delays))} to ${duration(maxOf(delays))}`;
     stage.report({
-      ...{ node: "", deed: "Delay the links", outcome: range, scene },
+      node: "",
+      deed: "Delay the links",
+      outcome: range,
+      scene,
       caption: `The links from ${leader.name} to its followers are delayed by ${range}.`,
     });
     const none = await timeWrites(stage, { quorum: 0, name: "Asynchronous", value: "A" });

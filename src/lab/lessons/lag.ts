@@ -29,8 +29,11 @@ export const lag: Lesson = {
       await stage.untilHas(slowest, "new price");
     });
     stage.report({
-      ...{ node: slowest.name, deed: "Restore the link and read until the write arrives" },
-      ...{ outcome: `"new price" after ${duration(ms)}`, tone: "good", scene },
+      node: slowest.name,
+      deed: "Restore the link and read until the write arrives",
+      outcome: `"new price" after ${duration(ms)}`,
+      tone: "good",
+      scene,
       caption: `The link is restored. ${slowest.name} has "new price" after ${duration(ms)}.`,
     });
     return {

@@ -28,7 +28,9 @@ export const lostWrite: Lesson = {
       await stage.whole(first);
     });
     stage.report({
-      ...{ node: leader.name, deed: "Restart it", scene },
+      node: leader.name,
+      deed: "Restart it",
+      scene,
       outcome: "it rejoins as a follower and catches up",
       caption:
         `${leader.name} restarts and has caught up as a follower after ${duration(ms)}. ` +
@@ -97,7 +99,9 @@ async function kill(stage: Stage, node: LabNode, others: readonly LabNode[], jso
   const holders = scene.after.nodes.filter(({ value }) => value === json).map(({ name }) => name);
   const left = holders.length === 0 ? "No running node" : `Only ${list(holders)}`;
   stage.report({
-    ...{ node: node.name, deed: "Kill it", scene },
+    node: node.name,
+    deed: "Kill it",
+    scene,
     outcome: "data stored only on this node is lost",
     caption: `${node.name} crashes. ${left} has the acknowledged write ${json}.`,
   });
@@ -112,7 +116,9 @@ async function promote(stage: Stage, node: LabNode, force: boolean): Promise<Ans
     ? `After ${duration(ms)}, ${node.name} is the leader.`
     : `It refuses after ${duration(ms)}, because ${risk}.`;
   stage.report({
-    ...{ node: node.name, deed: force ? "Force the promotion" : "Promote it", scene },
+    node: node.name,
+    deed: force ? "Force the promotion" : "Promote it",
+    scene,
     outcome: ok ? "it is the leader" : `${status} ${body.error}: ${risk}`,
     caption: `${intro} ${result}`,
   });

@@ -62,8 +62,13 @@ export function tracedMessages(
     return [
       { ...write, arrivedMs: gotMs, fate: fateAt(gotMs) },
       {
-        ...{ from: name, to: leader, kind: "ack", label: "ack", fate: fateAt(ackedMs) },
-        ...{ sentMs: Math.max(gotMs, acceptedMs + (heldMs ?? 0)), arrivedMs: ackedMs },
+        from: name,
+        to: leader,
+        kind: "ack",
+        label: "ack",
+        fate: fateAt(ackedMs),
+        sentMs: Math.max(gotMs, acceptedMs + (heldMs ?? 0)),
+        arrivedMs: ackedMs,
       },
     ];
   });

@@ -52,8 +52,12 @@ export class LessonRunner {
   start(lesson: Lesson): void {
     if (this.busy) throw new LessonError("A lesson is already running. Wait for it or stop it.");
     this.#show({
-      ...{ lesson: lesson.id, state: "running", steps: [] },
-      ...{ answer: null, explanation: "", problem: null },
+      lesson: lesson.id,
+      state: "running",
+      steps: [],
+      answer: null,
+      explanation: "",
+      problem: null,
     });
     this.#stop = new AbortController();
     this.#ended = this.#perform(lesson);

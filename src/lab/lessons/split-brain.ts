@@ -39,9 +39,12 @@ export const splitBrain: Lesson = {
     });
     const follows = `follows ${successor.name} and has "Ann's seat"`;
     stage.report({
-      ...{ node: leader.name, deed: "Restore the network", outcome: `it ${follows}` },
+      node: leader.name,
+      deed: "Restore the network",
+      outcome: `it ${follows}`,
       caption: `The network is restored. After ${duration(ms)}, ${leader.name} ${follows}.`,
-      ...{ tone: "good", scene },
+      tone: "good",
+      scene,
     });
     if (written.ok) throw new LessonError("Both leaders acknowledged a write.");
     return {

@@ -149,7 +149,10 @@ export class Stage {
     const { scene, ms } = await this.mustWrite(this.leader, value);
     const json = JSON.stringify(value);
     this.report({
-      ...{ node: "", deed: `Write ${json}`, outcome: "every node has it", scene },
+      node: "",
+      deed: `Write ${json}`,
+      outcome: "every node has it",
+      scene,
       caption:
         `To begin, the client writes ${json}. ${this.leader.name} sends it to its followers, ` +
         `and responds after ${duration(ms)}, when all have confirmed it.`,
@@ -190,7 +193,10 @@ export class Stage {
     });
     const links = `${leader.name} and its followers can't reach each other`;
     this.report({
-      ...{ node: "", deed: "Cut the network", outcome: links, scene: cut.scene },
+      node: "",
+      deed: "Cut the network",
+      outcome: links,
+      scene: cut.scene,
       caption: `The network fails: ${links}.`,
     });
     const { ok, body, ms, scene } = await this.promote(successor);
@@ -201,7 +207,10 @@ export class Stage {
     );
     const outcome = `it is the leader in epoch ${body.epoch}, but ${leader.name} is unaware`;
     this.report({
-      ...{ node: successor.name, deed: "Promote it", outcome, scene },
+      node: successor.name,
+      deed: "Promote it",
+      outcome,
+      scene,
       caption:
         `${successor.name} is promoted, which takes ${duration(ms)}. The old leader does not ` +
         "hear of it, so two nodes now believe that they are the leader.",

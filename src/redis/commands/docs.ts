@@ -28,7 +28,9 @@ export function docsOf(
     const all = parseSyntax(line.syntax);
     const own = supported.filter((each) => each.startsWith(`${name}|`));
     docs[name] = map(protocol, {
-      ...{ summary: bulk(line.summary), since: bulk(line.since), group: bulk(line.group) },
+      summary: bulk(line.summary),
+      since: bulk(line.since),
+      group: bulk(line.group),
       ...(all.length > 0 && { arguments: argumentsOf(all, protocol) }),
       ...(own.length > 0 && { subcommands: map(protocol, docsOf(own, [], protocol)) }),
     });
@@ -40,7 +42,8 @@ function argumentsOf(all: readonly Argument[], protocol: Protocol): Reply {
   const described = all.map(({ name, type, token, optional, multiple, arguments: parts }) => {
     const flags = [...(optional ? ["+optional\r\n"] : []), ...(multiple ? ["+multiple\r\n"] : [])];
     return map(protocol, {
-      ...{ name: bulk(name), type: bulk(type) },
+      name: bulk(name),
+      type: bulk(type),
       ...(token !== undefined && { token: bulk(token) }),
       ...(flags.length > 0 && { flags: set(protocol, flags) }),
       ...(parts !== undefined && { arguments: argumentsOf(parts, protocol) }),

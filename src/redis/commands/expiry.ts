@@ -41,7 +41,9 @@ function timeLeft(unitMs: number): Command {
 /** The leader converts the group clock to its own wall clock, so no network delay is added. */
 function expiryTime(unitMs: number): Command {
   return atLeader({
-    ...{ arity: 2, needs: "read", keys: [1, 1, 1] },
+    arity: 2,
+    needs: "read",
+    keys: [1, 1, 1],
     evaluate([, key], session, view) {
       const { value, expiresAtMs } = view.live(view.outline(toKey(key, session))) ?? {};
       counted({ value }, session);

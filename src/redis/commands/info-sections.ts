@@ -23,8 +23,11 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
   const uptime = Math.floor(process.uptime());
   const ofHandshakes = {
     Server: {
-      ...{ redis_version: REDIS_VERSION, redis_mode: "standalone", tcp_port: server.port },
-      ...{ kvnode_version: server.version, uptime_in_seconds: uptime },
+      redis_version: REDIS_VERSION,
+      redis_mode: "standalone",
+      tcp_port: server.port,
+      kvnode_version: server.version,
+      uptime_in_seconds: uptime,
       uptime_in_days: Math.floor(uptime / SECONDS_A_DAY),
     },
     Persistence: { loading: 0, aof_enabled: Number(server.durable) },
@@ -52,7 +55,8 @@ export function sectionsOf({ server, token }: Client): Readonly<Record<string, F
       ...ofHandshakes.Persistence,
       // In Redis too, a replica that loads a snapshot this way still serves its old data.
       async_loading: Number(status.rebuilding ?? false),
-      ...{ rdb_bgsave_in_progress: 0, aof_rewrite_in_progress: 0 },
+      rdb_bgsave_in_progress: 0,
+      aof_rewrite_in_progress: 0,
       ...(status.storageFailed !== undefined && {
         aof_last_write_status: status.storageFailed ? "err" : "ok",
       }),

@@ -34,11 +34,18 @@ function config(args: Args, { server, protocol }: Client): Reply {
   const { memory } = server.service.status();
   const policy = policyOf(memory);
   const settings = {
-    ...{ save: "", appendonly: server.durable ? "yes" : "no", appendfsync: "always" },
-    ...{ databases: DATABASES, timeout: 0 },
-    ...{ maxmemory: memory?.limitBytes ?? 0, "maxmemory-policy": policy },
-    ...{ maxclients: server.maxConnections, "proto-max-bulk-len": server.maxValueBytes },
-    ...{ port: server.port, "cluster-enabled": "no", "notify-keyspace-events": "" },
+    save: "",
+    appendonly: server.durable ? "yes" : "no",
+    appendfsync: "always",
+    databases: DATABASES,
+    timeout: 0,
+    maxmemory: memory?.limitBytes ?? 0,
+    "maxmemory-policy": policy,
+    maxclients: server.maxConnections,
+    "proto-max-bulk-len": server.maxValueBytes,
+    port: server.port,
+    "cluster-enabled": "no",
+    "notify-keyspace-events": "",
     "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
     "slowlog-max-len": SLOW_REQUESTS_KEPT,
   };

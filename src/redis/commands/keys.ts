@@ -21,7 +21,10 @@ export const KEYS: Commands = {
   renamenx: renaming((item, to, view) => integer(!view.has(to) && move(item, to, view))),
   copy: atLeader({ arity: -3, needs: "write", keys: [1, 2, 1], keysUsed: copied, evaluate: copy }),
   move: atLeader({
-    ...{ arity: 3, needs: "write", keys: [1, 1, 1], keysUsed: moved },
+    arity: 3,
+    needs: "write",
+    keys: [1, 1, 1],
+    keysUsed: moved,
     evaluate(args, session, view) {
       const [from, to] = moved(args, session);
       if (from === to) throw new ReplyError(SAME);
@@ -33,7 +36,9 @@ export const KEYS: Commands = {
 
 function renaming(rename: (item: Item, to: string, view: View) => Reply): Command {
   return atLeader({
-    ...{ arity: 3, needs: "write", keys: [1, 2, 1] },
+    arity: 3,
+    needs: "write",
+    keys: [1, 2, 1],
     evaluate([, from, to], session, view) {
       const item = view.get(toKey(from, session));
       if (item === undefined) throw new ReplyError("ERR no such key");

@@ -51,7 +51,9 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
   const confirmations = (args: Args, client: Client) =>
     client.toSubscriber()[verb](kind, args.slice(1));
   return {
-    ...{ arity: verb === "subscribe" ? -2 : -1, needs, check },
+    arity: verb === "subscribe" ? -2 : -1,
+    needs,
+    check,
     // Each confirmation is queued at once, because messages may arrive between two slices.
     run(args, client) {
       const { mailbox } = client.toSubscriber();

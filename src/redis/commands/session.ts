@@ -22,8 +22,13 @@ const needs = "read";
 
 /** Fields of CLIENT INFO without which redis-py fails. */
 const UNCOUNTED = {
-  ...{ qbuf: 0, "qbuf-free": 0, "argv-mem": 0 },
-  ...{ obl: 0, oll: 0, omem: 0, "tot-mem": 0 },
+  qbuf: 0,
+  "qbuf-free": 0,
+  "argv-mem": 0,
+  obl: 0,
+  oll: 0,
+  omem: 0,
+  "tot-mem": 0,
 };
 
 export const SESSION: Commands = {
@@ -39,7 +44,8 @@ export const SESSION: Commands = {
   "client|id": { arity: 2, needs, run: (_, { id }) => integer(id) },
   "client|setname": { arity: 3, needs, run: ([, , name], client) => label(client, "name", name) },
   "client|getname": {
-    ...{ arity: 2, needs },
+    arity: 2,
+    needs,
     run: (_, { labels: { name }, protocol }) => (name === "" ? nil(protocol) : bulk(name)),
   },
   "client|setinfo": { arity: 4, needs, run: setInfo },
@@ -71,8 +77,12 @@ async function hello([, version, ...options]: Args, client: Client): Promise<Rep
   if (name !== undefined) label(client, "name", name);
   client.protocol = protocol;
   return map(protocol, {
-    ...{ server: bulk("redis"), version: bulk(REDIS_VERSION), proto: integer(protocol) },
-    ...{ id: integer(client.id), mode: bulk("standalone"), role: bulk("master") },
+    server: bulk("redis"),
+    version: bulk(REDIS_VERSION),
+    proto: integer(protocol),
+    id: integer(client.id),
+    mode: bulk("standalone"),
+    role: bulk("master"),
     modules: array([]),
   });
 }
@@ -163,13 +173,20 @@ function lineOf(client: Client): string {
   const waits = (subscriber?.count ? "P" : "") + (client.unblock ? "b" : "");
   const flags = waits + (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
   const fields = {
-    ...{ id, addr: address },
-    ...{ age: secondsSince(client.connectedAtMs), idle: secondsSince(client.activeAtMs) },
-    ...{ flags: flags || "N", db: client.database, multi: queue?.commands.length ?? -1 },
-    ...{ sub: subscriber?.names.channel.size ?? 0, psub: subscriber?.names.pattern.size ?? 0 },
+    id,
+    addr: address,
+    age: secondsSince(client.connectedAtMs),
+    idle: secondsSince(client.activeAtMs),
+    flags: flags || "N",
+    db: client.database,
+    multi: queue?.commands.length ?? -1,
+    sub: subscriber?.names.channel.size ?? 0,
+    psub: subscriber?.names.pattern.size ?? 0,
     ...UNCOUNTED,
     cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
-    ...{ user: token?.name ?? "default", resp: protocol, ...labels },
+    user: token?.name ?? "default",
+    resp: protocol,
+    ...labels,
   };
   return `${Object.entries(fields)
     .map((field) => field.join("="))

@@ -51,8 +51,15 @@ export function atLeader(command: Command & Required<Pick<Command, "evaluate">>)
     const { protocol, database } = session;
     const keys = keysUsedBy(command, args, session);
     const call: Call = {
-      ...{ do: "call", key: keys[0] ?? "", keys, args, writes },
-      ...{ protocol, database, script: undefined, grant: undefined },
+      do: "call",
+      key: keys[0] ?? "",
+      keys,
+      args,
+      writes,
+      protocol,
+      database,
+      script: undefined,
+      grant: undefined,
     };
     return { operations: [call], reply: evaluated };
   }
@@ -86,7 +93,10 @@ export function forEachKey(
   item?: Plan["item"],
 ): Command {
   return {
-    ...{ arity: -2, needs: does === "get" ? "read" : "write", keys: [1, -1, 1], divisible: true },
+    arity: -2,
+    needs: does === "get" ? "read" : "write",
+    keys: [1, -1, 1],
+    divisible: true,
     local: does === "get",
     plan: (args, session) => ({
       operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg, session) })),

@@ -12,7 +12,8 @@ const INVALID_COUNT = "ERR count should be greater than or equal to -1";
 export const SLOWLOG: Commands = {
   "slowlog|get": { arity: -2, needs, run: get },
   "slowlog|len": {
-    ...{ arity: 2, needs },
+    arity: 2,
+    needs,
     run: (_, { server }) => integer(server.slowLog.requests().length),
   },
   "slowlog|reset": { arity: 2, needs, run: reset },

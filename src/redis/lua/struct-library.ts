@@ -4,8 +4,20 @@ import type { HostFunction, Machine } from "./machine.ts";
 import { PIECE_BYTES, untilZero } from "./to-resp.ts";
 
 const SIZES: Readonly<Record<string, number>> = {
-  ...{ b: 1, B: 1, h: 2, H: 2, i: 4, I: 4, l: 8, L: 8, T: 8 },
-  ...{ f: 4, d: 8, x: 1, c: 1, s: 0 },
+  b: 1,
+  B: 1,
+  h: 2,
+  H: 2,
+  i: 4,
+  I: 4,
+  l: 8,
+  L: 8,
+  T: 8,
+  f: 4,
+  d: 8,
+  x: 1,
+  c: 1,
+  s: 0,
 };
 const MAX_INTEGER_BYTES = 32;
 const DEFAULT_ALIGNMENT = 8;

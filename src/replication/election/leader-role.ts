@@ -96,7 +96,14 @@ export class LeaderRole {
     this.#links = links;
     const leader = new GroupLeader(
       {
-        ...{ ...inherited, epoch, identity, slot, incarnation, quorum, forcedEpoch, bootstrapped },
+        ...inherited,
+        epoch,
+        identity,
+        slot,
+        incarnation,
+        quorum,
+        forcedEpoch,
+        bootstrapped,
         members: members.map((member) => member.slot),
         copies: new Map(assignment?.members.map((member) => [member.slot, member.copy])),
       },

@@ -193,7 +193,10 @@ export class GroupMemory implements MemoryPressure {
     return mustPause(report, {
       leaderBytes: leadership.replica.bytes,
       excessBytes: isAsLarge ? Math.max(0, -this.#own.roomBytes) : 0,
-      ...{ learner: progress.learner, needed, refuses: this.full, paused },
+      learner: progress.learner,
+      needed,
+      refuses: this.full,
+      paused,
     });
   }
 

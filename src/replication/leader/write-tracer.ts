@@ -127,7 +127,10 @@ export class WriteTracer {
     const releaser =
       releasedBy === OWN_STORAGE ? leader : followers[releasedBy ?? followers.length]?.node;
     return {
-      ...{ entry, required, minDelayMs, maxDelayMs },
+      entry,
+      required,
+      minDelayMs,
+      maxDelayMs,
       storedMs: since(traced.storedAtMs),
       answeredMs: since(traced.answeredAtMs),
       releasedBy: releaser,

@@ -172,7 +172,9 @@ export class LinkPool {
       return;
     }
     const found = new PeerConnection({
-      ...{ ...this.#options, address, logger: silentLogger },
+      ...this.#options,
+      address,
+      logger: silentLogger,
       events: {
         up() {
           if (connection.connected && connection.peer?.instance !== found.peer?.instance) {

@@ -20,7 +20,10 @@ export const LATER_PROBE = probeOf(2);
 function probeOf(texts: number): EntriesMessage {
   const keys = Array.from({ length: texts }, (_, index) => String(index).repeat(TEXT_BYTES));
   return {
-    ...{ type: "entries", group: NO_GROUP, epoch: 0, commitWatermark: 0 },
+    type: "entries",
+    group: NO_GROUP,
+    epoch: 0,
+    commitWatermark: 0,
     entries: keys.map((key) => ({ key, value: undefined, epoch: 0, sequence: 0 })),
   };
 }

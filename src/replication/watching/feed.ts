@@ -92,7 +92,11 @@ export class Feed implements WatchedFeed {
     const asked = after === undefined || after === NOW ? undefined : readToken(after);
     const isKnown = asked?.historyId === shorten(this.#source.historyId);
     const watch = new GroupWatch({
-      ...{ prefix, exact, fromNow: after === NOW, requireLeader, watches },
+      prefix,
+      exact,
+      fromNow: after === NOW,
+      requireLeader,
+      watches,
       position: isKnown ? asked.sequence : 0,
       whole: isKnown,
       reset: asked !== undefined && !isKnown,

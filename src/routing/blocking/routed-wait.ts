@@ -76,7 +76,9 @@ export class RoutedWait implements Waiting {
       ...this.#wait,
       timeoutMs: Math.max(0, this.#deadlineMs - sentAtMs),
       attempt: {
-        ...{ slot: this.slot, serial: this.#serial, resumes: this.#resumes },
+        slot: this.slot,
+        serial: this.#serial,
+        resumes: this.#resumes,
         doubtMs: since === undefined ? undefined : sentAtMs - since,
       },
     };

@@ -95,7 +95,10 @@ export class Caller implements KeyForward {
   #dial(address: string): OutgoingCalls {
     const { node, network, clock, timeoutMs, fallback } = this.#options;
     const link = new OutgoingCalls({
-      ...{ address, network, clock, timeoutMs },
+      address,
+      network,
+      clock,
+      timeoutMs,
       hello: callHello(node.hello),
       greeted: (peer) => node.builds.met(address, peer),
       fallBack: ({ method, request }) => method.forward(fallback, address, request),

@@ -56,7 +56,9 @@ export class IncomingCalls implements LinkEvents {
       read: (from) => this.#read(from),
     });
     this.#waits = new IncomingWaits({
-      ...{ link, clock, block: options.block },
+      link,
+      clock,
+      block: options.block,
       errorOf: (thrown) => options.errorOf(thrown, { name: "block" }),
       reply: (reply) => this.#reply(reply),
     });

@@ -138,7 +138,11 @@ export class Mesh implements Peers {
     const identity = directory.identity();
     if (identity === undefined || this.#closed || this.links >= LINKS_MAX) return undefined;
     const incoming: IncomingLink = new IncomingLink({
-      ...{ link, instance, identity, directory, clock },
+      link,
+      instance,
+      identity,
+      directory,
+      clock,
       admitted: () => this.#supersede(incoming),
       handle: (message) => this.#handle(message),
       held: () => this.#limitHeld(incoming),

@@ -95,7 +95,8 @@ export class EtcdClient {
     const { caFile, certFile, keyFile } = this.#options;
     const name = hostnameOf(endpoint);
     return {
-      ...{ ...TRUST_INTERMEDIATES, rejectUnauthorized: true },
+      ...TRUST_INTERMEDIATES,
+      rejectUnauthorized: true,
       ...(isIP(name) === 0 && { servername: name }),
       ...(caFile && { ca: readFileSync(caFile) }),
       ...(certFile && keyFile && { cert: readFileSync(certFile), key: readFileSync(keyFile) }),

@@ -39,7 +39,9 @@ export const rateLimiterFlexible: Scenario = {
       burst: burst.sort((a, b) => a.points - b.points),
       consumedPoints,
       expires: msBeforeNext > 0 && msBeforeNext <= WINDOW_SECONDS * 1000,
-      ...{ afterReward, blocked, deleted },
+      afterReward,
+      blocked,
+      deleted,
     };
   },
   expected: {

@@ -108,8 +108,11 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     const { TLS_CA, TLS_CERT, TLS_KEY } = credentials.tls;
     await using etcd = await startEtcd(newDirectory(), credentials.tls);
     const env = {
-      ...{ ...credentials.env, CONTROLLER_STORE: etcd.url, CONTROLLER_STORE_CA: TLS_CA },
-      ...{ CONTROLLER_STORE_CERT: TLS_CERT, CONTROLLER_STORE_KEY: TLS_KEY },
+      ...credentials.env,
+      CONTROLLER_STORE: etcd.url,
+      CONTROLLER_STORE_CA: TLS_CA,
+      CONTROLLER_STORE_CERT: TLS_CERT,
+      CONTROLLER_STORE_KEY: TLS_KEY,
     };
     const leader = startController("c1", env);
     await untilLogged(leader, "controller.elected");

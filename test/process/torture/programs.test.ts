@@ -33,7 +33,10 @@ async function found(label: string, Connected: typeof Client): Promise<readonly 
   });
   const tally = new Tally();
   const programs = new Programs({
-    ...{ label, tally, urls: [proxy.url], ledger: new Ledger() },
+    label,
+    tally,
+    urls: [proxy.url],
+    ledger: new Ledger(),
     random: createSeededRandom(7),
     connect: (urls) => new Connected(urls),
   });

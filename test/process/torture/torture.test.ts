@@ -95,7 +95,12 @@ test("plans for memory mode omit the faults that it is not guaranteed to survive
 
 test("the options of npm run torture are parsed strictly", () => {
   expect(readOptions(["--rounds", "3", "--seed", "4", "--mode", "disk"])).toEqual({
-    ...{ rounds: 3, seed: 4, mode: "disk", partitioned: false, network: false, etcd: false },
+    rounds: 3,
+    seed: 4,
+    mode: "disk",
+    partitioned: false,
+    network: false,
+    etcd: false,
   });
   expect(readOptions(["--partitioned"])).toMatchObject({ rounds: 200, partitioned: true });
   expect(() => readOptions(["--partitioned", "--mode", "memory"])).toThrow(UsageError);

@@ -70,9 +70,15 @@ test("collections survive a catch-up, a rebuild, and a restart of all nodes", as
   };
   const create = (NODE_ID: string, env: Record<string, string>) =>
     start({
-      ...{ NODE_ID, PORT: String(freePort()), REDIS_PORT: String(freePort()), ...env },
-      ...{ DATA_DIR: newDirectory(), WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "20s" },
-      ...{ TOMBSTONE_MAX_BYTES: String(TOMBSTONE_BYTES), LOG_LEVEL: "debug" },
+      NODE_ID,
+      PORT: String(freePort()),
+      REDIS_PORT: String(freePort()),
+      ...env,
+      DATA_DIR: newDirectory(),
+      WRITE_QUORUM: "1",
+      REPLICATION_TIMEOUT: "20s",
+      TOMBSTONE_MAX_BYTES: String(TOMBSTONE_BYTES),
+      LOG_LEVEL: "debug",
     });
   const other = create("other", { ROLE: "follower" });
   let away = create("away", { ROLE: "follower" });

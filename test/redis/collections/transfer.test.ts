@@ -81,8 +81,12 @@ async function contentsOf(redis: Redis) {
 
 /** In uppercase, so that ioredis does not turn the reply into an object. */
 const READS: Record<string, string> = {
-  ...{ string: "GET", hash: "HGETALL", set: "SMEMBERS", zset: "ZRANGE 0 -1" },
-  ...{ list: "LRANGE 0 -1", stream: "XRANGE - +" },
+  string: "GET",
+  hash: "HGETALL",
+  set: "SMEMBERS",
+  zset: "ZRANGE 0 -1",
+  list: "LRANGE 0 -1",
+  stream: "XRANGE - +",
 };
 
 async function expectCopy(copy: Redis, original: Redis): Promise<void> {

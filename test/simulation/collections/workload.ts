@@ -48,8 +48,15 @@ const NAMES = ["a", "b", "c", "d", "e", "f"];
 export function call(...args: string[]): Operation {
   const keys = args.slice(1, TWO_KEYS.includes(args[0] ?? "") ? 3 : 2);
   return {
-    ...{ do: "call", key: keys[0] ?? "", keys, args, writes: commandOf(args).needs === "write" },
-    ...{ protocol: 2, database: 0, script: undefined, grant: undefined },
+    do: "call",
+    key: keys[0] ?? "",
+    keys,
+    args,
+    writes: commandOf(args).needs === "write",
+    protocol: 2,
+    database: 0,
+    script: undefined,
+    grant: undefined,
   };
 }
 

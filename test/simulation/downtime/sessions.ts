@@ -46,7 +46,8 @@ export class Sessions implements Disposable {
     const once = { idempotencyKey: key, fingerprint: key };
     let hasEnded = false;
     callNode(world, {
-      ...{ slot: world.leader?.slot ?? 0, latency: 0.5 },
+      slot: world.leader?.slot ?? 0,
+      latency: 0.5,
       perform: (process) => world.serviceOf(process).execute({ conditions: [], operations, once }),
       ended: (end) => {
         hasEnded = true;

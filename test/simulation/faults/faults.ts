@@ -40,7 +40,10 @@ export class Faults {
     this.#victims = new Victims(world, this.#random);
     this.#operators = new Operators(world, this.#random, this.#victims);
     const parts: ScenarioParts = {
-      ...{ world, random: this.#random, victims: this.#victims, operators: this.#operators },
+      world,
+      random: this.#random,
+      victims: this.#victims,
+      operators: this.#operators,
       die: (member, death) => this.#die(member, death),
       wipe: (member) => this.#wipe(member),
       cut: (routes, what, forMs) => this.#cut(routes, what, forMs),

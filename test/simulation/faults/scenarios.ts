@@ -69,7 +69,11 @@ export class Scenarios {
     const forMs = logUniform(random, 500, 5_000);
     cut(routesBetween([process.slot], [leader]), "candidate cut off from the leader", forMs);
     this.#lostVote = {
-      ...{ candidate: process.slot, leader, shut: new Map(), asked: false, voteLost: false },
+      candidate: process.slot,
+      leader,
+      shut: new Map(),
+      asked: false,
+      voteLost: false,
       untilMs: world.clock.nowMs() + forMs,
     };
     operators.promote(process);

@@ -105,7 +105,8 @@ export class HotKeyClients {
     }
     this.#inFlight += 1;
     callNode(this.#world, {
-      ...{ slot: pick(this.#random, leaders).slot, latency: this.#random.next() },
+      slot: pick(this.#random, leaders).slot,
+      latency: this.#random.next(),
       perform: (process) => Promise.all(burst.map((each) => this.#perform(process, each))),
       ended: () => {
         this.#inFlight -= 1;
@@ -121,7 +122,10 @@ export class HotKeyClients {
     if (epoch === undefined) return;
     const [condition] = transaction.conditions;
     const arrival: Arrival = {
-      ...{ id: this.#arrivals.length, epoch, transaction, arrivedAtMs: clock.nowMs() },
+      id: this.#arrivals.length,
+      epoch,
+      transaction,
+      arrivedAtMs: clock.nowMs(),
       expected:
         condition && (this.#values.get(`${condition.key} ${condition.version}`) ?? "absent"),
       end: undefined,

@@ -185,8 +185,15 @@ describe("an acknowledgement", () => {
 
 describe("the final state", () => {
   const change = (id: number, more: Partial<LoggedOperation>): LoggedOperation => ({
-    ...{ id, client: 0, key: "k", kind: "write", value: `"w${id}"`, invokedAtMs: id },
-    ...{ returnedAtMs: undefined, outcome: "ok", version: { epoch: 1, sequence: id } },
+    id,
+    client: 0,
+    key: "k",
+    kind: "write",
+    value: `"w${id}"`,
+    invokedAtMs: id,
+    returnedAtMs: undefined,
+    outcome: "ok",
+    version: { epoch: 1, sequence: id },
     ...more,
   });
   const removal = (id: number, more: Partial<LoggedOperation> = {}) =>

@@ -41,7 +41,11 @@ export class OperationLog {
     const id = this.operations.length;
     const value = kind === "write" ? JSON.stringify(`w${id}`.padEnd(length, ".")) : undefined;
     const operation: LoggedOperation = {
-      ...{ id, client, key, kind, value },
+      id,
+      client,
+      key,
+      kind,
+      value,
       invokedAtMs: this.#stamp(),
       returnedAtMs: undefined,
       outcome: undefined,

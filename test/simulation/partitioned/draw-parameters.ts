@@ -13,11 +13,22 @@ const SCHEDULED = 0.1;
 /** A well-behaved cluster, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
   limits: {},
-  ...{ durable: true, lateWorkers: 0, partitions: 1, movesAtOnce: 2 },
-  ...{ replicationTimeoutMs: 2_000, linkQueueBytes: 16 * 1024 * 1024, clockDrift: 0 },
+  durable: true,
+  lateWorkers: 0,
+  partitions: 1,
+  movesAtOnce: 2,
+  replicationTimeoutMs: 2_000,
+  linkQueueBytes: 16 * 1024 * 1024,
+  clockDrift: 0,
   calls: {
-    ...{ heartbeatTimeoutMs: 600, heartbeatIntervalMs: 100, checkIntervalMs: 100 },
-    ...{ heartbeatCallTimeoutMs: 300, forwardTimeoutMs: 2_000, loss: 0, late: 0, duplication: 0 },
+    heartbeatTimeoutMs: 600,
+    heartbeatIntervalMs: 100,
+    checkIntervalMs: 100,
+    heartbeatCallTimeoutMs: 300,
+    forwardTimeoutMs: 2_000,
+    loss: 0,
+    late: 0,
+    duplication: 0,
   },
   network: { delayMs: 1, spread: 1, gridMs: 0, loss: 0, duplication: 0, reordering: 0 },
 } as const satisfies Partial<ClusterParameters>;

@@ -92,7 +92,9 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults
   // A crash that was set for its next commit must not outlast the faults.
   world.controller.conditions.crash = undefined;
   restoreDisks({
-    ...{ world, seed: parameters.seed, sites: world.machines },
+    world,
+    seed: parameters.seed,
+    sites: world.machines,
     running({ process }) {
       if (process === undefined) return undefined;
       const { node, service } = process.worker;

@@ -23,8 +23,13 @@ export interface Schedule {
 }
 
 const CLIENTS = {
-  ...{ count: 2, keys: 4, thinkMs: 100, valueLength: 0 },
-  ...{ readShare: 0.2, removeShare: 0.1, wrongNodeShare: 0 },
+  count: 2,
+  keys: 4,
+  thinkMs: 100,
+  valueLength: 0,
+  readShare: 0.2,
+  removeShare: 0.1,
+  wrongNodeShare: 0,
 };
 const THREE = { nodes: 3, writeQuorum: 1, clients: CLIENTS };
 /** Adds a transaction client, which also enables the check for partially visible batches. */

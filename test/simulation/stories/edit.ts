@@ -115,7 +115,9 @@ class Editor {
       case "broken":
         this.#say(
           wordsOfViolation(event.violation, {
-            ...{ cast: this.#cast, nodes: this.#nodes, keys: [...this.#written] },
+            cast: this.#cast,
+            nodes: this.#nodes,
+            keys: [...this.#written],
             closing: this.#closing,
           }),
           "bad",

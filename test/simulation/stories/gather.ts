@@ -34,7 +34,7 @@ export async function gatherStories(): Promise<(Story | Classic)[]> {
   const correct = await narrate([...classics, ...pairs].map(([name]) => name));
   const stories = classics.map(([name, { title, about, takeaway }], index): Classic => {
     const { nodes, writeQuorum, run } = correct[index] as Narrated;
-    return { ...{ name, title, about, takeaway, nodes, writeQuorum }, withoutBug: run };
+    return { name, title, about, takeaway, nodes, writeQuorum, withoutBug: run };
   });
   const told: Story[] = [];
   const work = pairs.entries();
@@ -65,8 +65,14 @@ async function recordPair(
   }
   const { nodes, lanes, writeQuorum, run } = wrong;
   return {
-    ...{ name, bug, ...storyText, nodes, ...(lanes && { lanes }), writeQuorum },
-    ...{ withBug: run, withoutBug },
+    name,
+    bug,
+    ...storyText,
+    nodes,
+    ...(lanes && { lanes }),
+    writeQuorum,
+    withBug: run,
+    withoutBug,
   };
 }
 

@@ -63,7 +63,9 @@ function observe(world: ClusterWorld, recorder: Recorder): void {
     const { generation = 0 } = world.decisions.newest.get(PARTITION) ?? {};
     recorder.looks(controller.slot, {
       role: controller.process === undefined ? "down" : "controller",
-      ...{ epoch: generation, blank: false, shows: {} },
+      epoch: generation,
+      blank: false,
+      shows: {},
     });
   };
   world.observers.push(look);

@@ -125,8 +125,10 @@ const MESSAGES: readonly (readonly [RegExp, Part])[] = [
 ];
 
 const PARTS: Readonly<Partial<Record<Beat["content"]["kind"], Part>>> = {
-  ...{ leads: "leads", late: "late" },
-  ...{ asks: "question", hears: "answer" },
+  leads: "leads",
+  late: "late",
+  asks: "question",
+  hears: "answer",
 };
 
 function stepOf(scenes: readonly Scene[], text: string, before: Scene | undefined): Step {

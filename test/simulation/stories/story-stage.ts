@@ -121,7 +121,8 @@ export class StoryStage extends Stage {
       return process?.service.readLocal(key);
     };
     const question = {
-      ...{ id: `local read ${this.#reads++}`, condition: undefined },
+      id: `local read ${this.#reads++}`,
+      condition: undefined,
       parts: [{ does: "read" as const, key, value: "" }],
       ...(atLeast && { atLeast: nameOf(atLeast.value) }),
     };

@@ -135,7 +135,8 @@ export class TransactionClients {
     this.#inFlight += 1;
     const { request } = submission;
     callNode<Reply>(this.#world, {
-      ...{ slot, latency: this.#random.next() },
+      slot,
+      latency: this.#random.next(),
       perform: (process) => this.#perform(process, submission),
       ended: (end) => {
         this.#inFlight -= 1;
@@ -234,7 +235,8 @@ export class TransactionClients {
     }
     this.#inFlight += 1;
     callNode<Reply>(this.#world, {
-      ...{ slot: this.#slotOf(request.client), latency: this.#random.next() },
+      slot: this.#slotOf(request.client),
+      latency: this.#random.next(),
       perform: (process) => this.#perform(process, submission),
       ended: (end) => {
         this.#inFlight -= 1;
@@ -256,7 +258,8 @@ export class TransactionClients {
     const { request, idempotencyKey = "" } = submission;
     const ageMs = this.#world.clock.nowMs() - request.invokedAtMs;
     callNode<Settled>(this.#world, {
-      ...{ slot, latency: this.#random.next() },
+      slot,
+      latency: this.#random.next(),
       perform: (process) =>
         this.#world.serviceOf(process).settle({ idempotencyKey, key: ONE, ageMs }),
       ended: (end) => {
@@ -294,9 +297,13 @@ export class TransactionClients {
     const request = this.log.invoked({ client, condition, operations });
     const isKeyed = !isPlain && !isScript && operations !== READ_ALL && chance(this.#random, 0.8);
     return {
-      ...{ request, isPlain, isScript, conditions: asked === undefined ? [] : [asked] },
+      request,
+      isPlain,
+      isScript,
+      conditions: asked === undefined ? [] : [asked],
       idempotencyKey: isKeyed ? `request-${request.id}` : undefined,
-      ...{ tries: 0, inDoubt: false },
+      tries: 0,
+      inDoubt: false,
     };
   }
 

@@ -127,7 +127,9 @@ export class ExpiringKeys {
   ): void {
     const slot = this.#world.leader?.slot ?? 0;
     callNode<Answer>(this.#world, {
-      ...{ slot, latency: this.#random.next(), perform },
+      slot,
+      latency: this.#random.next(),
+      perform,
       ended: (end) => ended(typeof end === "object" && "answer" in end ? end.answer : undefined),
     });
   }

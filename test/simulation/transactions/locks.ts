@@ -72,7 +72,8 @@ export class Locks {
     }
     return new Promise<TransactionAnswer | undefined>((resolve) => {
       callNode<TransactionAnswer>(world, {
-        ...{ slot: world.leader?.slot ?? 0, latency: this.#random.next() },
+        slot: world.leader?.slot ?? 0,
+        latency: this.#random.next(),
         perform: (process) => world.serviceOf(process).execute({ conditions, operations }),
         ended: (end) =>
           resolve(typeof end === "object" && "answer" in end ? end.answer : undefined),

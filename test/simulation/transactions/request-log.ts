@@ -36,8 +36,13 @@ export class RequestLog {
 
   invoked(asked: Pick<Request, "client" | "condition" | "operations">): Request {
     const request: Request = {
-      ...{ id: this.requests.length, ...asked, invokedAtMs: this.#stamp() },
-      ...{ returnedAtMs: undefined, outcome: undefined, results: undefined, found: undefined },
+      id: this.requests.length,
+      ...asked,
+      invokedAtMs: this.#stamp(),
+      returnedAtMs: undefined,
+      outcome: undefined,
+      results: undefined,
+      found: undefined,
       shownAtMs: undefined,
     };
     this.requests.push(request);

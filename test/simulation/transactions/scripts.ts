@@ -9,8 +9,14 @@ import type { Interpreter } from "../../../src/engine/view.ts";
 
 export function asScript(operations: readonly Operation[]): Call {
   return {
-    ...{ do: "call", key: "", keys: [], args: [JSON.stringify(operations)], writes: true },
-    ...{ protocol: 2, database: 0, grant: undefined },
+    do: "call",
+    key: "",
+    keys: [],
+    args: [JSON.stringify(operations)],
+    writes: true,
+    protocol: 2,
+    database: 0,
+    grant: undefined,
     script: { sha: "", source: "", sendsSource: false },
   };
 }

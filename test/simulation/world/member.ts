@@ -113,7 +113,8 @@ export class Member {
     });
     const host = { slot: this.slot, gate, encoder: new FrameEncoder() };
     const clock = new NodeClock({
-      ...{ shared: world.clock, gate },
+      shared: world.clock,
+      gate,
       offsetMs: random.next() * 1_000_000,
       rate: 1 + (random.next() * 2 - 1) * world.parameters.clockDrift,
       wallAheadMs: () => world.skippedMs + this.wallErrorMs,
@@ -127,7 +128,10 @@ export class Member {
         return world.collections.createEngine(leader, gate);
       },
       settings: settingsOf(world, this),
-      ...{ clock, random, network, logger },
+      clock,
+      random,
+      network,
+      logger,
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
       createFile: this.#disk?.createFile,
     });
@@ -208,7 +212,12 @@ function settingsOf(world: Surroundings, { slot, address }: Member): NodeSetting
     role: bootstraps ? "leader" : "follower",
     followers: bootstraps ? others : [],
     defaultQuorum: parameters.membership?.defaultQuorum,
-    ...{ writeQuorum, minDelayMs, maxDelayMs, replicationTimeoutMs, linkQueueBytes, pendingBytes },
+    writeQuorum,
+    minDelayMs,
+    maxDelayMs,
+    replicationTimeoutMs,
+    linkQueueBytes,
+    pendingBytes,
     ...parameters.limits,
     thriftAfterTurns: 0,
     ...memorySettingsOf(parameters, slot),

@@ -81,7 +81,9 @@ export class World extends SimulatedWorld {
     this.quorumMax = parameters.writeQuorum;
     this.#sabotage = sabotage;
     this.network = new FaultyNetwork({
-      ...{ nodes, clock: this.clock, parameters: parameters.network },
+      nodes,
+      clock: this.clock,
+      parameters: parameters.network,
       random: createStream(seed, "network"),
       sent: (message, from, to) => this.sent(message, from, to),
       tamper: withOldProtocol(parameters.oldProtocolNodes, sabotage.tamper),
@@ -159,7 +161,10 @@ export class World extends SimulatedWorld {
     const epoch = leader?.epoch ?? follower.core.holding.epoch;
     const { replica } = node.group;
     this.watch.stepped({
-      ...{ slot, epoch, replica, read: (key) => readShown(service, key) },
+      slot,
+      epoch,
+      replica,
+      read: (key) => readShown(service, key),
       holds: (key) => replica.get(key),
     });
     this.collections.look(process.name, node.group);

@@ -56,7 +56,9 @@ describe("a streamed response", () => {
     let [sent, isClosed] = [0, false];
     const chunk = new Uint8Array(1024 * 1024);
     const server = Bun.serve({
-      ...{ hostname: "127.0.0.1", port: 0, idleTimeout: 0 },
+      hostname: "127.0.0.1",
+      port: 0,
+      idleTimeout: 0,
       fetch: () =>
         new Response(
           new ReadableStream({

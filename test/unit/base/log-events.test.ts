@@ -51,8 +51,11 @@ test.each([
 
 test("a controller exposes a series for each event from the start, at 0", async () => {
   const controller = new Controller({
-    ...{ settings: CONTROLLER_OPTIONS, clock: systemClock, random: systemRandom },
-    ...{ store: new MemoryControllerStore(), logger: silentLogger },
+    settings: CONTROLLER_OPTIONS,
+    clock: systemClock,
+    random: systemRandom,
+    store: new MemoryControllerStore(),
+    logger: silentLogger,
   });
   const text = await createControllerMetrics().render(new ControllerView(controller));
   for (const event of eventsOf("controller").keys()) expect(text).toContain(lineOf(event, 0));

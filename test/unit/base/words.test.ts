@@ -15,7 +15,8 @@ test("the combined count satisfies every requirement, whichever members are chos
   const one = { missing: ["a", "b"], needed: 1 };
   expect(allWants([one, one])).toEqual(one);
   expect(allWants([one, { missing: ["b", "c"], needed: 1 }])).toEqual({
-    ...{ missing: ["a", "b", "c"], needed: 2 },
+    missing: ["a", "b", "c"],
+    needed: 2,
   });
   expect(allWants([])).toEqual({ missing: [], needed: 0 });
 });

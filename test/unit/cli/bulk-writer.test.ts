@@ -6,7 +6,8 @@ import { BulkWriter, IN_FLIGHT_MAX } from "../../../src/cli/transfer/bulk-writer
 async function writeAll(answer: () => Promise<Response>): Promise<number> {
   const status = () => Response.json({ cluster: { partitions: 64 } });
   using server = Bun.serve({
-    ...{ hostname: "127.0.0.1", port: 0 },
+    hostname: "127.0.0.1",
+    port: 0,
     fetch: ({ method }) => (method === "GET" ? status() : answer()),
   });
   const writer = await BulkWriter.at(new NodeClient(server.url.origin, 10_000), { distinct: true });

@@ -32,7 +32,8 @@ class Scenario {
 
   constructor({ nodes, writeQuorum, durable, automatic }: Setup) {
     this.cluster = new MemoryCluster({
-      ...{ followers: nodes - 1, writeQuorum },
+      followers: nodes - 1,
+      writeQuorum,
       ...(automatic && { failoverMs: 2_000 }),
       ...(durable && { createStorage: (id: string) => this.#diskOf(id).open(PROCESS) }),
       createFile: (id, name) => this.#diskOf(id).createFile(name),

@@ -79,8 +79,13 @@ function member(name: string, own: object | undefined): Member {
   const usual = { role: "follower", ready: true, leader: "http://a", followers: [], members };
   const status = own && { node: name, writeQuorum: 1, possibleLoss: [], ...usual, ...own };
   return {
-    ...{ address, url: address, status: status as StatusAnswer | undefined },
-    ...{ problem: undefined, isHostUnknown: false, isLoading: false, follower: undefined },
+    address,
+    url: address,
+    status: status as StatusAnswer | undefined,
+    problem: undefined,
+    isHostUnknown: false,
+    isLoading: false,
+    follower: undefined,
   };
 }
 

@@ -21,8 +21,15 @@ const REDIS = createInterpreter({ server } as ScriptParts);
 
 async function ask(leader: ManualLeader, command: string): Promise<string | undefined> {
   const answer = leader.redis({
-    ...{ do: "call", key: "@a", keys: KEYS, args: command.split(" "), writes: true },
-    ...{ protocol: 2, database: 0, script: undefined, grant: undefined },
+    do: "call",
+    key: "@a",
+    keys: KEYS,
+    args: command.split(" "),
+    writes: true,
+    protocol: 2,
+    database: 0,
+    script: undefined,
+    grant: undefined,
   });
   return (await leader.finish(answer)).results[0]?.value;
 }

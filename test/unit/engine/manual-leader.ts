@@ -26,7 +26,10 @@ export class ManualLeader implements Proposer {
   refusal: KvError | undefined;
   /** Tests set these fields to make the group full. */
   readonly memory: { -readonly [Name in keyof MemoryPressure]: MemoryPressure[Name] } = {
-    ...{ tight: false, full: false, overfull: false, eviction: "none" },
+    tight: false,
+    full: false,
+    overfull: false,
+    eviction: "none",
     refuse: () => refusal("out_of_memory", "The group is full."),
     evicted: () => {},
     otherEvictors: () => [],

@@ -16,7 +16,8 @@ async function outcomeOf(forgottenMs: number, ageMs?: number): Promise<string> {
   const value = metadataToValue({ clockMs: CLOCK_MS, forgottenMs });
   replica.apply({ key: METADATA_KEY, value, epoch: 1, sequence: 1 });
   const request: InDoubtRequest = {
-    ...{ idempotencyKey: "lost", key: "a" },
+    idempotencyKey: "lost",
+    key: "a",
     ...(ageMs !== undefined && { ageMs }),
   };
   const leader = new ManualLeader(replica);

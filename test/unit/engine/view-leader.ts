@@ -21,8 +21,15 @@ export class ViewLeader extends ManualLeader {
   async start(key: string, work: Work): Promise<void> {
     const args = [String(this.#works.push(work) - 1)];
     await this.redis({
-      ...{ do: "call", key, keys: [key], args, writes: true },
-      ...{ protocol: 2, database: 0, script: undefined, grant: undefined },
+      do: "call",
+      key,
+      keys: [key],
+      args,
+      writes: true,
+      protocol: 2,
+      database: 0,
+      script: undefined,
+      grant: undefined,
     });
   }
 

@@ -13,8 +13,10 @@ const ALL = Number.POSITIVE_INFINITY;
 const KEYS = 10_000;
 
 const entryOf = (at: number): Entry => ({
-  ...{ key: `k${at}`, value: "x".repeat(1_000) },
-  ...{ epoch: 1, sequence: at + 1 },
+  key: `k${at}`,
+  value: "x".repeat(1_000),
+  epoch: 1,
+  sequence: at + 1,
 });
 
 /** A replica of which every tenth key is left. */

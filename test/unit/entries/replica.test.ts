@@ -267,7 +267,10 @@ describe("a digest computed in steps", () => {
 
 describe("manually inserted entries", () => {
   const byHand = (key: string, sequence: number): Entry => ({
-    ...{ key, value: `"${sequence}"`, epoch: 0, sequence },
+    key,
+    value: `"${sequence}"`,
+    epoch: 0,
+    sequence,
   });
 
   test("lose to every replicated entry, whichever arrives first", () => {

@@ -15,13 +15,18 @@ const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 /** The subscriptions of a node that has no peers. */
 function alone(pendingBytes = 64 * MIB, upgraded = true) {
   const peers: Peers = {
-    ...{ upgraded, broadcast() {}, serve() {} },
-    ...{ ask: async () => [], room: () => undefined },
+    upgraded,
+    broadcast() {},
+    serve() {},
+    ask: async () => [],
+    room: () => undefined,
   };
   const channels = new Channels({ peers, logger: silentLogger, pendingBytes });
   const connect = (kind: Kind, names: readonly string[], room = Number.POSITIVE_INFINITY) => {
     const socket = {
-      ...{ room, writes: [] as string[], terminated: false },
+      room,
+      writes: [] as string[],
+      terminated: false,
       write(bytes: Buffer) {
         const taken = Math.min(socket.room, bytes.length);
         socket.room -= taken;
@@ -33,8 +38,11 @@ function alone(pendingBytes = 64 * MIB, upgraded = true) {
       },
     };
     const mailbox = new Mailbox({
-      ...{ socket, earlier: new Outbox({ write: () => 0 }), address: "client" },
-      ...{ ledger: channels.deliveries, isListening: () => true },
+      socket,
+      earlier: new Outbox({ write: () => 0 }),
+      address: "client",
+      ledger: channels.deliveries,
+      isListening: () => true,
     });
     const client = { protocol: 2 as const, token: undefined, quits: false };
     const subscriber = new Subscriber(client, channels, mailbox);

@@ -27,7 +27,9 @@ test("choices, tokens and repetitions are parsed", () => {
   const key = { name: "key", type: "key" };
   expect(parseSyntax("[NX | EX seconds] [key [key ...]] key value [key value ...]")).toEqual([
     {
-      ...{ name: "nx_seconds", type: "oneof", optional: true },
+      name: "nx_seconds",
+      type: "oneof",
+      optional: true,
       arguments: [
         { name: "nx", type: "pure-token", token: "NX" },
         { name: "seconds", type: "integer", token: "EX" },
@@ -35,7 +37,9 @@ test("choices, tokens and repetitions are parsed", () => {
     },
     { ...key, optional: true, multiple: true },
     {
-      ...{ name: "key_value", type: "block", multiple: true },
+      name: "key_value",
+      type: "block",
+      multiple: true,
       arguments: [key, { name: "value", type: "string" }],
     },
   ]);

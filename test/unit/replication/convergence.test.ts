@@ -6,7 +6,10 @@ import { deleteAt, type RemoveAnswer, type WriteAnswer } from "../../support/wri
 
 async function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<MemoryCluster> {
   const started = new MemoryCluster({
-    ...{ followers: 5, writeQuorum: 3, minDelayMs: 0.1, maxDelayMs: 1 },
+    followers: 5,
+    writeQuorum: 3,
+    minDelayMs: 0.1,
+    maxDelayMs: 1,
     ...options,
   });
   await started.start();
@@ -131,7 +134,10 @@ describe("a tombstone", () => {
 
   test("is not undone by a lost connection's entry at a follower that restarts empty", async () => {
     const group = await cluster({
-      ...{ followers: 1, writeQuorum: 0, minDelayMs: 5_000, maxDelayMs: 5_000 },
+      followers: 1,
+      writeQuorum: 0,
+      minDelayMs: 5_000,
+      maxDelayMs: 5_000,
     });
     await group.outcome(group.write("late", "1"));
     await group.outcome(group.leader.service.configure({ minDelayMs: 0, maxDelayMs: 0 }));
@@ -163,8 +169,12 @@ async function runRandomFaults(seed: number): Promise<MemoryCluster> {
   const random = createSeededRandom(seed);
   const below = (limit: number) => randomBelow(random, limit);
   const group = await cluster({
-    ...{ followers: 3, writeQuorum: below(4), seed },
-    ...{ minDelayMs: 0, maxDelayMs: below(3), replicationTimeoutMs: 300 },
+    followers: 3,
+    writeQuorum: below(4),
+    seed,
+    minDelayMs: 0,
+    maxDelayMs: below(3),
+    replicationTimeoutMs: 300,
     linkQueueBytes: 2_000,
   });
   const outcomes: Promise<unknown>[] = [];

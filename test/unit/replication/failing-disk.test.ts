@@ -44,7 +44,9 @@ describe("a leader whose disk fails", () => {
     storages.fail("leader");
     const waiting = await group.outcome(kvErrorOf(() => group.write("key", "2")));
     expect(waiting).toMatchObject({
-      ...{ code: "storage_failed", status: 504, outcome: "indeterminate" },
+      code: "storage_failed",
+      status: 504,
+      outcome: "indeterminate",
     });
     const refused = await kvErrorOf(() => group.write("key", "3"));
     expect(refused).toMatchObject({ code: "storage_failed", status: 503, outcome: "refused" });

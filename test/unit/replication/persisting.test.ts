@@ -98,15 +98,24 @@ function openFollower() {
 
 const scope = (epoch: number) => ({ group: 0, epoch });
 const lead = (epoch: number, groupId = "A"): PeerMessage => ({
-  ...{ type: "lead", ...scope(epoch), slot: 1, copy: 0, vouched: 0, forcedEpoch: 0 },
+  type: "lead",
+  ...scope(epoch),
+  slot: 1,
+  copy: 0,
+  vouched: 0,
+  forcedEpoch: 0,
   identity: { groupId, members: MEMBERS, firstQuorum: 1 },
 });
 const firstPage = (epoch: number): PeerMessage => ({
-  ...{ type: "page", ...scope(epoch), incarnationRecords: [] },
+  type: "page",
+  ...scope(epoch),
+  incarnationRecords: [],
   page: { entries: [], from: 0, upTo: 0, needs: 0, reset: true, last: true },
 });
 const entries = (epoch: number, ...sequences: number[]): PeerMessage => ({
-  ...{ type: "entries", ...scope(epoch), commitWatermark: 0 },
+  type: "entries",
+  ...scope(epoch),
+  commitWatermark: 0,
   entries: sequences.map((sequence) => ({ key: `k${sequence}`, value: "1", epoch, sequence })),
 });
 const typesOf = (link: RecordingLink) => link.sent.map(({ type }) => type);
@@ -219,7 +228,8 @@ describe("a leader", () => {
   test("acknowledges a write only after storing it, even at quorum 0", async () => {
     const storages = new Map<string, RecordingStorage>();
     const group = new MemoryCluster({
-      ...{ followers: 2, writeQuorum: 0 },
+      followers: 2,
+      writeQuorum: 0,
       createStorage: (nodeId) => {
         const storage = new RecordingStorage();
         storages.set(nodeId, storage);

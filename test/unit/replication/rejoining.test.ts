@@ -124,8 +124,10 @@ describe("a follower that is too slow", () => {
 
   test("is sent nothing new even if the simulated network holds all that it lacks", async () => {
     const group = await cluster({
-      ...{ writeQuorum: 0, linkQueueBytes: LINK_QUEUE_BYTES },
-      ...{ minDelayMs: 1_000, maxDelayMs: 1_000 },
+      writeQuorum: 0,
+      linkQueueBytes: LINK_QUEUE_BYTES,
+      minDelayMs: 1_000,
+      maxDelayMs: 1_000,
     });
     let queueBytesMax = 0;
     for (let index = 0; index < 100; index++) {

@@ -21,7 +21,9 @@ async function startThree(
   const diskOf = (id: string) => disks.get(id) as Disk;
   const errors: string[] = [];
   const group = new MemoryCluster({
-    ...{ followers: 2, writeQuorum: 1, ...settings },
+    followers: 2,
+    writeQuorum: 1,
+    ...settings,
     ...(durable && { createStorage: (id: string) => diskOf(id).open(PROCESS) }),
     createFile: (id, name) => diskOf(id).createFile(name),
     logger: { ...silentLogger, error: (event) => errors.push(event) },
@@ -34,7 +36,13 @@ async function startThree(
   await put(a, "old");
   await settle();
   return {
-    ...{ group, a, b, c, errors, put, settle },
+    group,
+    a,
+    b,
+    c,
+    errors,
+    put,
+    settle,
     disk: ({ settings: { nodeId } }: Member) => diskOf(nodeId),
     /** Copies the disk now. The returned function stops the node and restores the copy. */
     copy(member: Member) {

@@ -34,7 +34,9 @@ async function startGroup(settings: Partial<NodeSettings>) {
     };
   };
   return {
-    ...{ cluster, events, away: cluster.follower(1) },
+    cluster,
+    events,
+    away: cluster.follower(1),
     put: forKeys((key) => putAt(cluster.leader.service, key, VALUE)),
     remove: forKeys((key) => deleteAt(cluster.leader.service, key)),
   };

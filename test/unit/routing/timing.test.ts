@@ -14,7 +14,10 @@ const NONE = { queueMs: 0, diskMs: 0, followersMs: 0, leaderMs: 0 };
 
 async function startGroup({ delayMs = 0, commitMs = 0, writeQuorum = 1 }) {
   const cluster: MemoryCluster = new MemoryCluster({
-    ...{ followers: 1, writeQuorum, minDelayMs: delayMs, maxDelayMs: delayMs },
+    followers: 1,
+    writeQuorum,
+    minDelayMs: delayMs,
+    maxDelayMs: delayMs,
     createStorage(nodeId) {
       if (nodeId !== "leader" || commitMs === 0) return createMemoryStorage();
       return {

@@ -56,7 +56,10 @@ test("no step does much more than its share, whatever the order of the keys", ()
 test("no step has much more data than one large value", () => {
   const backlog = new CheckpointBacklog();
   const entries = Array.from({ length: 300 }, (_, index) => ({
-    ...{ key: `key${index}`, value: "x".repeat(50_000), epoch: 1, sequence: index + 1 },
+    key: `key${index}`,
+    value: "x".repeat(50_000),
+    epoch: 1,
+    sequence: index + 1,
   }));
   backlog.add({ group: 0, side: 1, forgotten: [], entries, record: undefined });
   const steps = [...checkpointSteps(backlog)];

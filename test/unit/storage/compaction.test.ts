@@ -30,7 +30,8 @@ const MIB = 1024 ** 2;
 const ENTRIES: readonly Entry[] = Array.from({ length: 8_000 }, (_, at) => ({
   key: `k${(at * 7_919) % 8_000}`,
   value: JSON.stringify("x".repeat(600)),
-  ...{ epoch: 1, sequence: at + 1 },
+  epoch: 1,
+  sequence: at + 1,
 }));
 const SURVIVORS = ENTRIES.filter((_, at) => at % 10 === 0);
 const DELETED = ENTRIES.filter((_, at) => at % 10 !== 0).map(({ key }) => key);

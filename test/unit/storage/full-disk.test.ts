@@ -130,7 +130,9 @@ describe("in a file with a size limit", () => {
     const directory = newDirectory();
     const model = new StorageModel();
     const storage = openSqliteStorage({
-      ...{ directory, nodeId: "node", pagesMax: 24 },
+      directory,
+      nodeId: "node",
+      pagesMax: 24,
       spanBytesMax: 0,
     });
     const first = [changeOf(entriesOf("first", 200), 200)];

@@ -18,7 +18,8 @@ const copyOf = (directory: string) => copyTo(newDirectory(), directory);
 
 /** Whether each commit goes to the log or directly to the tables. */
 const arbitraryWays = fc.array(fc.constantFrom(true, true, false), {
-  ...{ minLength: 1, maxLength: 14 },
+  minLength: 1,
+  maxLength: 14,
 });
 
 test("a database that is older than its log is refused, or recovers all logged commits", () => {

@@ -11,7 +11,8 @@ export const SPANS = [undefined, 600, 4_000] as const;
 
 export const open = (directory: string, spanBytesMax?: number) =>
   openSqliteStorage({
-    ...{ directory, nodeId: "node" },
+    directory,
+    nodeId: "node",
     ...(spanBytesMax === undefined ? {} : { spanBytesMax }),
   });
 export const databaseIn = (directory: string) => join(directory, "kvnode.db");

@@ -6,8 +6,15 @@ import { jointQuorum, quorumToValue, stableQuorum } from "../../../src/entries/q
 import { recordFromJson, recordToJson } from "../../../src/storage/record-json.ts";
 
 const COUNTERS = {
-  ...{ slot: 1, copy: 0, promised: 7, before: 4, led: 0, synced: 7 },
-  ...{ watermark: 12, commitWatermark: 11, half: true },
+  slot: 1,
+  copy: 0,
+  promised: 7,
+  before: 4,
+  led: 0,
+  synced: 7,
+  watermark: 12,
+  commitWatermark: 11,
+  half: true,
 };
 const STORED = {
   ...COUNTERS,

@@ -39,7 +39,9 @@ async function openRoute() {
   called = Promise.withResolvers();
   const send = async (body: string) => (await fetch(at, { method: "POST", body })).text();
   return {
-    ...{ detour, address, send },
+    detour,
+    address,
+    send,
     set: (there = WHOLE, back = WHOLE) => faults.set([{ port, ...there, back }]),
   };
 }

@@ -59,7 +59,11 @@ describe("a frame", () => {
     for (const length of [10_000_000, 3]) {
       const entry = { key: "k", value: "é".repeat(length), epoch: 1, sequence: 1 };
       const message: PeerMessage = {
-        ...{ type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries: [entry] },
+        type: "entries",
+        group: 0,
+        epoch: 1,
+        commitWatermark: 0,
+        entries: [entry],
       };
       const decoded = decodeFrame(encoder.encode(message));
       expect(decoded.type === "entries" && decoded.entries[0]?.value === entry.value).toBe(true);

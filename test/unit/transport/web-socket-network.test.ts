@@ -99,7 +99,8 @@ class CountingMeter implements LinkMeter {
 test("messages sent together to one node leave at once as one WebSocket message", async () => {
   const lengths: number[] = [];
   const server = Bun.serve({
-    ...{ hostname: "127.0.0.1", port: 0 },
+    hostname: "127.0.0.1",
+    port: 0,
     fetch: (request, self) => (self.upgrade(request) ? undefined : new Response("no link")),
     websocket: { message: (_, data) => void lengths.push(data.length) },
   });
@@ -135,7 +136,9 @@ describe.skipIf(process.platform !== "linux")("a link", () => {
     const heard: string[] = [];
     const serveAt = (hostname: string, port: number) =>
       Bun.serve({
-        ...{ hostname, port, websocket: { message() {} } },
+        hostname,
+        port,
+        websocket: { message() {} },
         fetch(request, server) {
           heard.push(`${request.headers.get("host")} at ${hostname}`);
           return server.upgrade(request) ? undefined : new Response("no link");

@@ -5,7 +5,9 @@ import { waterfall } from "../../../src/http/ui/lab/quorum/waterfall.ts";
 import { summaryOf } from "../../../src/http/ui/lab/quorum/write-trace.ts";
 
 const copy = (node: string, delayMs: number, confirmed = true): ObservedReplica => ({
-  ...{ node, delayMs, leftMs: delayMs },
+  node,
+  delayMs,
+  leftMs: delayMs,
   arrivedMs: confirmed ? delayMs + 1 : null,
   heldMs: confirmed ? delayMs + 2 : null,
   confirmedMs: confirmed ? delayMs + 3 : null,
@@ -13,8 +15,14 @@ const copy = (node: string, delayMs: number, confirmed = true): ObservedReplica 
 const AWAY = { delayMs: null, leftMs: null, arrivedMs: null, heldMs: null, confirmedMs: null };
 
 const WRITE: SeenWrite = {
-  ...{ key: "k", version: "1.2", required: 2, minDelay: "0ms", maxDelay: "40ms" },
-  ...{ storedMs: 1, answeredMs: 13, releasedBy: "b" },
+  key: "k",
+  version: "1.2",
+  required: 2,
+  minDelay: "0ms",
+  maxDelay: "40ms",
+  storedMs: 1,
+  answeredMs: 13,
+  releasedBy: "b",
   copies: [copy("c", 30), copy("b", 10), copy("a", 5)],
 };
 

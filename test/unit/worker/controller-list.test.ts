@@ -18,7 +18,9 @@ async function startList(states: Record<string, State>) {
     return states[address] === "frozen" ? new Promise(() => {}) : answer;
   }
   const list: ControllerList = new ControllerList({
-    ...{ clock, intervalMs: 1_000, presence: worker },
+    clock,
+    intervalMs: 1_000,
+    presence: worker,
     onNewLeader: () => leaders.push(list.address),
     controllers: Object.keys(states).map((address) => ({
       address,

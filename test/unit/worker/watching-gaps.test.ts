@@ -41,7 +41,9 @@ describe("a cluster watch", () => {
       10_000,
     );
     const relay = place.service.partitioned.watchReplicas({
-      ...{ prefix: "", requireLeader: true, after: new Map([[0, "all" as const]]) },
+      prefix: "",
+      requireLeader: true,
+      after: new Map([[0, "all" as const]]),
     });
     expect(await relay.next()).toEqual([{ partition: 0, type: "gone" }]);
   });

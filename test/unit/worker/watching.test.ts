@@ -60,7 +60,10 @@ describe("a watcher", () => {
 
   test("discards the lost keys of a partition that restarts empty", async () => {
     const cluster = new MemoryPartitioned({
-      ...{ workers: 3, partitions: 6, replicas: 1, writeQuorum: 1 },
+      workers: 3,
+      partitions: 6,
+      replicas: 1,
+      writeQuorum: 1,
     });
     await cluster.start();
     const [first, lost] = cluster.workers as [WorkerPlace, WorkerPlace];

@@ -163,7 +163,9 @@ function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]
   const about = (redis.expect(info) as unknown[]).map(String);
   const field = (name: string) => about.find((_, at) => at % 2 === 1 && about[at - 1] === name);
   return {
-    ...{ kind: "collection", key, type },
+    kind: "collection",
+    key,
+    type,
     first: parsePage(type, redis.expect(page), START),
     fetch: (from) => fetchPage(redis, source, from),
     lastId: field("last-generated-id"),

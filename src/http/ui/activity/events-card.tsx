@@ -9,8 +9,11 @@ import { Table } from "../parts/table.tsx";
 
 /** A controller's events have no level. */
 const CLUSTER_LEVELS: Readonly<Record<string, RecentEvent["level"]>> = {
-  ...{ worker_down: "warn", worker_slow: "warn" },
-  ...{ lost: "error", began_anew: "error", possible_loss: "error" },
+  worker_down: "warn",
+  worker_slow: "warn",
+  lost: "error",
+  began_anew: "error",
+  possible_loss: "error",
 };
 
 export function EventsCard({ title, path }: { readonly title: string; readonly path: string }) {

@@ -103,7 +103,14 @@ function usePlaceOf(parameters: RouteParameters): Place {
 
   const { level = partitioned ? "linearizable" : "local" } = parameters;
   return {
-    ...{ reads, writes, database, ask, partitioned, tree, changes, isLive },
+    reads,
+    writes,
+    database,
+    ask,
+    partitioned,
+    tree,
+    changes,
+    isLive,
     level: level === "local" ? level : "linearizable",
     hrefWith: (changed) => hrefOf("keys", { ...parameters, ...changed }),
   };

@@ -42,7 +42,9 @@ function boxOf(node: SceneNode, frame: Frame, step: LessonStep | undefined): Pic
   const age = leads && rival ? ((epoch ?? 0) > (rival.epoch ?? 0) ? "new " : "old ") : "";
   const badge = acksOf(name, frame, step) || (isCurrent ? "" : standing);
   return {
-    ...{ name, leads, tone: isCurrent ? "ok" : "warn" },
+    name,
+    leads,
+    tone: isCurrent ? "ok" : "warn",
     caption: age + (role ?? "unknown"),
     detail: step && (
       <>

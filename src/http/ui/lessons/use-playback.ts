@@ -61,7 +61,10 @@ export function usePlayback(steps: readonly LessonStep[], isComplete: boolean): 
     setPosition({ index: within, atMs: 0, playing: plays });
   };
   return {
-    ...{ index, frame, isAtEnd, playing: playing && !isAtEnd },
+    index,
+    frame,
+    isAtEnd,
+    playing: playing && !isAtEnd,
     pause: () => goTo(index, false),
     playFrom: (wanted) => goTo(wanted, true),
     show: (wanted) => goTo(wanted, false),

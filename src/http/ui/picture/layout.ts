@@ -109,7 +109,9 @@ export function curveOf({ centers, width, height, box }: Layout, from: number, t
   return {
     path: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}`,
     middle: between(straight, control, 0.5),
-    ...{ start, control, end },
+    start,
+    control,
+    end,
   };
 }
 

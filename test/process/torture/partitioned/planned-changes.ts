@@ -53,7 +53,11 @@ export class PlannedChanges {
     }, LOOK_EVERY_MS);
     timer.unref();
     const period: Period = {
-      ...{ sinceMs: lookedMs, event, failures: [], writes: 0, lateMs: 0 },
+      sinceMs: lookedMs,
+      event,
+      failures: [],
+      writes: 0,
+      lateMs: 0,
       timer,
     };
     this.#period = period;

@@ -116,7 +116,8 @@ export class FaultInjector {
       }
     };
     isolatePrimary({
-      ...{ world: this.#world, random: this.#random },
+      world: this.#world,
+      random: this.#random,
       die: ifWorking((machine) => this.die(machine, "process")),
       wipe: ifWorking((machine) => this.wipe(machine)),
       cut: (routes, what, forMs) => this.cut(routes, what, forMs),

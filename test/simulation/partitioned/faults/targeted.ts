@@ -21,15 +21,15 @@ export interface FaultActions {
 
 /** The election and admission messages that trigger a fault, each with a weight on `targeting`. */
 const TRIGGERS: Readonly<Record<string, number>> = {
-  ...{
-    vote: 0.4,
-    requestVote: 0.1,
-    fetched: 0.2,
-    incarnationRecorded: 0.2,
-    recordIncarnation: 0.1,
-    compared: 0.1,
-  },
-  ...{ state: 0.03, lead: 0.05, page: 0.1 },
+  vote: 0.4,
+  requestVote: 0.1,
+  fetched: 0.2,
+  incarnationRecorded: 0.2,
+  recordIncarnation: 0.1,
+  compared: 0.1,
+  state: 0.03,
+  lead: 0.05,
+  page: 0.1,
 };
 /** The weight on `targeting` of a controller response that carries new assignments. */
 const DECIDED = 0.2;

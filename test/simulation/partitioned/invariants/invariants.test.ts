@@ -12,9 +12,15 @@ function copyAt(worker: string): AssignedReplica {
 
 function assignment(change: Partial<Assignment> = {}): Assignment {
   return {
-    ...{ partition: 0, generation: 1, revision: 1, primary: "a" },
+    partition: 0,
+    generation: 1,
+    revision: 1,
+    primary: "a",
     members: [copyAt("a"), copyAt("b")],
-    ...{ earlier: [], begun: true, learners: [], retained: [] },
+    earlier: [],
+    begun: true,
+    learners: [],
+    retained: [],
     ...change,
   };
 }

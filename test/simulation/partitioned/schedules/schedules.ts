@@ -20,10 +20,18 @@ export interface ClusterSchedule {
 const FOUR = { workers: 4, replicas: 3, writeQuorum: 2 };
 /** The default timeouts, which a worker can meet although its commits are slow. */
 const PATIENT = {
-  ...{ workers: 3, replicas: 3, writeQuorum: 2 },
+  workers: 3,
+  replicas: 3,
+  writeQuorum: 2,
   calls: {
-    ...{ heartbeatTimeoutMs: 6_000, heartbeatIntervalMs: 1_000, checkIntervalMs: 2_000 },
-    ...{ heartbeatCallTimeoutMs: 2_000, forwardTimeoutMs: 5_000, loss: 0, late: 0, duplication: 0 },
+    heartbeatTimeoutMs: 6_000,
+    heartbeatIntervalMs: 1_000,
+    checkIntervalMs: 2_000,
+    heartbeatCallTimeoutMs: 2_000,
+    forwardTimeoutMs: 5_000,
+    loss: 0,
+    late: 0,
+    duplication: 0,
   },
 };
 

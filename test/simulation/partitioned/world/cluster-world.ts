@@ -69,12 +69,16 @@ export class ClusterWorld extends SimulatedWorld {
     const { seed, workers, partitions } = parameters;
     this.parameters = parameters;
     this.network = new FaultyNetwork({
-      ...{ nodes: workers + 1, clock: this.clock, parameters: parameters.network },
+      nodes: workers + 1,
+      clock: this.clock,
+      parameters: parameters.network,
       random: createStream(seed, "network"),
       sent: (message, from, to) => this.sent(message, from, to, "w"),
     });
     this.calls = new Calls({
-      ...{ clock: this.clock, cuts: this.network.cuts, parameters: parameters.calls },
+      clock: this.clock,
+      cuts: this.network.cuts,
+      parameters: parameters.calls,
       random: createStream(seed, "calls"),
       delayMs: (from, to) => this.network.delayMs(from, to),
     });
@@ -151,7 +155,9 @@ export class ClusterWorld extends SimulatedWorld {
         const { replica } = group;
         if (partition === 0) this.collections.look(process.name, group);
         watch.stepped({
-          ...{ slot, epoch, replica },
+          slot,
+          epoch,
+          replica,
           read: (key) => (group.follower.core.loading ? "refused" : group.read(key)),
           holds: (key) => replica.get(key),
         });

@@ -54,7 +54,9 @@ export class ControllerMachine implements ControllerSite {
       threw: (error) => world.unexpectedError(name, error),
     });
     const clock = new NodeClock({
-      ...{ shared: world.clock, gate, offsetMs: random.next() * 1_000_000 },
+      shared: world.clock,
+      gate,
+      offsetMs: random.next() * 1_000_000,
       rate: 1 + (random.next() * 2 - 1) * parameters.clockDrift,
       wallAheadMs: () => this.wallAheadMs,
     });
@@ -62,7 +64,9 @@ export class ControllerMachine implements ControllerSite {
     const liveness = { machineUp: true, diedAtMs: Number.POSITIVE_INFINITY };
     const controller = new Controller({
       settings: settingsOf(parameters),
-      ...{ clock, random, logger: createTraceLogger(trace, name) },
+      clock,
+      random,
+      logger: createTraceLogger(trace, name),
       store: this.#openStore(gate),
     });
     this.#process = { ...host, kind: "controller", name, clock, controller, ...liveness };
@@ -135,7 +139,10 @@ function settingsOf(parameters: ClusterParameters): ControllerOptions {
   return {
     nodeId: "controller",
     cluster: "simulation",
-    ...{ partitions, replicas, writeQuorum, workers: expected },
+    partitions,
+    replicas,
+    writeQuorum,
+    workers: expected,
     heartbeatTimeoutMs: calls.heartbeatTimeoutMs,
     checkIntervalMs: calls.checkIntervalMs,
     rebalancePartitions: movesAtOnce,

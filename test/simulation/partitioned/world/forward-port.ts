@@ -32,7 +32,10 @@ export function createForwardPort(
         resolve({ kind: "lost" }),
       );
       world.calls.make({
-        ...{ from, to: machine.slot, target: () => machine.target, mayComeTwice: false },
+        from,
+        to: machine.slot,
+        target: () => machine.target,
+        mayComeTwice: false,
         // Async, so that a synchronous exception becomes a rejection.
         perform: async (target: WorkerProcess) =>
           ask(target.worker.service.partitioned.here, target),
@@ -44,7 +47,9 @@ export function createForwardPort(
     });
   return {
     ...linkedForward({
-      ...{ node, network: world.network.endpoint(from), clock: from.clock },
+      node,
+      network: world.network.endpoint(from),
+      clock: from.clock,
       timeoutMs: world.parameters.calls.forwardTimeoutMs,
     }),
     list: (to, options) =>
@@ -74,7 +79,9 @@ export function createCallee(world: Surroundings, process: WorkerProcess): Calle
   const { worker, clock, name } = process;
   const { here } = worker.service.partitioned;
   return new Callee({
-    ...{ node: worker.node, clock, maxValueBytes: 2 ** 26 },
+    node: worker.node,
+    clock,
+    maxValueBytes: 2 ** 26,
     service: {
       execute: (transaction) => world.execute(process, here, transaction),
       block: (wait) => here.block(wait),

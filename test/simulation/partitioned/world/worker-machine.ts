@@ -80,7 +80,9 @@ export class WorkerMachine implements WorkerSite {
     });
     const host = { slot: this.slot, gate, encoder: new FrameEncoder() };
     const clock = new NodeClock({
-      ...{ shared: world.clock, gate, offsetMs: random.next() * 1_000_000 },
+      shared: world.clock,
+      gate,
+      offsetMs: random.next() * 1_000_000,
       rate: 1 + (random.next() * 2 - 1) * parameters.clockDrift,
     });
     const liveness = {
@@ -97,7 +99,9 @@ export class WorkerMachine implements WorkerSite {
       ...liveness,
     } as unknown as WorkerProcess;
     const worker = new Worker({
-      ...{ settings: settingsOf(this, parameters), clock, random },
+      settings: settingsOf(this, parameters),
+      clock,
+      random,
       network: world.network.endpoint(started),
       storage: openStorage(this.#disk, gate, () => this.kill("process")),
       createFile: this.#disk?.createFile,
@@ -182,7 +186,9 @@ function controllerOf(world: Surroundings, from: WorkerProcess): ControllerPort 
           reject(new Error("the controller did not respond in time")),
         );
         world.calls.make({
-          ...{ from, to: world.controller.slot, mayComeTwice: true },
+          from,
+          to: world.controller.slot,
+          mayComeTwice: true,
           target: () => world.controller.target,
           perform: async ({ controller }: ControllerProcess) => {
             const answer = await controller.heartbeat(heartbeat);
@@ -212,11 +218,16 @@ function settingsOf(machine: WorkerMachine, parameters: ClusterParameters): Work
     address: machine.address,
     cluster: "simulation",
     controller: "http://controller",
-    ...{ partitions, replicas, writeQuorum, minDelayMs: 0, maxDelayMs: 0 },
-    ...{ replicationTimeoutMs, linkQueueBytes, pendingBytes },
+    partitions,
+    replicas,
+    writeQuorum,
+    minDelayMs: 0,
+    maxDelayMs: 0,
+    replicationTimeoutMs,
+    linkQueueBytes,
+    pendingBytes,
     ...parameters.limits,
     heartbeatIntervalMs: calls.heartbeatIntervalMs,
-    // A worker accepts all the settings of its node.
-    ...{ rebalanceBytesPerSecond: parameters.rebalanceBytesPerSecond },
+    rebalanceBytesPerSecond: parameters.rebalanceBytesPerSecond,
   };
 }

@@ -113,7 +113,11 @@ describe("a Consul export", () => {
     { key: "app/raw", flags: 0, value: base64("\xff\0") },
   ];
   const API = EXPORT.map(({ key, flags, value }) => ({
-    ...{ LockIndex: 0, Key: key, Flags: flags, Value: value || null, ModifyIndex: 9 },
+    LockIndex: 0,
+    Key: key,
+    Flags: flags,
+    Value: value || null,
+    ModifyIndex: 9,
   }));
 
   test.each([

@@ -45,8 +45,12 @@ export class Machine {
       endOfTurn: (run) => clock.endOfTurn(gated(run)),
     };
     this.controller = new ElectedController({
-      ...{ settings: { ...SETTINGS, nodeId }, address: `http://${nodeId}:8000`, random },
-      ...{ clock: this.clock, logger: silentLogger, store: world.etcd.clientOn(this.clock) },
+      settings: { ...SETTINGS, nodeId },
+      address: `http://${nodeId}:8000`,
+      random,
+      clock: this.clock,
+      logger: silentLogger,
+      store: world.etcd.clientOn(this.clock),
     });
     void this.controller.start();
   }

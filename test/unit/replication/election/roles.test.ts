@@ -76,7 +76,8 @@ describe("--force-unclean", () => {
     const logged: unknown[] = [];
     const warn = (_: string, fields?: LogFields) => void logged.push(fields?.reason);
     const group = new MemoryCluster({
-      ...{ followers: 5, writeQuorum: 3 },
+      followers: 5,
+      writeQuorum: 3,
       logger: { ...silentLogger, warn, error: warn },
     });
     await group.start();
@@ -151,7 +152,8 @@ describe("possible data loss is reported", () => {
     await group.untilHolds(() => group.synced === 1);
     const lower = (force: boolean) => group.leader.service.configure({ writeQuorum: 1 }, { force });
     expect(await group.outcome(kvErrorOf(() => lower(false)))).toMatchObject({
-      ...{ code: "not_enough_replicas", outcome: "refused" },
+      code: "not_enough_replicas",
+      outcome: "refused",
     });
     expect(lossAt(group.leader)).toEqual([]);
     await group.outcome(lower(true));

@@ -7,8 +7,10 @@ import { Follower } from "../../../../src/replication/follower/follower.ts";
 import { AMPLE_ROOM } from "../../../../src/replication/follower/room.ts";
 
 const ENTRIES: readonly Entry[] = Array.from({ length: 100 }, (_, at) => ({
-  ...{ key: `k${(at * 37) % 100}`, value: at % 9 === 0 ? undefined : "1" },
-  ...{ epoch: 1, sequence: at + 1 },
+  key: `k${(at * 37) % 100}`,
+  value: at % 9 === 0 ? undefined : "1",
+  epoch: 1,
+  sequence: at + 1,
 }));
 const keysOf = (changes: readonly Change[]) =>
   changes.flatMap(({ incoming = [] }) => incoming.map(({ key }) => key));

@@ -16,8 +16,13 @@ const WRITES_WHILE_DRAINING = 20;
 
 test("a follower that keeps falling behind still advances to newer states", () => {
   const leader = new Leader({
-    ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, followerCount: 1 },
-    ...{ quorum: stableQuorum(0), pageBudget: PAGE * 24 },
+    epoch: 1,
+    replica: new Replica(),
+    sequence: 0,
+    inherited: 0,
+    followerCount: 1,
+    quorum: stableQuorum(0),
+    pageBudget: PAGE * 24,
   });
   const follower = new Follower(() => new Replica());
   const turnPage = () => {

@@ -221,8 +221,11 @@ describe("a leader", () => {
     accept(leader, "b");
     accept(leader, "a", "2");
     expect(leader.nextPage(0)).toMatchObject({
-      ...{ entries: [{ key: "b" }, { key: "a", value: "2" }], upTo: 3 },
-      ...{ reset: true, last: true, needs: 3 },
+      entries: [{ key: "b" }, { key: "a", value: "2" }],
+      upTo: 3,
+      reset: true,
+      last: true,
+      needs: 3,
     });
   });
 
@@ -251,7 +254,12 @@ test("an inherited joint configuration commits nothing without its outgoing half
   const outgoing = { slots: [0, 1], writeQuorum: 1 };
   const membership = { ...founders(["http://a", "http://b"], true), outgoing };
   const leader = new Leader<string>({
-    ...{ epoch: 2, replica, sequence: 1, inherited: 1, followerCount: 1, pageBudget: 1_000 },
+    epoch: 2,
+    replica,
+    sequence: 1,
+    inherited: 1,
+    followerCount: 1,
+    pageBudget: 1_000,
     quorum: { ...stableQuorum(0), membership },
   });
   leader.setVoters([], { followers: [0], required: 1 });
@@ -275,8 +283,13 @@ describe("a leader that inherits sequence numbers without entries", () => {
     for (const entry of entries) replica.apply(entry);
     const sequence = SKIPPED + keys.length;
     const leader = new Leader<string>({
-      ...{ epoch: 2, replica, sequence, inherited: sequence - 5 },
-      ...{ followerCount: 2, quorum: stableQuorum(2), pageBudget: 1_000 },
+      epoch: 2,
+      replica,
+      sequence,
+      inherited: sequence - 5,
+      followerCount: 2,
+      quorum: stableQuorum(2),
+      pageBudget: 1_000,
     });
     for (const follower of [0, 1]) leader.joined(follower, NOTHING);
     return { leader, entries };
@@ -305,8 +318,13 @@ describe("a leader that inherits sequence numbers without entries", () => {
 test("a leader does not track each of the sequence numbers that a partition has skipped", () => {
   const skipped = 2e12;
   const leader = new Leader<string>({
-    ...{ epoch: 2, replica: new Replica(), sequence: skipped, inherited: skipped },
-    ...{ followerCount: 1, quorum: stableQuorum(1), pageBudget: 100 },
+    epoch: 2,
+    replica: new Replica(),
+    sequence: skipped,
+    inherited: skipped,
+    followerCount: 1,
+    quorum: stableQuorum(1),
+    pageBudget: 100,
   });
   expect([leader.commitWatermark, leader.pendingCount]).toEqual([0, 1]);
   leader.joined(0, { usable: true, synced: true, watermark: skipped, pagedTo: skipped });

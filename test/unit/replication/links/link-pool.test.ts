@@ -33,7 +33,11 @@ import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 const HEARTBEAT_EVERY_MS = 500;
 const HELLO: HelloMessage = {
-  ...{ type: "hello", cluster: "test", node: "w1", instance: "one", address: "http://w1" },
+  type: "hello",
+  cluster: "test",
+  node: "w1",
+  instance: "one",
+  address: "http://w1",
 };
 
 /** The remote end. It answers link-level messages like a real node and records all others. */
@@ -84,7 +88,10 @@ class TestGroup {
 
   constructor(pool: LinkPool, group: number, members: readonly Member[]) {
     this.links = new PeerLinks({
-      ...{ group, members, slot: 0, pool },
+      group,
+      members,
+      slot: 0,
+      pool,
       events: {
         peerUp: (index) => this.events.push(`up ${index}`),
         peerDown: (index) => this.events.push(`down ${index}`),
@@ -423,45 +430,68 @@ describe("a worker that answers at another worker's address", () => {
     groupOf(2);
     await clock.advance(100);
     const leadership = {
-      ...{ epoch: 1, replica: new Replica(), sequence: 0, inherited: 0, quorum: stableQuorum(0) },
-      ...{
-        identity: { groupId: "life", members: [], firstQuorum: 0 },
-        slot: 0,
-        incarnation: "memory",
-      },
-      ...{ members: [], copies: new Map<number, number>(), forcedEpoch: 0, bootstrapped: false },
+      epoch: 1,
+      replica: new Replica(),
+      sequence: 0,
+      inherited: 0,
+      quorum: stableQuorum(0),
+      identity: { groupId: "life", members: [], firstQuorum: 0 },
+      slot: 0,
+      incarnation: "memory",
+      members: [],
+      copies: new Map<number, number>(),
+      forcedEpoch: 0,
+      bootstrapped: false,
     };
     const leader = new Leader<Waiter>({ ...leadership, followerCount: 0, pageBudget: 1_000 });
     const links = new PeerLinks({
-      ...{ group: 1, members: [], slot: 0, pool },
+      group: 1,
+      members: [],
+      slot: 0,
+      pool,
       events: { peerUp() {}, peerDown: (index) => leader.left(index), peerMessage() {} },
     });
     links.start();
     const parts: LeaderParts = {
       leaderClock: undefined as never,
-      ...{ group: 1, leadership, leader, links, lab: { minDelayMs: 0, maxDelayMs: 0 }, clock },
-      ...{
-        linkQueueBytes: 1_000,
-        pendingBytes: 1_000,
-        replicationTimeoutMs: 1_000,
-        fenced() {},
-        handOverTo() {},
-      },
-      ...{ random: createSeededRandom(1), logger: silentLogger, pace: new Pace(clock, 1_000) },
+      group: 1,
+      leadership,
+      leader,
+      links,
+      lab: { minDelayMs: 0, maxDelayMs: 0 },
+      clock,
+      linkQueueBytes: 1_000,
+      pendingBytes: 1_000,
+      replicationTimeoutMs: 1_000,
+      fenced() {},
+      handOverTo() {},
+      random: createSeededRandom(1),
+      logger: silentLogger,
+      pace: new Pace(clock, 1_000),
       createEngine,
       disk: { status: { commitMs: 0, slow: false }, nextCommit: { startedMs: 0, endedMs: 0 } },
       memory: new Memory({}, silentLogger),
       hello: { type: "hello", cluster: "test", node: "leader", instance: "", address: "" },
       host: {
-        ...{ incarnationRecords: [], storageFailure: undefined, stored: () => Promise.resolve() },
-        ...{ schedule() {}, gather() {}, recordIncarnation() {}, possibleLoss() {}, changed() {} },
-        ...{ clock: { read: () => 0 }, committed() {}, foundForeignData() {} },
+        incarnationRecords: [],
+        storageFailure: undefined,
+        stored: () => Promise.resolve(),
+        schedule() {},
+        gather() {},
+        recordIncarnation() {},
+        possibleLoss() {},
+        changed() {},
+        clock: { read: () => 0 },
+        committed() {},
+        foundForeignData() {},
         roster: { members: [], noteOwnMove() {} },
         tombstoneLimits: new TombstoneLimits({
           memory: { dataLimitBytes: 0 },
           replicaCount: () => 1,
         }),
-        ...{ lineage: { epoch: 0, history: [] }, knownPositions: undefined, learnPositions() {} },
+        lineage: { epoch: 0, history: [] },
+        knownPositions: undefined,
+        learnPositions() {},
       },
     };
     const sender = new Sender(parts);
@@ -547,8 +577,13 @@ describe("a real node", () => {
     const random = createSeededRandom(1);
     const { clock: time, network: way } = cluster;
     const parts = {
-      ...{ hello: HELLO, builds: new Builds(), network: way, clock: time, random },
-      ...{ logger: silentLogger, silenceMs: 3_000 },
+      hello: HELLO,
+      builds: new Builds(),
+      network: way,
+      clock: time,
+      random,
+      logger: silentLogger,
+      silenceMs: 3_000,
     };
     const dialler = new LinkPool(parts);
     const members = [HELLO.address, follower.settings.address];

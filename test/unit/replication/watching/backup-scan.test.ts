@@ -12,7 +12,8 @@ import { TurnClock } from "../../../support/turn-clock.ts";
 
 const ID = collectionId("set", 1, 0);
 const METADATA: Write = {
-  ...{ key: "set", type: "set" },
+  key: "set",
+  type: "set",
   value: formatMetadata({ id: ID, size: 1, bytes: 1, extra: "" }),
 };
 const keyOf = (at: number) => memberKey(prefixOf(ID), String(at));

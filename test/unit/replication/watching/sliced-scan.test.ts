@@ -19,7 +19,11 @@ function slowFeed() {
     }
   }
   const source = {
-    ...{ replica: new SlowReplica(), epoch: 1, committed: 0, compactedTo: 0, historyId: "life" },
+    replica: new SlowReplica(),
+    epoch: 1,
+    committed: 0,
+    compactedTo: 0,
+    historyId: "life",
     read: (entries: Iterable<Entry>) => [...entries],
   };
   const feed = new Feed(source, SharedSlice.of(clock));

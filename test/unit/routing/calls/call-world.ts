@@ -48,7 +48,9 @@ export class CallWorld extends VirtualWorld {
   };
   readonly node = this.#createNode("caller");
   readonly caller = new Caller({
-    ...{ node: this.node, clock: this.clock, timeoutMs: TIMEOUT_MS },
+    node: this.node,
+    clock: this.clock,
+    timeoutMs: TIMEOUT_MS,
     network: this.#watchedNetwork(),
     fallback: {
       execute: async (_to, transaction) => {
@@ -81,12 +83,24 @@ export class CallWorld extends VirtualWorld {
   #createNode(nodeId: string): Node {
     return new Node({
       settings: {
-        ...{ nodeId, address: `http://${nodeId}`, cluster: "test", role: "follower" },
-        ...{ followers: [], writeQuorum: 0, minDelayMs: 0, maxDelayMs: 0 },
-        ...{ replicationTimeoutMs: 2_000, linkQueueBytes: 2 ** 24, pendingBytes: 2 ** 26 },
+        nodeId,
+        address: `http://${nodeId}`,
+        cluster: "test",
+        role: "follower",
+        followers: [],
+        writeQuorum: 0,
+        minDelayMs: 0,
+        maxDelayMs: 0,
+        replicationTimeoutMs: 2_000,
+        linkQueueBytes: 2 ** 24,
+        pendingBytes: 2 ** 26,
       },
-      ...{ clock: this.clock, random: this.nextRandom(), network: this.network },
-      ...{ storage: createMemoryStorage(), createEngine, logger: this.#logger() },
+      clock: this.clock,
+      random: this.nextRandom(),
+      network: this.network,
+      storage: createMemoryStorage(),
+      createEngine,
+      logger: this.#logger(),
     });
   }
 

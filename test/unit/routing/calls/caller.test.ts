@@ -95,7 +95,11 @@ describe("a call", () => {
     const { code, message, outcome, details } = error;
     const sent = await world.outcome(world.caller.execute(TO, put("k")));
     expect(sent.kind === "error" && { ...sent.error, message: sent.error.message }).toEqual({
-      ...{ name: "KvError", code, message, outcome, details },
+      name: "KvError",
+      code,
+      message,
+      outcome,
+      details,
     });
   });
 

@@ -11,8 +11,15 @@ import { kvErrorOf } from "../../../support/kv-error.ts";
 import { CallWorld, DONE, TIMEOUT_MS, TO } from "./call-world.ts";
 
 const CALL: Call = {
-  ...{ do: "call", key: "jobs", keys: ["jobs"], args: ["BLPOP", "jobs", "0"], writes: true },
-  ...{ protocol: 2, database: 0, script: undefined, grant: undefined },
+  do: "call",
+  key: "jobs",
+  keys: ["jobs"],
+  args: ["BLPOP", "jobs", "0"],
+  writes: true,
+  protocol: 2,
+  database: 0,
+  script: undefined,
+  grant: undefined,
 };
 const WAIT: Wait = { call: CALL, awaited: ["jobs"], type: "list", timeoutMs: Infinity };
 const HOUR_MS = 3_600_000;
@@ -22,7 +29,8 @@ class WaitWorld extends CallWorld {
   readonly held = new Map<Wait, (answer: WaitAnswer) => void>();
   leader: string | undefined = TO;
   readonly router = new Router({
-    ...{ node: this.node, clock: this.clock },
+    node: this.node,
+    clock: this.clock,
     forward: { block: (to, wait) => this.caller.block(to, wait) } as ForwardPort,
     topology: {
       route: (partition) => ({ partition, ...(this.leader && { primary: this.leader }) }),

@@ -16,7 +16,10 @@ const LARGE = "\xff".repeat(MIB);
 function join(world: VirtualWorld, node: Node, directory: Directory) {
   const seen = { received: [] as (readonly string[])[], frames: 0, dials: 0 };
   const mesh = new Mesh({
-    ...{ node, directory, clock: world.clock, logger: silentLogger },
+    node,
+    directory,
+    clock: world.clock,
+    logger: silentLogger,
     network: {
       connect(address, events) {
         const link = world.network.connect(address, events);

@@ -33,7 +33,8 @@ export function interceptSystemCalls(calls: SystemCalls): (() => void) | string 
   const sync = new JSCallback(
     (handle: number) => (orReportError(() => calls.sync(handle)) ? 0 : EIO),
     {
-      ...{ args: ["i32"], returns: "i32" },
+      args: ["i32"],
+      returns: "i32",
     },
   );
   const { write } = own;

@@ -22,13 +22,19 @@ export function latencyChart(samples: readonly Sample[], width: number) {
   const y = (ms: number) =>
     round(HEIGHT - BOTTOM - Math.min(1, ms / topMs) * (HEIGHT - TOP - BOTTOM));
   return {
-    ...{ height: HEIGHT, left: LEFT, right: width - RIGHT, top: TOP },
+    height: HEIGHT,
+    left: LEFT,
+    right: width - RIGHT,
+    top: TOP,
     description: describe(runs),
     grid: [0, topMs / 2, topMs].map((ms) => ({ y: y(ms), label: ms === 0 ? "0" : axisLabel(ms) })),
     runs: runs.map(({ from, ms, required }) => {
       const [start, end] = [x(from), x(from + ms.length)];
       return {
-        ...{ start, end, median: y(quantile(ms, 0.5)), hue: `quorum-${Math.min(required, 6)}` },
+        start,
+        end,
+        median: y(quantile(ms, 0.5)),
+        hue: `quorum-${Math.min(required, 6)}`,
         label: end - start >= LABEL_WIDTH_MIN ? `k=${required}` : undefined,
         // One path draws all dots, because a zero-length line with round caps is a dot.
         dots: ms.map((each, index) => `M${x(from + index + 0.5)} ${y(each)}h0`).join(""),

@@ -40,7 +40,9 @@ export function waterfall(write: SeenWrite, given: number) {
     parts: part("node", [0, storedMs ?? endMs], x),
   };
   return {
-    ...{ width, right: width - RIGHT, description: describe(copies) },
+    width,
+    right: width - RIGHT,
+    description: describe(copies),
     axis: steps.map((ms) => ({ x: x(ms), label: ms ? `${Number(ms.toPrecision(2))} ms` : "0" })),
     rows: [own, ...copies.map((copy) => rowOf(copy, write, x))],
     answer:
