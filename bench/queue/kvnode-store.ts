@@ -48,7 +48,7 @@ export async function startKvnodeStore(options: StoreOptions): Promise<Store> {
   };
 }
 
-/** Each attempt of a connection goes to the next node, as in docs/queues.md. */
+/** Each attempt of a connection goes to the next node, as in docs/redis/queues.md. */
 function connectorFor(ports: readonly number[]) {
   return class NextNode extends AbstractConnector {
     #attempts = 0;

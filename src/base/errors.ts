@@ -1,7 +1,7 @@
 /**
  * Errors that a user or client can cause. Each has a stable code, an HTTP status and, for writes,
  * an outcome: `refused` means definitely not applied and safe to retry, and `indeterminate` means
- * accepted but not confirmed (see docs/guarantees.md).
+ * accepted but not confirmed (see docs/reference/guarantees.md).
  *
  * A violated invariant is not one of these errors: it crashes the node (see invariant.ts).
  */

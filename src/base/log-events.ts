@@ -1,6 +1,6 @@
 /**
  * Every log event, with its meaning and what to do about it. The logger accepts no other names,
- * `/metrics` has a counter for each from startup, and docs/events.md is generated from them.
+ * `/metrics` has a counter for each from startup, and docs/reference/events.md is generated from them.
  */
 
 /** The kind of process that logs: a leader or follower, a worker, or a controller. */
@@ -224,7 +224,7 @@ export function eventsOf(source: EventSource): ReadonlyMap<LogEvent, string> {
   return new Map(Object.entries({ ...OF_ALL, ...own[source] }) as [LogEvent, string][]);
 }
 
-/** Renders the tables in docs/events.md as Markdown. */
+/** Renders the tables in docs/reference/events.md as Markdown. */
 export function eventsTable(): string {
   const sections = [
     ["Every process", OF_ALL],

@@ -69,7 +69,7 @@ export function securityWarnings({ host, security }: CommonSettings): string[] {
     [
       isReachable && !hasTokens && tls.TLS_CLIENT_CA === undefined,
       "This node is open to anyone who can reach it: set TOKENS_FILE, PEER_SECRET and " +
-        "TLS_CERT (docs/security.md), or HOST=127.0.0.1.",
+        "TLS_CERT (docs/operate/security.md), or HOST=127.0.0.1.",
     ],
     [
       hasTokens && secrets === undefined,

@@ -1,5 +1,5 @@
 /**
- * The table of settings, from which the parser, the help and docs/settings.md are derived. Each
+ * The table of settings, from which the parser, the help and docs/reference/settings.md are derived. Each
  * setting is an environment variable and a flag of the same name (`WRITE_QUORUM`,
  * `--write-quorum`).
  */
@@ -544,7 +544,7 @@ export function variablesOf(options: object): Record<string, string> {
   return Object.fromEntries(named);
 }
 
-/** Renders the table in docs/settings.md as Markdown. */
+/** Renders the table in docs/reference/settings.md as Markdown. */
 export function settingsTable(): string {
   const rows = settingNames().map((name) => {
     const { aliases, defaultText, meaning } = SETTINGS[name];

@@ -1,4 +1,4 @@
-/** Decides when every worker of the cluster is upgraded; see docs/upgrade.md. */
+/** Decides when every worker of the cluster is upgraded; see docs/operate/upgrade.md. */
 import type { Heartbeat } from "../api/heartbeat.ts";
 import { PROTOCOL } from "../api/protocol.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";

@@ -213,8 +213,8 @@ describe("the terminal output and the summary page", () => {
   });
 });
 
-test("docs/quorum holds the summary page, the plots that it shows, and nothing else", () => {
-  const directory = join(import.meta.dir, "../../docs/quorum");
+test("bench/results/quorum holds the summary page, the plots that it shows, and nothing else", () => {
+  const directory = join(import.meta.dir, "../../bench/results/quorum");
   const shown = readFileSync(join(directory, "summary.md"), "utf8").match(/\w+\.png/g) ?? [];
   expect(readdirSync(directory).toSorted()).toEqual([...shown, "summary.md"].toSorted());
 });

@@ -1,5 +1,5 @@
 /**
- * Runs the examples in docs/client.md unchanged, as separate processes, against a real group and
+ * Runs the examples in docs/http/client.md unchanged, as separate processes, against a real group and
  * with the client installed as a package.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
@@ -15,7 +15,7 @@ import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
-const PAGE = readFileSync(join(ROOT, "docs/client.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs/http/client.md"), "utf8");
 const LINES_MAX = 15;
 
 const newDirectory = temporaryDirectories();

@@ -103,7 +103,7 @@ describe("a backup", () => {
 
 /** Returns the shell commands in a docs page. */
 async function commandsOf(page: string): Promise<string> {
-  const text = await Bun.file(join(import.meta.dir, "../../docs", page)).text();
+  const text = await Bun.file(join(import.meta.dir, "../../docs/operate", page)).text();
   return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, commands]) => commands).join("");
 }
 

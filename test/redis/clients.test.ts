@@ -86,7 +86,7 @@ test.skipIf(lacks("redis-cli"))("redis-cli shows hints and completes at a termin
   }
 });
 
-test("MEMORY USAGE follows the formula in docs/memory.md", async () => {
+test("MEMORY USAGE follows the formula in docs/operate/memory.md", async () => {
   using wire = dial(follower);
   const usage = "MEMORY USAGE \xc3\xa9";
   const replies = await wire.oneByOne(["SET \xc3\xa9 abc", usage, "EXPIRE \xc3\xa9 5000", usage]);

@@ -1,4 +1,4 @@
-/** Runs "In five minutes" of docs/security.md as it is written, on free ports. */
+/** Runs "In five minutes" of docs/operate/security.md as it is written, on free ports. */
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ const directory = temporaryDirectories();
 const canRun = Bun.which("bash") !== null && Bun.which("curl") !== null;
 
 test.if(canRun)("the five-minute guide yields a secured group (needs bash and curl)", async () => {
-  const page = readFileSync(join(import.meta.dir, "../../docs/security.md"), "utf8");
+  const page = readFileSync(join(import.meta.dir, "../../docs/operate/security.md"), "utf8");
   const [, block = ""] = /## In five minutes.*?```sh\n(.*?)```/s.exec(page) ?? [];
   const ports = freePorts(3);
   const script = block.replace(/\b630([0-2])\b/g, (_, index) => String(ports[index]));

@@ -116,14 +116,14 @@ describe("the docs", () => {
   });
 
   test("have a row for each command of the executable, and no other", () => {
-    const table = read("docs/settings.md").split("\n## The command line\n")[1] ?? "";
+    const table = read("docs/reference/settings.md").split("\n## The command line\n")[1] ?? "";
     const rows = [...table.matchAll(/^\| `kvnode(?:` or `kvnode)? ([a-z]+)/gm)];
     const program = commandLine();
     expect(rows.map(([, name]) => name)).toEqual(program.commands.map((each) => each.name()));
   });
 
   test("contain the generated table of settings", () => {
-    const table = read("docs/settings.md").split(/<!-- (?:settings:|end of settings).*-->/)[1];
+    const table = read("docs/reference/settings.md").split(/<!-- (?:settings:|end of settings).*-->/)[1];
     expect(table?.trim()).toBe(settingsTable().trim());
   });
 
@@ -131,11 +131,11 @@ describe("the docs", () => {
     const lines = [...EXIT_HELP.matchAll(/^ +(\d+) +(.+)$/gm)];
     expect(lines.length).toBeGreaterThan(3);
     const codes = lines.map(([, code = "", text = ""]) => [code, text]);
-    expect(rowsOf("docs/settings.md", "Exit codes")).toEqual(codes);
+    expect(rowsOf("docs/reference/settings.md", "Exit codes")).toEqual(codes);
   });
 
   test("give the HTTP status of every error code", () => {
-    const documented = rowsOf("docs/http-api.md", "Errors").map(([code, status = ""]) => [
+    const documented = rowsOf("docs/http/api.md", "Errors").map(([code, status = ""]) => [
       code,
       Number.parseInt(status, 10),
     ]);

@@ -95,7 +95,7 @@ export function defineRequests(registry: Registry): RequestCounter & {
 export function defineEvents(registry: Registry, source: EventSource, counts: EventCounts) {
   const events = metricsIn(registry).counter(
     "kvnode_events_total",
-    "Log events, by name (see docs/events.md). Every series starts at 0.",
+    "Log events, by name (see docs/reference/events.md). Every series starts at 0.",
     ["event"],
   );
   return {

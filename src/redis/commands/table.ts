@@ -1,4 +1,4 @@
-/** The table of all commands, used by the dispatcher, COMMAND and docs/redis.md. */
+/** The table of all commands, used by the dispatcher, COMMAND and docs/redis/protocol.md. */
 
 import type { Command, Commands, NamedCommand } from "../client.ts";
 import { wrongArity } from "../errors.ts";
@@ -112,7 +112,7 @@ function fitsArity({ arity }: Command, { length }: Args): boolean {
   return arity < 0 ? length >= -arity : length === arity;
 }
 
-/** Renders the table in docs/redis.md. */
+/** Renders the table in docs/redis/protocol.md. */
 export function commandsTable(): string {
   const rows = (["nothing", "read", "write", "admin"] as const).map((role) => {
     const names = [...BY_NAME].flatMap(([name, { needs }]) => (needs === role ? name : []));

@@ -89,7 +89,7 @@ test.skipIf(Bun.which("systemd-analyze") === null)("systemd accepts the unit and
 });
 
 test("the documented crontab entry deletes old backups only after a successful one", async () => {
-  const [, entry = ""] = /^0 3 \* \* \* (.*)$/m.exec(read("docs/backup.md")) ?? [];
+  const [, entry = ""] = /^0 3 \* \* \* (.*)$/m.exec(read("docs/operate/backup.md")) ?? [];
   // cron ends the command at the first % that is not escaped.
   const [line = ""] = entry.split(/(?<!\\)%/);
   async function filesAfter(node: string): Promise<string[]> {

@@ -12,7 +12,7 @@ import { KVNODE_COMMAND, type KvnodeProcess, startKvnode } from "../../support/k
 
 const ROOT = resolve(import.meta.dir, "../../..");
 const PAGES = ["deploy", "upgrade", "recovery", "resizing"].map((name) => {
-  return readFileSync(join(ROOT, `docs/${name}.md`), "utf8");
+  return readFileSync(join(ROOT, `docs/operate/${name}.md`), "utf8");
 });
 const UNIT = "/etc/systemd/system/kvnode.service";
 /** Matches the start of an absolute path that must be moved under a machine's root directory. */

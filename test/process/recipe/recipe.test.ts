@@ -15,7 +15,7 @@ afterEach(async () => {
   await machines?.end();
 });
 
-/** Installs and starts three machines as docs/deploy.md describes. */
+/** Installs and starts three machines as docs/operate/deploy.md describes. */
 async function threeMachines(): Promise<Machines> {
   const started = new Machines(newDirectory(), THREE);
   machines = started;

@@ -1,4 +1,4 @@
-/** The log, the metrics and docs/events.md are all based on one list of events. */
+/** The log, the metrics and docs/reference/events.md are all based on one list of events. */
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { MemoryControllerStore } from "../../../src/api/controller-store.ts";
@@ -20,8 +20,8 @@ const NODE = { ...LISTS, ...NUMBERS, writeQuorum: null } as unknown as NodeStatu
 
 const lineOf = (event: string, count: number) => `kvnode_events_total{event="${event}"} ${count}`;
 
-test("docs/events.md lists every event with its meaning", async () => {
-  const page = await Bun.file(resolve(SRC, "../docs/events.md")).text();
+test("docs/reference/events.md lists every event with its meaning", async () => {
+  const page = await Bun.file(resolve(SRC, "../docs/reference/events.md")).text();
   const table = page.split(/<!-- (?:events:|end of events).*-->/)[1];
   expect(table?.trim()).toBe(eventsTable());
 });

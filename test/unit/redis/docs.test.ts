@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { commandsTable } from "../../../src/redis/commands/table.ts";
 
-test("docs/redis.md has the table of commands", async () => {
-  const page = await Bun.file(`${import.meta.dir}/../../../docs/redis.md`).text();
+test("docs/redis/protocol.md has the table of commands", async () => {
+  const page = await Bun.file(`${import.meta.dir}/../../../docs/redis/protocol.md`).text();
   expect(page).toContain(commandsTable());
 });
