@@ -1,6 +1,6 @@
 /**
  * Every log event, with its meaning and what to do about it. The logger accepts no other names,
- * `/metrics` has a counter for each from startup, and docs/reference/events.md is generated from them.
+ * `/metrics` has a counter for each from startup, and docs/reference/events.md lists them.
  */
 
 /** The kind of process that logs: a leader or follower, a worker, or a controller. */

@@ -1,5 +1,5 @@
 /**
- * The table of settings, from which the parser, the help and docs/reference/settings.md are derived. Each
+ * The table of settings, from which the parser, the help and the docs are derived. Each
  * setting is an environment variable and a flag of the same name (`WRITE_QUORUM`,
  * `--write-quorum`).
  */

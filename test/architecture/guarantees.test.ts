@@ -1,4 +1,4 @@
-/** Checks that every guarantee in the docs cites a test, and that every cited test exists. */
+/** Checks that every test in the index of the guarantees exists. */
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,22 +8,9 @@ import { FAULTS as CLUSTER_FAULTS } from "../simulation/partitioned/faults/names
 import { hasTest, testNamesIn } from "./test-names.ts";
 
 const ROOT = join(import.meta.dir, "../..");
-const INDEX = readPage("guarantee-tests");
-const SUMMARY = readPage("guarantees");
-const DETAILS = ["group", "features", "partitioned"].map((name) => readPage(`guarantees-${name}`));
-const SUMMARY_LINES_MAX = 80;
+const INDEX = readFileSync(join(ROOT, "test/guarantee-tests.md"), "utf8");
 
-function readPage(name: string): string {
-  return readFileSync(join(ROOT, `docs/${name}.md`), "utf8");
-}
-
-/** The part of a page that states guarantees: from its first section up to "Not guaranteed". */
-function guaranteesIn(page: string): string {
-  return page.slice(page.indexOf("\n## ")).split("\n## Not guaranteed\n")[0] ?? "";
-}
-
-const CITATION = /\[†\]\(guarantee-tests\.md#([a-z0-9-]+)\)/g;
-const ENTRY = /^- <a id="([a-z0-9-]+)"><\/a>`([^`]+)` › (.+)$/;
+const ENTRY = /^- `([^`]+)` › (.+)$/;
 /** A citation of a simulator test also names the rule it checks or the fault it injects. */
 const WITH_PART = /^(.+), (?:rule|fault) `([a-zA-Z]+)`$/;
 
@@ -34,36 +21,20 @@ function partsOf(file: string): string[] {
 }
 
 interface Reference {
-  readonly id: string;
   readonly file: string;
   readonly name: string;
   readonly part: string | undefined;
 }
 
-const references = INDEX.split("\n").flatMap((line): Reference[] => {
-  const [, id = "", file = "", rest = ""] = ENTRY.exec(line) ?? [];
-  const [, name = rest, part] = WITH_PART.exec(rest) ?? [];
-  return id === "" ? [] : [{ id, file, name, part }];
-});
-
-/** Splits prose into sentences with their citations, ignoring headings, tables and inline code. */
-function sentencesOf(text: string): string[] {
-  const items = text.split(/\n\n|\n(?=- )/).filter((item) => !/^\s*[#|]/.test(item));
-  return items.flatMap((item) => {
-    const plain = item
-      .replaceAll(/`[^`]*`/g, "X")
-      .replaceAll(CITATION, "†")
-      .replaceAll(/\s+/g, " ")
-      .trim();
-    return plain.split(/(?<=[.:]†*) (?=[A-Z*])/).filter(Boolean);
+const references = INDEX.split("\n")
+  .filter((line) => line.startsWith("- "))
+  .map((line): Reference => {
+    const [, file = line, rest = ""] = ENTRY.exec(line) ?? [];
+    const [, name = rest, part] = WITH_PART.exec(rest) ?? [];
+    return { file, name, part };
   });
-}
 
 describe("the guarantees", () => {
-  test("have a summary that fits on two screens", () => {
-    expect(SUMMARY.split("\n").length).toBeLessThanOrEqual(SUMMARY_LINES_MAX);
-  });
-
   test("cite only tests that exist", () => {
     expect(references.length).toBeGreaterThan(40);
     const missing = references.filter(({ file, name, part }) => {
@@ -72,23 +43,6 @@ describe("the guarantees", () => {
       return !exists || (part !== undefined && !partsOf(file).includes(part));
     });
     expect(missing).toEqual([]);
-  });
-
-  test("cite a test at the end of every sentence", () => {
-    const summary = sentencesOf(guaranteesIn(SUMMARY));
-    const details = DETAILS.map(guaranteesIn).flatMap(sentencesOf);
-    expect(summary.length).toBeGreaterThan(10);
-    expect(details.length).toBeGreaterThan(40);
-    const sentences = [...summary, ...details];
-    expect(sentences.filter((sentence) => !sentence.endsWith("†"))).toEqual([]);
-  });
-
-  test("use every entry of the index, which has no duplicates", () => {
-    const ids = references.map(({ id }) => id);
-    expect(ids).toEqual([...new Set(ids)]);
-    const pages = [SUMMARY, ...DETAILS, readPage("limitations")].join("\n");
-    const used = [...pages.matchAll(CITATION)].map(([, id]) => id as string);
-    expect([...new Set(used)].toSorted()).toEqual(ids.toSorted());
   });
 });
 

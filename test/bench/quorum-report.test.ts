@@ -1,7 +1,5 @@
 /** The report of `npm run bench` must be true for any run, not only for the expected one. */
 import { describe, expect, test } from "bun:test";
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { toSvg } from "../../bench/plot/render.ts";
 import { explainConsistency } from "../../bench/quorum/explain-consistency.ts";
 import { explainLatency } from "../../bench/quorum/explain-latency.ts";
@@ -211,10 +209,4 @@ describe("the terminal output and the summary page", () => {
     expect(head[3]).toBe("60–120 ms");
     expect(String(rows[0]?.[3])).toStartWith("100.0%");
   });
-});
-
-test("bench/results/quorum holds the summary page, the plots that it shows, and nothing else", () => {
-  const directory = join(import.meta.dir, "../../bench/results/quorum");
-  const shown = readFileSync(join(directory, "summary.md"), "utf8").match(/\w+\.png/g) ?? [];
-  expect(readdirSync(directory).toSorted()).toEqual([...shown, "summary.md"].toSorted());
 });

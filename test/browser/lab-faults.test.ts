@@ -24,10 +24,10 @@ async function write(page: Page, value: string): Promise<void> {
 
 /** The italic labels in those parts of the class plan that use this part of the view. */
 function labelsInClassPlan(where: string): string[] {
-  const plan = readFileSync(new URL("../../docs/start/teaching.md", import.meta.url), "utf8");
+  const plan = readFileSync(new URL("../../docs/start/lab.md", import.meta.url), "utf8");
   const rows = [...plan.matchAll(/^\| [\d–]+ \| \[(.+?)\]\(.+?\) \| (.+?) \|$/gm)];
   const parts = rows.filter((row) => row[2] === where).map((row) => `${row[1]}\n`);
-  const text = plan.split("\n## ").filter((part) => parts.some((one) => part.startsWith(one)));
+  const text = plan.split("\n### ").filter((part) => parts.some((one) => part.startsWith(one)));
   const italics = text.join().matchAll(/(?<!\*)\*(?!\*)([^*|]+?)\*(?!\*)/g);
   return [...italics].map(([, label = ""]) => label.replace(/\s+/g, " "));
 }

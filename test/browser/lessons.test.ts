@@ -43,7 +43,7 @@ describe.skipIf(!hasBrowser)("lessons", () => {
     await button("Run again").and(page.locator(":not([aria-disabled])")).waitFor();
   }
 
-  test("each has a link and names the book, and docs/start/teaching.md uses their titles", async () => {
+  test("each has a link and names the book, and the class plan uses their titles", async () => {
     const page = await open(urlOf("unknown"));
     await partsOf(page).box("follower2").waitFor();
     const links = page.getByRole("navigation", { name: "Lessons", exact: true }).getByRole("link");
@@ -54,8 +54,8 @@ describe.skipIf(!hasBrowser)("lessons", () => {
       await cardOf(page, title).getByText(BOOK).waitFor();
     }
     expect(page.url()).toBe(urlOf("stale-leader"));
-    const plan = readFileSync(new URL("../../docs/start/teaching.md", import.meta.url), "utf8");
-    const [, table = ""] = /^\| lesson \|(.+?)\n\n/ms.exec(plan) ?? [];
+    const plan = readFileSync(new URL("../../docs/start/lab.md", import.meta.url), "utf8");
+    const [, table = ""] = /^\| lesson \| usual prediction \|(.+?)\n\n/ms.exec(plan) ?? [];
     const cited = [...table.matchAll(/^\| \*(.+?)\* \|/gm)].map(([, title = ""]) => title);
     expect(cited).not.toBeEmpty();
     expect(titles).toEqual(expect.arrayContaining(cited));

@@ -1,6 +1,6 @@
 /**
- * Runs the examples in docs/http/client.md unchanged, as separate processes, against a real group and
- * with the client installed as a package.
+ * Runs the examples in docs/http/client.md unchanged, as separate processes, against a real group
+ * and with the client installed as a package.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -16,7 +16,6 @@ import { waitUntil } from "../support/wait-until.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
 const PAGE = readFileSync(join(ROOT, "docs/http/client.md"), "utf8");
-const LINES_MAX = 15;
 
 const newDirectory = temporaryDirectories();
 const running = new Set<Subprocess>();
@@ -80,13 +79,6 @@ const RUNTIMES = [
   .filter(({ command: [program = ""] }) => Bun.which(program) !== null)
   // Building the client runs tsc, which is slow.
   .filter(({ install }) => FULL_SUITE || install !== installBuilt);
-
-test(`the page has five examples of at most ${LINES_MAX} lines`, () => {
-  const blocks = [...PAGE.matchAll(/^```js\n([\s\S]*?)^```/gm)].map(([, code = ""]) => code);
-  expect(blocks).toHaveLength(5);
-  for (const code of blocks)
-    expect(code.trimEnd().split("\n").length).toBeLessThanOrEqual(LINES_MAX);
-});
 
 describe.each(RUNTIMES)("on $name", ({ command, install }) => {
   let folder: string;

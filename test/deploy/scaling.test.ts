@@ -1,4 +1,4 @@
-/** Scales the StatefulSet as docs/operate/resizing.md describes, with real nodes as its pods. */
+/** Scales the StatefulSet as docs/operate/members.md describes, with real nodes as its pods. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { MemberList } from "../../src/api/members.ts";

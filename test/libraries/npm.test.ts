@@ -1,4 +1,4 @@
-/** Unmodified libraries from npm. docs/redis/redis-software.md lists them. */
+/** Unmodified libraries from npm. docs/redis/migrating.md lists them. */
 import { beeQueue } from "./npm/bee-queue.ts";
 import { bullmq } from "./npm/bullmq.ts";
 import { connectRedis } from "./npm/connect-redis.ts";

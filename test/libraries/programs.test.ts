@@ -1,4 +1,4 @@
-/** Unmodified libraries for Python, PHP and Ruby. docs/redis/redis-software.md lists them. */
+/** Unmodified libraries for Python, PHP and Ruby. docs/redis/migrating.md lists them. */
 import { join } from "node:path";
 import { lacks } from "../redis/nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";

@@ -101,24 +101,20 @@ describe("a backup", () => {
   });
 });
 
-/** Returns the shell commands in a docs page. */
-async function commandsOf(page: string): Promise<string> {
-  const text = await Bun.file(join(import.meta.dir, "../../docs/operate", page)).text();
-  return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, commands]) => commands).join("");
-}
-
-test.each(["backup.md", "import.md"])("the commands in docs/%s run as written", async (page) => {
+test("the commands in docs/operate/backup.md run as written", async () => {
+  const page = await Bun.file(join(import.meta.dir, "../../docs/operate/backup.md")).text();
+  const commands = [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block);
   await call("PUT", `${from.leader.url}/kv/user%2F1`, { value: "=1+1" });
   const to = await newGroup();
   const kvnode = `kvnode() { ${KVNODE_COMMAND.map((word) => `'${word}'`).join(" ")} "$@"; }`;
-  const script = `set -e\n${kvnode}\n${await commandsOf(page)}`;
+  const script = `set -e\n${kvnode}\n${commands.join("")}`;
   const shell = Bun.spawn(["sh", "-c", script], {
     cwd: newDirectory(),
     env: { PATH: process.env.PATH, KVNODE_URL: from.leader.url, NEW: to.leader.url },
     stderr: "pipe",
   });
   expect([await new Response(shell.stderr).text(), await shell.exited]).toEqual([
-    expect.stringMatching(page === "backup.md" ? /Restored \d entries/ : /Imported 1 entry/),
+    expect.stringMatching(/Restored \d entries.*Imported 1 entry/s),
     0,
   ]);
 });

@@ -44,7 +44,7 @@ test("every command has one row, which matches its help and the docs", () => {
   const { commands } = commandLine();
   const listed = COMMAND_RULES.flatMap((rule) => rule.commands);
   expect(listed.toSorted()).toEqual(commands.map((each) => each.name()).toSorted());
-  const docs = readFileSync(join(import.meta.dir, "../../docs/operate/roles.md"), "utf8");
+  const docs = readFileSync(join(import.meta.dir, "../../docs/operate/security.md"), "utf8");
   expect(docs).toContain(commandsTable());
   for (const command of commands) {
     const needs = COMMAND_RULES.find((rule) => rule.commands.includes(command.name()))?.needs;

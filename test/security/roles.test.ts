@@ -36,8 +36,8 @@ function admitted(call: string): readonly (Holder | undefined)[] {
   ];
 }
 
-test("docs/operate/roles.md has the table of rules", async () => {
-  const page = await Bun.file(`${import.meta.dir}/../../docs/operate/roles.md`).text();
+test("docs/operate/security.md has the table of rules", async () => {
+  const page = await Bun.file(`${import.meta.dir}/../../docs/operate/security.md`).text();
   expect(page).toContain(`-->\n${rulesTable()}\n<!--`);
 });
 

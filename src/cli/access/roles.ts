@@ -1,4 +1,4 @@
-/** The role that each command requires. Both `--help` and docs/operate/roles.md use this table. */
+/** The role that each command requires. Both `--help` and the docs use this table. */
 import type { Command } from "commander";
 import type { TokenRole } from "../../security/tokens-file.ts";
 
@@ -48,7 +48,7 @@ function helpOf({ needs, withPrefix }: CommandRule): string {
   );
 }
 
-/** The table of commands in docs/operate/roles.md. */
+/** The table of commands in docs/operate/security.md. */
 export function commandsTable(): string {
   const rows = COMMAND_RULES.map(({ needs, withPrefix, commands }) => {
     const names = commands.map((name) => `\`${name}\``).join(", ");

@@ -1,5 +1,5 @@
 /**
- * The access rule of each endpoint. The guard, `/swagger` and docs/operate/roles.md all use this table.
+ * The access rule of each endpoint. The guard, `/swagger` and the docs all use this table.
  * With access control on, an endpoint that is missing from it never reaches a handler.
  */
 import type { TokenRole } from "../../security/tokens-file.ts";
@@ -89,7 +89,7 @@ export function ruleOf(method: string, path: string): Rule | undefined {
   return undefined;
 }
 
-/** Renders the table of endpoints in docs/operate/roles.md. */
+/** Renders the table of endpoints in docs/operate/security.md. */
 export function rulesTable(): string {
   const kinds = Map.groupBy(RULES, ({ rule }) => {
     return `${rule.needs} | ${rule.withPrefix ? "yes" : "no"} | ${rule.audited ? "yes" : "no"}`;

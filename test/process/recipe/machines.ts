@@ -11,7 +11,7 @@ import { freePorts } from "../../support/free-port.ts";
 import { KVNODE_COMMAND, type KvnodeProcess, startKvnode } from "../../support/kvnode-process.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
-const PAGES = ["deploy", "upgrade", "recovery", "resizing"].map((name) => {
+const PAGES = ["deploy", "upgrade", "recovery", "members"].map((name) => {
   return readFileSync(join(ROOT, `docs/operate/${name}.md`), "utf8");
 });
 const UNIT = "/etc/systemd/system/kvnode.service";

@@ -1,4 +1,4 @@
-/** Runs the procedures of docs/operate/resizing.md for machines. test/deploy covers the StatefulSet. */
+/** Runs the procedures of docs/operate/members.md. test/deploy covers the StatefulSet. */
 import { afterEach, expect, test } from "bun:test";
 import type { MemberList } from "../../../src/api/members.ts";
 import { call } from "../../support/call.ts";

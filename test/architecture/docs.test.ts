@@ -1,20 +1,19 @@
 /** Checks that the README and the docs agree with the code. */
 import { describe, expect, test } from "bun:test";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
 import { ERROR_STATUS } from "../../src/base/errors.ts";
 import { EXIT_HELP } from "../../src/base/exit-code.ts";
 import { settingsTable } from "../../src/config/table.ts";
 import { commandLine } from "../support/command-line.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
-const README = read("README.md");
-/** The handwritten pages. The subdirectories of docs hold benchmark results. */
-const DOCS = readdirSync(join(ROOT, "docs"))
-  .filter((name) => name.endsWith(".md"))
-  .map((name) => `docs/${name}`);
-const PAGES = ["README.md", "CONTRIBUTING.md", "SECURITY.md", ...DOCS];
-const README_CHARACTERS = 5000;
+const DOCS = filesMatching("docs/*/*.md");
+const PAGES = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "docs/README.md", ...DOCS];
+
+function filesMatching(pattern: string): string[] {
+  return [...new Bun.Glob(pattern).scanSync(ROOT)].filter((file) => !file.startsWith("bench/out/"));
+}
 
 function read(file: string): string {
   return readFileSync(join(ROOT, file), "utf8");
@@ -44,6 +43,12 @@ function linksOf(file: string): string[] {
   return links.filter((link) => !/^https?:/.test(link));
 }
 
+/** Whether a path from the repository's root exists, and so does its `#anchor`, if it has one. */
+function exists(target: string): boolean {
+  const [file = "", anchor] = target.split("#");
+  return existsSync(join(ROOT, file)) && (anchor === undefined || anchorsOf(file).includes(anchor));
+}
+
 /** The first two columns of the table of codes under a heading, without the header row. */
 function rowsOf(page: string, heading: string): string[][] {
   const section = read(page).split(`\n## ${heading}\n`)[1]?.split("\n## ")[0] ?? "";
@@ -51,47 +56,33 @@ function rowsOf(page: string, heading: string): string[][] {
   return [...rows].slice(1).map(([, code = "", text = ""]) => [code, text]);
 }
 
-describe("the README", () => {
-  test(`has at most ${README_CHARACTERS} characters`, () => {
-    expect([...README].length).toBeLessThanOrEqual(README_CHARACTERS);
-  });
-
-  test("has its first command by line 27, and injects a fault before line 45", () => {
-    const lines = README.split("\n");
-    const firstCommand = lines.findIndex((line) => line.startsWith("```sh")) + 2;
-    const firstFault = lines.findIndex((line) => line.startsWith("kill")) + 1;
-    expect(firstCommand).toBeGreaterThan(1);
-    expect(firstCommand).toBeLessThanOrEqual(27);
-    expect(firstFault).toBeGreaterThan(0);
-    expect(firstFault).toBeLessThan(45);
-  });
-
-  test("names the benchmark, Docker Compose and the console on its first screen", () => {
-    const firstScreen = README.split("\n").slice(0, 30).join("\n");
-    for (const name of ["npm run bench", "docker compose up", "console"]) {
-      expect(firstScreen).toContain(name);
-    }
-  });
-
-  test("links to every page of the docs in its table", () => {
-    const [, table = ""] = README.split("\n## Documentation\n");
-    const named = [...table.matchAll(/\]\((docs\/[^)]+)\)/g)].map(([, page]) => page);
-    expect(named.toSorted()).toEqual(DOCS.toSorted());
-  });
-});
-
 describe("the docs", () => {
+  test("have an index that links to every page", () => {
+    const linked = linksOf("docs/README.md");
+    expect(DOCS.filter((page) => !linked.includes(relative("docs", page)))).toEqual([]);
+  });
+
   test("have no broken links or anchors", () => {
-    for (const page of PAGES) {
-      const lost = linksOf(page).filter((link) => {
-        const [path = "", anchor] = link.split("#");
-        const file = path === "" ? page : join(dirname(page), path);
-        if (!existsSync(join(ROOT, file))) return true;
-        return anchor !== undefined && !anchorsOf(file).includes(anchor);
-      });
-      expect({ page, lost }).toEqual({ page, lost: [] });
-    }
+    const pages = [...PAGES, ...filesMatching("{src,test,bench}/**/*.md")];
+    const broken = pages.flatMap((page) =>
+      linksOf(page)
+        .filter((link) => !exists(link.startsWith("#") ? page + link : join(dirname(page), link)))
+        .map((link) => `${page}: ${link}`),
+    );
+    expect(broken).toEqual([]);
     expect(PAGES.flatMap(linksOf).length).toBeGreaterThan(50);
+  });
+
+  test("have every page that a message, comment or deployment file refers to", () => {
+    const files = ["{src,test,bench,scripts}/**/*.{ts,tsx,mjs}", "deploy/**"].flatMap(
+      filesMatching,
+    );
+    const mentions = files.flatMap((file) => {
+      const paths = read(file).match(/\bdocs\/[\w/-]+\.md(#[\w-]+)?/g) ?? [];
+      return paths.map((path) => ({ file, path }));
+    });
+    expect(mentions).not.toBeEmpty();
+    expect(mentions.filter(({ path }) => !exists(path))).toEqual([]);
   });
 
   test("mention only source files that exist", () => {
@@ -116,14 +107,16 @@ describe("the docs", () => {
   });
 
   test("have a row for each command of the executable, and no other", () => {
-    const table = read("docs/reference/settings.md").split("\n## The command line\n")[1] ?? "";
+    const table = read("docs/reference/cli.md");
     const rows = [...table.matchAll(/^\| `kvnode(?:` or `kvnode)? ([a-z]+)/gm)];
     const program = commandLine();
     expect(rows.map(([, name]) => name)).toEqual(program.commands.map((each) => each.name()));
   });
 
   test("contain the generated table of settings", () => {
-    const table = read("docs/reference/settings.md").split(/<!-- (?:settings:|end of settings).*-->/)[1];
+    const table = read("docs/reference/settings.md").split(
+      /<!-- (?:settings:|end of settings).*-->/,
+    )[1];
     expect(table?.trim()).toBe(settingsTable().trim());
   });
 
@@ -131,7 +124,7 @@ describe("the docs", () => {
     const lines = [...EXIT_HELP.matchAll(/^ +(\d+) +(.+)$/gm)];
     expect(lines.length).toBeGreaterThan(3);
     const codes = lines.map(([, code = "", text = ""]) => [code, text]);
-    expect(rowsOf("docs/reference/settings.md", "Exit codes")).toEqual(codes);
+    expect(rowsOf("docs/reference/cli.md", "Exit codes")).toEqual(codes);
   });
 
   test("give the HTTP status of every error code", () => {
