@@ -45,8 +45,8 @@ export interface Owner {
 /** The application that handles requests on the port. */
 export interface Application {
   fetch(request: Request): Response | Promise<Response>;
-  /** Shuts down gracefully, finishing the requests in progress. */
-  end(): void | Promise<unknown>;
+  /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
+  end(): unknown;
 }
 
 export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
