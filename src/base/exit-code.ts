@@ -35,6 +35,13 @@ export class CommandError extends Error {
   }
 }
 
+/** Invalid usage, an invalid setting, or input that cannot be used. */
+export class UsageError extends CommandError {
+  constructor(message: string) {
+    super(message, EXIT.usage);
+  }
+}
+
 /** Ends a command silently, with the exit code of a program that it ran. */
 export class CommandEnd extends Error {
   readonly exitCode: number;

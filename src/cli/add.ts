@@ -16,7 +16,6 @@ import {
   type WriteOptions,
 } from "./write-options.ts";
 
-/** Registers the command. */
 export function addAdd(program: Command): void {
   const command = program
     .command("add")

@@ -1,7 +1,8 @@
 /** Detects mistakes in the command line that come from shell syntax or from copy and paste. */
+
 import { readFileSync } from "node:fs";
 import type { CommanderError } from "commander";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { quoteGiven } from "../config/setting.ts";
 import { CALLED } from "./self-command.ts";
 
@@ -9,10 +10,9 @@ import { CALLED } from "./self-command.ts";
 export function refuseLostBytes(args: readonly string[]): void {
   const broken = args.find((arg) => arg.includes("\ufffd"));
   if (broken === undefined || areBytesText()) return;
-  throw new CommandError(
+  throw new UsageError(
     `The argument ${quoteGiven(broken)} is not valid UTF-8: set the encoding of your ` +
       "terminal or script to UTF-8.",
-    EXIT.usage,
   );
 }
 

@@ -2,13 +2,10 @@
 import type { Command } from "commander";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { printJson, printNote } from "./output.ts";
-import { BackupCheck, countsOf } from "./transfer/backup-check.ts";
-import { downloadBackup } from "./transfer/open-backup.ts";
-import { isStandardOutput } from "./transfer/open-target.ts";
-import { saveAs } from "./transfer/save-as.ts";
-import { type StaleOptions, staleOption } from "./transfer/stale.ts";
+import { BackupCheck, countsOf } from "./transfer/backup-format.ts";
+import { downloadBackup, type StaleOptions, staleOption } from "./transfer/download.ts";
+import { isStandardOutput, saveAs } from "./transfer/save-as.ts";
 
-/** Registers the command. */
 export function addBackup(program: Command): void {
   const command = program
     .command("backup")

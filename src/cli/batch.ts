@@ -2,18 +2,16 @@
 
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions } from "./client-options.ts";
 import { addDatabaseOption } from "./database.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
-import { readStdin, textOf } from "./input.ts";
+import { readBytes, readStdin, textOf } from "./input.ts";
 import type { Reply } from "./node-client.ts";
 import { printLine } from "./output.ts";
-import { readBytes } from "./transfer/read-bytes.ts";
 import { headersOf, idempotencyKeyOption, type WriteOptions } from "./write-options.ts";
 
-/** Registers the command. */
 export function addBatch(program: Command): void {
   const command = program
     .command("batch")
@@ -56,13 +54,10 @@ async function readBatch(file: string): Promise<string> {
     value = JSON.parse(text);
   } catch (error) {
     const reason = (error as Error).message.replace(/^JSON Parse error: /, "").replace(/\.$/, "");
-    throw new CommandError(`${source} is not a valid batch: ${reason}.`, EXIT.usage);
+    throw new UsageError(`${source} is not a valid batch: ${reason}.`);
   }
   if (typeof value === "object" && value !== null && "do" in value) return text;
-  throw new CommandError(
-    `${source} is not a valid batch: it needs {"do": [operations]}.`,
-    EXIT.usage,
-  );
+  throw new UsageError(`${source} is not a valid batch: it needs {"do": [operations]}.`);
 }
 
 /** Returns a key of the batch, which identifies the partition that can settle it. */

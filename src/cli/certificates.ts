@@ -4,8 +4,8 @@ import { domainToASCII } from "node:url";
 import { type Command, InvalidArgumentError } from "commander";
 import { pathOf } from "./access/credentials.ts";
 import { addExamples, parseCount } from "./client-options.ts";
+import { explainFileError } from "./files.ts";
 import { printLine } from "./output.ts";
-import { explainFileError } from "./replace-file.ts";
 
 interface CertificatesOptions {
   readonly out: string;
@@ -13,7 +13,6 @@ interface CertificatesOptions {
   readonly client?: string;
 }
 
-/** Registers the command. */
 export function addCertificates(program: Command): void {
   const command = program
     .command("certificates")

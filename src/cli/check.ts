@@ -42,7 +42,6 @@ type AllDifferences = ReadonlyMap<Digested, Differences>;
 /** A hung node must not delay the result for the others. */
 const STATUS_TIMEOUT_MS = 2_000;
 
-/** Registers the command. */
 export function addCheck(program: Command): void {
   const command = program
     .command("check")

@@ -1,7 +1,8 @@
 /** The options shared by all commands that connect to a node. */
+
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
-import { CommandError, EXIT, EXIT_HELP } from "../base/exit-code.ts";
+import { EXIT_HELP, UsageError } from "../base/exit-code.ts";
 import { cleanValue, suspiciousCharacterHint } from "../config/clean-value.ts";
 import { NotAllowed, parseTimeout, parseWhole } from "../config/setting.ts";
 import type { TlsFlags } from "../diagnosis/advised-commands.ts";
@@ -66,10 +67,9 @@ export function clientOf({ node, timeout }: ClientOptions, choice?: ChoiceOption
  */
 export function clientOfOneNode(options: ClientOptions, purpose: string): NodeClient {
   if (options.node.length === 1) return clientOf(options);
-  throw new CommandError(
+  throw new UsageError(
     `Select the node ${purpose} with a single --node URL; ${options.node.length} were given ` +
       `(${options.node.join(", ")}).`,
-    EXIT.usage,
   );
 }
 

@@ -8,7 +8,6 @@ import { printLine } from "./output.ts";
 
 const SCRIPTS = { bash: bashScript, zsh: zshScript };
 
-/** Registers the command. */
 export function addCompletion(program: Command): void {
   program
     .command("completion")

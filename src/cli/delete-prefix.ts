@@ -1,16 +1,15 @@
 /** `kvnode delete --prefix`: removes all keys with a prefix, after asking. */
 
 import { createInterface } from "node:readline";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import { count, size } from "../base/words.ts";
 import { pathWith } from "../client/prefixes.ts";
 import { requestAtLeader } from "./at-leader.ts";
 import { type ClientOptions, clientOf } from "./client-options.ts";
 import { selectedDatabase } from "./database.ts";
 import type { NodeClient, Reply } from "./node-client.ts";
-import { printable, printJson, printLine } from "./output.ts";
+import { Progress, printable, printJson, printLine } from "./output.ts";
 import { errorOfPrefixReply, readUsage } from "./prefix-requests.ts";
-import { Progress } from "./transfer/progress.ts";
 
 export interface DeletePrefixOptions extends ClientOptions {
   readonly prefix?: string;
@@ -47,16 +46,15 @@ export async function deletePrefix(options: DeletePrefixOptions): Promise<void> 
 function checkOptions({ prefix = "", all, yes, dryRun }: DeletePrefixOptions): void {
   // An unset shell variable must not delete everything.
   if (prefix === "" && !all) {
-    throw new CommandError("The prefix is empty: use --all to delete every key.", EXIT.usage);
+    throw new UsageError("The prefix is empty: use --all to delete every key.");
   }
   if (prefix !== "" && all) {
-    throw new CommandError("--all and --prefix cannot be combined: use only one.", EXIT.usage);
+    throw new UsageError("--all and --prefix cannot be combined: use only one.");
   }
   if (!yes && !dryRun && !(process.stdin.isTTY && process.stderr.isTTY)) {
-    throw new CommandError(
+    throw new UsageError(
       "There is no terminal to ask for confirmation: add --yes to delete the keys, or --dry-run " +
         "to count them.",
-      EXIT.usage,
     );
   }
 }

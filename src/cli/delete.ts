@@ -1,7 +1,7 @@
 /** `kvnode delete`: removes one key, or all keys with a prefix. */
 
 import type { Command } from "commander";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions } from "./client-options.ts";
 import { addDatabaseOption } from "./database.ts";
@@ -18,7 +18,6 @@ import {
 
 interface DeleteOptions extends DeletePrefixOptions, WriteOptions {}
 
-/** Registers the command. */
 export function addDelete(program: Command): void {
   const command = program
     .command("delete")
@@ -46,7 +45,7 @@ export function addDelete(program: Command): void {
 
 function run(key: string | undefined, options: DeleteOptions): Promise<void> {
   const isPrefix = options.prefix !== undefined || options.all === true;
-  const wrong = (message: string) => new CommandError(message, EXIT.usage);
+  const wrong = (message: string) => new UsageError(message);
   if (key === undefined) {
     if (!isPrefix) throw wrong("The key is missing: specify a key, or --prefix.");
     if (!hasWriteOptions(options)) return deletePrefix(options);

@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import type { ControllerStatus } from "../api/status.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { type NodeClient, refusal } from "./node-client.ts";
 import { count, printJson, printLine, printNote } from "./output.ts";
@@ -19,7 +19,6 @@ const PROGRESS_MS = 1_000;
 /** How often the progress is repeated while it does not change. */
 const REMIND_MS = 10_000;
 
-/** Registers the command. */
 export function addDrain(program: Command): void {
   const command = program
     .command("drain")
@@ -43,10 +42,9 @@ async function drain(worker: string, options: DrainOptions): Promise<void> {
   const cluster = await findPartitioned(entryNode);
   // The first port of `kvnode cluster --auto-failover` emulates a controller for its group.
   if (cluster === undefined && !("workers" in (await entryNode.get("/status?data=false")))) {
-    throw new CommandError(
+    throw new UsageError(
       `${entryNode.url} belongs to a leader/follower group, which cannot be drained: set ` +
         "--node to the controller of a partitioned cluster.",
-      EXIT.usage,
     );
   }
   const controller = cluster?.controller ?? entryNode;

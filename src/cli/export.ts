@@ -1,32 +1,20 @@
 /** `kvnode export`: writes keys and values in formats that other programs can read. */
 
 import type { Command } from "commander";
-import { isEntryLine, isMemberLine } from "../api/backup.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
-import { ForbiddenError } from "./call-errors.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { addDatabaseOption, selectedDatabase } from "./database.ts";
-import type { NodeClient } from "./node-client.ts";
+import { addDatabaseOption } from "./database.ts";
 import { count, printJson, printNote } from "./output.ts";
-import { BackupCheck } from "./transfer/backup-check.ts";
-import { type BackupEntry, RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
-import { type FileFormat, formatOfName, formatOption } from "./transfer/formats.ts";
-import { GatheredMembers } from "./transfer/gathered-members.ts";
-import { linesOf } from "./transfer/lines.ts";
-import { listedEntries } from "./transfer/listed-entries.ts";
-import { downloadBackup } from "./transfer/open-backup.ts";
-import { isStandardOutput } from "./transfer/open-target.ts";
-import type { StoredEntry } from "./transfer/put-text.ts";
-import { saveAs } from "./transfer/save-as.ts";
-import { type StaleOptions, staleOption } from "./transfer/stale.ts";
-import { writeEntries } from "./transfer/write-entries.ts";
+import { staleOption } from "./transfer/download.ts";
+import { type FileFormat, formatOfName, formatOption, writeEntries } from "./transfer/formats.ts";
+import type { StoredEntry } from "./transfer/operations.ts";
+import { type ReadOptions, readStore } from "./transfer/read-store.ts";
+import { isStandardOutput, saveAs } from "./transfer/save-as.ts";
 
-interface ExportOptions extends ClientOptions, StaleOptions {
+interface ExportOptions extends ClientOptions, ReadOptions {
   readonly format?: FileFormat;
-  readonly prefix: string;
 }
 
-/** Registers the command. */
 export function addExport(program: Command): void {
   const command = program
     .command("export")
@@ -52,59 +40,20 @@ export function addExport(program: Command): void {
 async function exportAll(file: string, options: ExportOptions): Promise<void> {
   const form = options.format ?? (isStandardOutput(file) ? "jsonl" : formatOfName(file));
   if (form === undefined) {
-    throw new CommandError(
+    throw new UsageError(
       `The format of ${file} is unknown: use .csv, .tsv, .json or .jsonl, or add --format.`,
-      EXIT.usage,
     );
   }
   const client = clientOf(options);
   let entries: readonly StoredEntry[] = [];
   // Runs once the target is open, so that a bad path fails before the store is read.
   async function* content(format: FileFormat): AsyncGenerator<Uint8Array> {
-    entries = await readAll(client, options, format).catch((error: unknown) => {
-      if (!(error instanceof ForbiddenError)) throw error;
-      return listedEntries(client, options);
-    });
+    entries = await readStore(client, options, format);
     yield* encoded(writeEntries(format, entries));
   }
   await saveAs(file, content(form));
   if (options.json && !isStandardOutput(file)) printJson({ file, entries: entries.length });
   else printNote(`Exported ${count(entries.length, "entry", "entries")}.`);
-}
-
-/** All entries at one point in time, sorted by key. */
-async function readAll(
-  client: NodeClient,
-  options: ExportOptions,
-  format: FileFormat,
-): Promise<readonly StoredEntry[]> {
-  await client.connect();
-  const check = new BackupCheck(`The response of ${client.url}`);
-  const entries = new Map<string, BackupEntry>();
-  const members = new GatheredMembers();
-  for await (const line of linesOf(downloadBackup(client, check, options))) {
-    if (line === RESET) {
-      entries.clear();
-      members.clear();
-    } else if (isMemberLine(line)) {
-      if (format === "json" || format === "jsonl") members.add(line);
-    } else if (isEntryLine(line)) {
-      const entry = readBackupEntry(line);
-      if (entry.db !== selectedDatabase()) continue;
-      if ((entry.value ?? entry.collection) === undefined) entries.delete(entry.key);
-      else if (entry.key.startsWith(options.prefix)) entries.set(entry.key, entry);
-    }
-  }
-  const { moment } = check.end();
-  return [...entries.values()]
-    .flatMap((entry) => {
-      const expiry = ttlAt(moment, entry);
-      const { key, value = "null", raw } = entry;
-      if (expiry === null) return [];
-      const contents = entry.collection && { collection: members.take(entry.collection) };
-      return [{ key, value, ...(raw && { raw }), ...contents, ...expiry }];
-    })
-    .sort((one, other) => (one.key < other.key ? -1 : 1));
 }
 
 function* encoded(texts: Iterable<string>): Generator<Uint8Array> {

@@ -26,7 +26,6 @@ interface GetOptions extends ClientOptions {
   readonly all?: boolean;
 }
 
-/** Registers the command. */
 export function addGet(program: Command): void {
   const command = program
     .command("get")

@@ -18,7 +18,6 @@ interface HealthOptions extends TlsFlags {
   readonly json?: boolean;
 }
 
-/** Registers the command. */
 export function addHealth(program: Command): void {
   const command = program
     .command("health")

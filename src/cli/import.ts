@@ -1,7 +1,7 @@
 /** `kvnode import`: writes the entries of a file, or the keys of a running Redis. */
 
 import { type Command, Option } from "commander";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { addClientOptions, parseCount } from "./client-options.ts";
 import { addDatabaseOption } from "./database.ts";
 import { type FileImportOptions, importFile } from "./import/import-file.ts";
@@ -13,7 +13,6 @@ interface ImportOptions extends FileImportOptions, RedisImportOptions {
   readonly from?: string;
 }
 
-/** Registers the command. */
 export function addImport(program: Command): void {
   const command = program
     .command("import")
@@ -71,12 +70,11 @@ async function runImport(file: string | undefined, options: ImportOptions): Prom
   const { from } = options;
   // Caught here because a message about a missing file would repeat the password.
   if (file !== undefined && /^(rediss?|valkeys?):\/\//i.test(file)) {
-    throw new CommandError("To import from Redis, put --from before its URL.", EXIT.usage);
+    throw new UsageError("To import from Redis, put --from before its URL.");
   }
   if (from !== undefined && file === undefined) return importRedis(from, options);
   if (from === undefined && file !== undefined) return importFile(file, options);
-  throw new CommandError(
+  throw new UsageError(
     "Specify one source: a file, - for standard input, or --from redis://HOST:PORT.",
-    EXIT.usage,
   );
 }

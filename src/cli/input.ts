@@ -1,5 +1,6 @@
-/** Reads standard input, and decodes text files. */
-import { CommandError, EXIT } from "../base/exit-code.ts";
+/** Reads files, standard input and streams. */
+
+import { type CommandError, UsageError } from "../base/exit-code.ts";
 
 /** Reads all of standard input. */
 export async function readStdin(): Promise<Uint8Array<ArrayBuffer>> {
@@ -12,7 +13,7 @@ export function textOf(bytes: Uint8Array, source: string): string {
     const text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
     return text.replace(/\r?\n$/, "");
   } catch {
-    throw new CommandError(`${source} is not UTF-8 text: save the file as UTF-8.`, EXIT.usage);
+    throw new UsageError(`${source} is not UTF-8 text: save the file as UTF-8.`);
   }
 }
 
@@ -20,4 +21,71 @@ export function textOf(bytes: Uint8Array, source: string): string {
 function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+}
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOENT: "there is no such file",
+  EISDIR: "it is a directory",
+  EACCES: "permission denied",
+};
+
+export async function readBytes(file: string): Promise<Uint8Array> {
+  try {
+    return await Bun.file(file).bytes();
+  } catch (error) {
+    throw unreadable(file, error);
+  }
+}
+
+/** The error for a file that cannot be read. */
+export function unreadable(file: string, error: unknown): CommandError {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return new UsageError(`${file} can't be read: ${REASONS[code ?? ""] ?? message}.`);
+}
+
+/** Only a line feed ends a line, and it is removed. */
+export async function* linesOf(stream: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+  let rest = "";
+  for await (const bytes of stream) {
+    const lines = (rest + decoder.decode(bytes, { stream: true })).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+  if (rest !== "") yield rest;
+}
+
+/**
+ * The timeout is counted in ticks, so that the time a process spends suspended (Ctrl-Z) is not
+ * mistaken for a silent sender.
+ */
+const TICKS = 10;
+
+/** Throws `silence()` after waiting `timeoutMs` for data. The caller's time does not count. */
+export async function* untilSilent(
+  stream: ReadableStream<Uint8Array>,
+  timeoutMs: number,
+  silence: () => Error,
+): AsyncGenerator<Uint8Array> {
+  const reader = stream.getReader();
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    for (;;) {
+      const { done, value } = await new Promise<Awaited<ReturnType<typeof reader.read>>>(
+        (resolve, reject) => {
+          let ticks = 0;
+          timer = setInterval(() => {
+            if (++ticks === TICKS) reject(silence());
+          }, timeoutMs / TICKS);
+          reader.read().then(resolve, reject);
+        },
+      );
+      clearInterval(timer);
+      if (done) return;
+      yield value;
+    }
+  } finally {
+    clearInterval(timer);
+    reader.cancel().catch(() => {});
+  }
 }

@@ -28,7 +28,6 @@ interface Page {
   readonly next: string | null;
 }
 
-/** Registers the command. */
 export function addList(program: Command): void {
   const command = program
     .command("list")

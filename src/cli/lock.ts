@@ -43,7 +43,6 @@ Exit codes:
   70  internal error (a bug in kvnode)
 `;
 
-/** Registers the command. */
 export function addLock(program: Command): void {
   const command = program
     .command("lock")

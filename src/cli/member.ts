@@ -26,7 +26,6 @@ const EXAMPLES = [
   "kvnode member replace node2 db4:5000",
 ];
 
-/** Registers the command. */
 export function addMember(program: Command): void {
   const member = program
     .command("member")

@@ -1,7 +1,7 @@
 /** Sends HTTP requests to one node, and converts failures to messages and exit codes. */
 
 import { inDatabase } from "../base/databases.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import { within } from "../client/event-stream.ts";
 import { parseObject } from "../client/exchange.ts";
 import { lacksDatabases } from "../client/prefixes.ts";
@@ -231,9 +231,8 @@ export async function refuseController(client: NodeClient, reply: Reply): Promis
   if (role !== "controller") return;
   const [first] = (Array.isArray(workers) ? workers : []) as { address?: unknown }[];
   const example = typeof first?.address === "string" ? `, such as --node ${first.address}` : "";
-  throw new CommandError(
+  throw new UsageError(
     `${client.url} is a controller and stores no keys: use one of its workers${example}.`,
-    EXIT.usage,
   );
 }
 
@@ -272,9 +271,9 @@ export function isDenial({ body }: Reply): boolean {
  * query.
  */
 export function pathOfKey(key: string): string {
-  if (key === "") throw new CommandError("The key is empty.", EXIT.usage);
+  if (key === "") throw new UsageError("The key is empty.");
   if (key === "." || key === "..") return `/kv/?key=${key}`;
-  if (!key.isWellFormed()) throw new CommandError("The key is not valid Unicode.", EXIT.usage);
+  if (!key.isWellFormed()) throw new UsageError("The key is not valid Unicode.");
   return `/kv/${encodeURIComponent(key)}`;
 }
 

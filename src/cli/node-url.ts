@@ -1,6 +1,6 @@
 /** Parses and checks the URLs given by --node. */
 
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { whyNoAddress } from "../config/address.ts";
 import { NotAllowed, quoteGiven } from "../config/setting.ts";
 import { isDenial, NodeClient } from "./node-client.ts";
@@ -48,8 +48,5 @@ export async function refuseEndpointUrl(node: string, timeoutMs: number): Promis
   const status = await client.request({ path: "/status?data=false" });
   const { body } = isDenial(status) ? await client.request({ path: "/health" }) : status;
   if (typeof body.role === "string") return;
-  throw new CommandError(
-    `${node} is not a node's base URL: remove ${quoteGiven(path)}.`,
-    EXIT.usage,
-  );
+  throw new UsageError(`${node} is not a node's base URL: remove ${quoteGiven(path)}.`);
 }

@@ -5,7 +5,7 @@ import { maxOf } from "../base/arrays.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { EXIT } from "../base/exit-code.ts";
 import { duration } from "../base/words.ts";
-import { writeError } from "./write-error.ts";
+import { writeError } from "./files.ts";
 
 const { env, stdout } = process;
 
@@ -102,4 +102,36 @@ export function handleOutputErrors(): void {
     printNote(`kvnode: ${writeError("standard output", error).message}`);
     process.exit(EXIT.no);
   });
+}
+
+const INTERVAL_MS = { terminal: 200, log: 5_000 };
+
+export class Progress {
+  readonly #total: number;
+  readonly #startedAtMs = performance.now();
+  readonly #isTerminal = Boolean(process.stderr.isTTY);
+  #shownAtMs = this.#isTerminal ? Number.NEGATIVE_INFINITY : this.#startedAtMs;
+
+  /** `total` may be an estimate. */
+  constructor(total: number) {
+    this.#total = total;
+  }
+
+  show(done: number): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#shownAtMs < INTERVAL_MS[this.#isTerminal ? "terminal" : "log"]) return;
+    this.#shownAtMs = nowMs;
+    const total = Math.max(done, this.#total);
+    const text = `${Math.floor((100 * done) / Math.max(1, total))} %  ${done} of ${total}`;
+    if (this.#isTerminal) process.stderr.write(`\r${colors.dim(text)}`);
+    else printNote(text);
+  }
+
+  /** Erases the line, and returns text such as ` in 2.1 s (47,000 a second)`. */
+  end(done: number): string {
+    if (this.#isTerminal && this.#shownAtMs > 0) process.stderr.write("\r\x1b[K");
+    const seconds = Math.max(0.001, (performance.now() - this.#startedAtMs) / 1_000);
+    const rate = Math.round(done / seconds).toLocaleString("en-US");
+    return ` in ${seconds.toFixed(1)} s (${rate} a second)`;
+  }
 }

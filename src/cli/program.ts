@@ -6,7 +6,7 @@
 import { Command, CommanderError } from "commander";
 import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
-import { CommandEnd, CommandError, EXIT, EXIT_HELP } from "../base/exit-code.ts";
+import { CommandEnd, CommandError, EXIT, EXIT_HELP, UsageError } from "../base/exit-code.ts";
 import { SettingError } from "../config/setting.ts";
 import { addRolesToHelp } from "./access/roles.ts";
 import { addAdd } from "./add.ts";
@@ -159,8 +159,7 @@ function refuseUnknownCommand(program: Command, word: string | undefined): void 
   if (word === undefined || /^(-|help$)/.test(word) || isAssignment(word)) return;
   const names = program.commands.map((command) => command.name());
   if (names.includes(word)) return;
-  throw new CommandError(
+  throw new UsageError(
     `There is no command ${JSON.stringify(word)}; the commands are ${names.join(", ")}.`,
-    EXIT.usage,
   );
 }

@@ -4,8 +4,7 @@ import type { Command } from "commander";
 import { votingFollowers } from "../api/quorum-risk.ts";
 import type { StatusAnswer } from "../api/status.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import type { TlsFlags } from "../diagnosis/advised-commands.ts";
-import { quorumCommand, type Target } from "../diagnosis/advised-commands.ts";
+import { quorumCommand, type Target, type TlsFlags } from "../diagnosis/advised-commands.ts";
 import { addClientOptions, type ClientOptions, clientOfOneNode } from "./client-options.ts";
 import { type NodeClient, pollUntil, type Reply, refusal } from "./node-client.ts";
 import { colors, printJson, printLine, printNote } from "./output.ts";
@@ -28,7 +27,6 @@ const WARNING =
   "warning: with --force-unclean the node becomes leader without the unreachable nodes. " +
   "Acknowledged writes that are stored only on those nodes are permanently lost.";
 
-/** Registers the command. */
 export function addPromote(program: Command): void {
   const command = program
     .command("promote")

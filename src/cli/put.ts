@@ -2,7 +2,7 @@
 
 import type { Command } from "commander";
 import { formatDuration } from "../base/duration.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { confirmation, sendWrite } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions } from "./client-options.ts";
 import { addDatabaseOption } from "./database.ts";
@@ -25,7 +25,6 @@ interface PutOptions extends ClientOptions, WriteOptions {
   readonly raw?: boolean;
 }
 
-/** Registers the command. */
 export function addPut(program: Command): void {
   const command = program
     .command("put")
@@ -80,7 +79,7 @@ async function bodyOf(value: string, options: PutOptions) {
   const input = value === "-" ? await readStdin() : undefined;
   if (options.raw) {
     if (options.string || options.jsonValue) {
-      throw new CommandError("--raw cannot be combined with --string or --json-value.", EXIT.usage);
+      throw new UsageError("--raw cannot be combined with --string or --json-value.");
     }
     const body = input ?? new TextEncoder().encode(value);
     return { body, shown: count(body.length, "byte") };
@@ -104,10 +103,7 @@ export function toJsonText(
   options: { readonly string?: boolean; readonly jsonValue?: boolean },
 ): string {
   if (options.string && options.jsonValue) {
-    throw new CommandError(
-      "--string and --json-value cannot be combined: use only one.",
-      EXIT.usage,
-    );
+    throw new UsageError("--string and --json-value cannot be combined: use only one.");
   }
   if (options.string) return JSON.stringify(typed);
   const problem = whyNotJson(typed);
@@ -115,7 +111,7 @@ export function toJsonText(
   if (options.jsonValue || /^\s*[[{"]/.test(typed) || IN_KEPT_QUOTES.test(typed)) {
     const advice = options.jsonValue ? "" : " (to store it as a string, add --string)";
     const lost = /^\s*'?\{[^"']+'?\s*$/.test(typed) ? QUOTES_LOST : "";
-    throw new CommandError(`The value is not JSON: ${problem}${advice}${lost}.`, EXIT.usage);
+    throw new UsageError(`The value is not JSON: ${problem}${advice}${lost}.`);
   }
   return JSON.stringify(typed);
 }

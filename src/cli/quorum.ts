@@ -13,7 +13,6 @@ interface QuorumOptions extends ClientOptions {
 /** Above the size of any group. The leader checks the number against its followers. */
 const QUORUM_MAX = 1_000;
 
-/** Registers the command. */
 export function addQuorum(program: Command): void {
   const command = program
     .command("quorum")

@@ -1,24 +1,30 @@
 /** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
+
 import type { Command } from "commander";
 import { type BackupEnd, isMemberLine } from "../api/backup.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import { errorOfReply, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { linesOf } from "./input.ts";
 import type { NodeClient } from "./node-client.ts";
 import { count, printable, printJson, printLine, printNote } from "./output.ts";
-import { BackupCheck, countsOf } from "./transfer/backup-check.ts";
 import { BackupCollections, type Numbered } from "./transfer/backup-collections.ts";
-import { type BackupEntry, RESET, readBackupEntry, ttlAt } from "./transfer/backup-entry.ts";
+import {
+  BackupCheck,
+  type BackupEntry,
+  countsOf,
+  RESET,
+  readBackupEntry,
+  ttlAt,
+} from "./transfer/backup-format.ts";
 import { BackupSource } from "./transfer/backup-source.ts";
 import { type BulkOperation, BulkWriter } from "./transfer/bulk-writer.ts";
-import { linesOf } from "./transfer/lines.ts";
-import { putText } from "./transfer/put-text.ts";
+import { putText } from "./transfer/operations.ts";
 
 interface RestoreOptions extends ClientOptions {
   readonly verify?: boolean;
 }
 
-/** Registers the command. */
 export function addRestore(program: Command): void {
   const command = program
     .command("restore")
@@ -130,7 +136,7 @@ async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<
     yield bytes;
   }
   if (check.end().sha256 !== end.sha256) {
-    throw new CommandError(`${source.name} changed while it was read.`, EXIT.usage);
+    throw new UsageError(`${source.name} changed while it was read.`);
   }
 }
 

@@ -15,7 +15,6 @@ import { listenToParent } from "./parent.ts";
  */
 export type Serve = (read: ReadSettings, onLinkRules?: OnLinkRules) => Promise<void>;
 
-/** Registers the command. */
 export function addServe(program: Command, serve: Serve): void {
   const command = program
     .command("serve", { isDefault: true })

@@ -13,7 +13,6 @@ interface SettleOptions extends ClientOptions {
   readonly age?: number;
 }
 
-/** Registers the command. */
 export function addSettle(program: Command): void {
   const command = program
     .command("settle")

@@ -21,7 +21,6 @@ const HEADINGS = [
   ...["OUTCOME", "CLIENT", "REQUEST"],
 ];
 
-/** Registers the command. */
 export function addSlowlog(program: Command): void {
   const command = program
     .command("slowlog")

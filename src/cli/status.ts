@@ -15,7 +15,6 @@ interface StatusOptions extends ClientOptions {
 /** A hung node must not delay the table. */
 const STATUS_TIMEOUT_MS = 2_000;
 
-/** Registers the command. */
 export function addStatus(program: Command): void {
   const command = program
     .command("status")

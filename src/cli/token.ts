@@ -1,6 +1,7 @@
 /** `kvnode token`: creates, lists and revokes the tokens in a tokens file. */
+
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import {
   createToken,
   formatTokenLine,
@@ -22,7 +23,6 @@ interface CreateOptions extends FileOptions {
   readonly prefix?: string;
 }
 
-/** Registers the command. */
 export function addToken(program: Command): void {
   const token = program
     .command("token")
@@ -103,7 +103,7 @@ async function revoke(name: string, options: FileOptions): Promise<void> {
 function fileOf({ file }: FileOptions): string {
   const given = firstGiven({ "--file": file, TOKENS_FILE: process.env.TOKENS_FILE });
   if (given !== undefined) return pathOf(given);
-  throw new CommandError("Specify the tokens file with --file or TOKENS_FILE.", EXIT.usage);
+  throw new UsageError("Specify the tokens file with --file or TOKENS_FILE.");
 }
 
 function parseName(text: string): string {

@@ -17,7 +17,6 @@ interface UsageOptions extends ClientOptions {
 /** The node scans all keys before it responds. */
 const TIMEOUT_MS = 60_000;
 
-/** Registers the command. */
 export function addUsage(program: Command): void {
   const command = program
     .command("usage")

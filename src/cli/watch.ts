@@ -14,7 +14,6 @@ interface WatchOptions extends ClientOptions {
   readonly exec?: string;
 }
 
-/** Registers the command. */
 export function addWatch(program: Command): void {
   const command = program
     .command("watch")

@@ -4,9 +4,10 @@
  * Older nodes ignore the headers for these options and would write anyway. Every request with such
  * a header therefore also contains something that those nodes reject.
  */
+
 import { Option } from "commander";
 import { parseRequestId } from "../api/idempotency-key.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { NotAllowed, parseTimeout } from "../config/setting.ts";
 import { asOption } from "./client-options.ts";
 
@@ -72,10 +73,7 @@ export function hasWriteOptions({
 export function headersOf(options: WriteOptions): Record<string, string> {
   const { ifVersion, ifAbsent, idempotencyKey } = options;
   if (ifAbsent && ifVersion !== undefined) {
-    throw new CommandError(
-      "--if-absent and --if-version cannot be combined: use only one.",
-      EXIT.usage,
-    );
+    throw new UsageError("--if-absent and --if-version cannot be combined: use only one.");
   }
   return {
     ...(ifAbsent ? { "if-none-match": "*" } : {}),

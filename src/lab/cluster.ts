@@ -1,10 +1,11 @@
 /** `kvnode cluster`: runs a whole cluster on this machine, with each node as a child process. */
+
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Command, Option } from "commander";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { UsageError } from "../base/exit-code.ts";
 import { addExamples, parseCount } from "../cli/client-options.ts";
 import { NodeClient } from "../cli/node-client.ts";
 import { ignoreClosedOutput } from "../cli/output.ts";
@@ -182,7 +183,7 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   ]) {
     if (flags[flag] === undefined) continue;
     const name = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new CommandError(`--${name} requires --partitioned or --auto-failover.`, EXIT.usage);
+    throw new UsageError(`--${name} requires --partitioned or --auto-failover.`);
   }
   const { host } = flags;
   const plan = planGroup(flags, parts.storedMembers);

@@ -1,7 +1,8 @@
 /** `kvnode prove`: runs load and faults against a cluster, then checks for linearizability. */
+
 import { type Command, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
-import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandEnd, CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import { duration, list } from "../base/words.ts";
 import { transport } from "../cli/access/transport.ts";
@@ -143,10 +144,7 @@ async function injectorFor(options: ProveOptions): Promise<FaultInjector | undef
   if (options.lab === undefined) return byCommands;
   if (byCommands === undefined)
     return labInjectorOf(clientOf(options).at(options.lab).within(LAB_MS));
-  throw new CommandError(
-    "--lab can't be combined with --kill, --start, --freeze or --thaw.",
-    EXIT.usage,
-  );
+  throw new UsageError("--lab can't be combined with --kill, --start, --freeze or --thaw.");
 }
 
 /** An empty batch changes nothing, and a node checks the token before it validates the body. */

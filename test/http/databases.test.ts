@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { fetchDigest, findDifferences } from "../../src/cli/compare-replicas.ts";
 import { NodeClient } from "../../src/cli/node-client.ts";
-import { BackupCheck } from "../../src/cli/transfer/backup-check.ts";
+import { BackupCheck } from "../../src/cli/transfer/backup-format.ts";
 import { connect } from "../../src/client/connect.ts";
 import { storedKey } from "../../src/entries/databases.ts";
 import { call } from "../support/call.ts";

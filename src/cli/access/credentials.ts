@@ -3,7 +3,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { trimAll, withoutQuotes } from "../../config/clean-value.ts";
 import { parseFile } from "../../config/secret.ts";
 import { type Environment, NotAllowed } from "../../config/setting.ts";
@@ -105,5 +105,5 @@ function contentOf(file: Given): string {
 
 /** The message omits the value, because the user may have passed a secret instead of a path. */
 function wrong({ label }: Given, what: string): CommandError {
-  return new CommandError(`${label} ${what}.`, EXIT.usage);
+  return new UsageError(`${label} ${what}.`);
 }

@@ -1,12 +1,13 @@
 /** Writes the files of `kvnode certificates`. The CA is kept; everything else can be reissued. */
+
 import { randomBytes, X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { hostnameOf } from "../../base/loopback.ts";
 import { isPair } from "../access/credentials.ts";
-import { replaceFile } from "../replace-file.ts";
+import { replaceFile } from "../files.ts";
 import { issueCertificate, type KeyPair } from "./issue.ts";
 
 const DAY_MS = 86_400_000;
@@ -58,7 +59,7 @@ function createAuthority(stem: string): KeyPair {
 
 function readAuthority(stem: string): KeyPair {
   const unusable = (what: string) =>
-    new CommandError(`${what}, or choose another directory with --out.`, EXIT.usage);
+    new UsageError(`${what}, or choose another directory with --out.`);
   const [cert = "", key = ""] = [`${stem}.pem`, `${stem}.key`].map((path) => {
     if (!existsSync(path)) throw unusable(`The CA file ${path} is missing: restore it`);
     return readFileSync(path, "utf8");
@@ -80,10 +81,7 @@ function hostsIn(path: string): string[] {
     const { subjectAltName = "" } = new X509Certificate(readFileSync(path));
     return subjectAltName.match(/(?<=DNS:|IP Address:)[^,]+/g) ?? [];
   } catch {
-    throw new CommandError(
-      `Can't read the hosts from ${path}: list them as arguments.`,
-      EXIT.usage,
-    );
+    throw new UsageError(`Can't read the hosts from ${path}: list them as arguments.`);
   }
 }
 

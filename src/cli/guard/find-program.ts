@@ -1,6 +1,7 @@
 /** Finds a command's file as execvp(3) does. */
+
 import { accessSync, constants, existsSync, statSync } from "node:fs";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { showKey } from "../output.ts";
 
 const DEFAULT_PATH = "/bin:/usr/bin";
@@ -14,9 +15,8 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** The error for an errno name such as `ENOENT`. */
 export function startError(program: string, errno: string): CommandError {
-  return new CommandError(
+  return new UsageError(
     `${showKey(program)} can't be started: ${REASONS[errno] ?? `the system reports ${errno}`}.`,
-    EXIT.usage,
   );
 }
 
@@ -26,7 +26,7 @@ export function findProgram(program: string): string {
   const file = candidates.find(isExecutable);
   if (file !== undefined) return file;
   if (candidates.some((path) => existsSync(path))) throw startError(program, "EACCES");
-  throw new CommandError(`There is no command ${showKey(program)}.`, EXIT.usage);
+  throw new UsageError(`There is no command ${showKey(program)}.`);
 }
 
 function candidatesFor(program: string): string[] {

@@ -6,8 +6,7 @@ import { TTL_MS_MAX } from "../../api/transaction.ts";
 import { durationMs, readDuration } from "../../base/duration.ts";
 import { findUnkeepable } from "../../base/json-text.ts";
 import { selectedDatabase } from "../database.ts";
-import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
-import { quote } from "./quote.ts";
+import { type FileEntry, quote, wrongFile } from "./input-file.ts";
 
 /** Throws CommandError for an entry that no node would accept, and for a duplicate key. */
 export function checkEntries(file: string, entries: readonly FileEntry[]): void {

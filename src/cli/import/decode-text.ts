@@ -1,8 +1,12 @@
-/** Decodes a file by its byte-order mark, as UTF-8, or with --encoding. It never guesses. */
+/**
+ * Decodes a file by its byte-order mark, as UTF-8, or with --encoding. It never guesses, and
+ * explains what to do with common file types that cannot be imported.
+ */
+
 import { isAscii, isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
-import { wrongFile } from "../transfer/entry-rows.ts";
+import { UsageError } from "../../base/exit-code.ts";
+import { wrongFile } from "./input-file.ts";
 
 const LINE_FEED = 0x0a;
 const REPLACEMENT = "\ufffd";
@@ -50,10 +54,9 @@ function decodeUnicode(file: string, bytes: Uint8Array): string {
 
 function decodeAs(file: string, bytes: Uint8Array, encoding: string): string {
   if (!iconv.encodingExists(encoding)) {
-    throw new CommandError(
+    throw new UsageError(
       `The encoding ${JSON.stringify(encoding)} is unknown; common ones are windows-1252, cp850, ` +
         "macintosh, shift_jis, gb18030 and utf-16le.",
-      EXIT.usage,
     );
   }
   const text = iconv.decode(Buffer.from(bytes), encoding);
@@ -89,5 +92,58 @@ function firstInvalidLine(bytes: Uint8Array): number {
     const feed = bytes.indexOf(LINE_FEED, at);
     if (feed === -1 || !isUtf8(bytes.subarray(at, feed))) return line;
     at = feed + 1;
+  }
+}
+
+export const WORKBOOK = "this is a spreadsheet workbook; save the sheet as CSV UTF-8 first.";
+
+const FROM_REDIS =
+  "which kvnode cannot import; load it into Redis and run kvnode import --from redis://HOST:PORT.";
+
+function compressed(format: string, command: string): string {
+  return `kvnode cannot decompress ${format}; run ${command} FILE | kvnode import -`;
+}
+
+/** A magic number in hex, or a pattern for the start of the file read as Latin-1. */
+const SIGNATURES: readonly (readonly [magic: string | RegExp, message: string, at?: number])[] = [
+  [/^(REDIS0\d{3}|VALKEY\d{3})/, `this is a Redis RDB file, ${FROM_REDIS}`],
+  [
+    /^(#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n|^file \S+ seq \d+ type [bhi]/,
+    `this is a Redis append-only file or command stream, ${FROM_REDIS}`,
+  ],
+  [/^\{"kvnode":"backup"/, "this is a kvnode backup; use kvnode restore."],
+  [
+    "edda0ced",
+    "this is a bbolt database, such as an etcd snapshot; restore it into etcd and import the " +
+      'output of etcdctl get "" --prefix -w json.',
+    16,
+  ],
+  [/^meta\.json\0/, "this is a Consul snapshot; import the output of consul kv export instead."],
+  [/^ustar( {2})?\0/, "this is a tar archive; extract it and import one file at a time.", 257],
+  [/^SQLite format 3\0/, "this is an SQLite database; export the table as CSV first."],
+  [/^PGDMP/, "this is a PostgreSQL dump; export the table as CSV first."],
+  ["5041523115", "this is a Parquet file; convert it to CSV or JSON Lines first."],
+  [/^%PDF-/, "this is a PDF document; export the data as CSV or JSON instead."],
+  [
+    /^(\xef\xbb\xbf)?\s*<(\?xml|!doctype|html)/i,
+    "this is HTML or XML, perhaps the error page of a download; kvnode imports CSV, TSV and JSON.",
+  ],
+  ["d0cf11e0", WORKBOOK],
+  ["377abcaf", "this is a 7z archive; extract it and import the file inside."],
+  ["526172211a07", "this is a RAR archive; extract it and import the file inside."],
+  [/^BZh\d1AY&SY/, compressed("bzip2", "bunzip2 -c")],
+  ["fd377a585a", compressed("xz", "xz -dc")],
+  ["04224d18", compressed("lz4", "lz4 -dc")],
+];
+
+/** Throws CommandError if the bytes are a known kind of file that cannot be imported. */
+export function refuseWrongFile(file: string, bytes: Buffer): void {
+  for (const [magic, message, at = 0] of SIGNATURES) {
+    const head = bytes.subarray(at, at + 128);
+    const matches =
+      typeof magic === "string"
+        ? head.toString("hex").startsWith(magic)
+        : magic.test(head.toString("latin1"));
+    if (matches) throw wrongFile(file, message);
   }
 }

@@ -1,10 +1,14 @@
 /** The records in which etcd and Consul export a key. Their values are bytes in base64. */
 import { fromBytes } from "../../base/value-bytes.ts";
-import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
 import { decodeBase64, keyBytesProblem } from "./check-entries.ts";
-import { type InputFile, selectsColumns } from "./input-file.ts";
+import {
+  type FileEntry,
+  type InputFile,
+  selectsColumns,
+  showKeyBytes,
+  wrongFile,
+} from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
-import { showKeyBytes } from "./skipped-keys.ts";
 
 /** The names of a store's fields. */
 interface ForeignStore {

@@ -1,17 +1,25 @@
 /** Imports a file: checks all of it, then writes it. */
-
 import { CommandError } from "../../base/exit-code.ts";
 import { type ClientOptions, clientOf } from "../client-options.ts";
-import { printNote } from "../output.ts";
+import { readBytes, readStdin } from "../input.ts";
+import { Progress, printNote } from "../output.ts";
 import { type BulkOperation, BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
-import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
-import { largestMemberOf, loadOperation, loadOperations } from "../transfer/load-operations.ts";
-import { Progress } from "../transfer/progress.ts";
-import { putText } from "../transfer/put-text.ts";
-import type { ReadOptions } from "./input-file.ts";
-import { quote } from "./quote.ts";
-import { readEntries } from "./read-entries.ts";
+import { type FileFormat, formatOfName } from "../transfer/formats.ts";
+import { largestMemberOf, loadOperation, loadOperations, putText } from "../transfer/operations.ts";
+import { checkEntries } from "./check-entries.ts";
+import { decodeText, refuseWrongFile } from "./decode-text.ts";
+import {
+  type FileEntry,
+  type InputFile,
+  quote,
+  type ReadOptions,
+  SkippedKeys,
+  wrongFile,
+} from "./input-file.ts";
+import { isJsonLines, readJson, readJsonLines } from "./read-json.ts";
+import { readTable } from "./read-table.ts";
 import { printImported, printIncomplete, printPreview } from "./report.ts";
+import { unpack } from "./unpack.ts";
 
 export interface FileImportOptions extends ClientOptions, ReadOptions {
   readonly dryRun?: boolean;
@@ -89,4 +97,42 @@ function largestOf(entries: readonly FileEntry[]): Largest | undefined {
     if (bytes > (largest?.bytes ?? -1)) largest = { entry, bytes, member };
   }
   return largest;
+}
+
+const READERS: Readonly<Record<FileFormat, (file: InputFile, text: string) => FileEntry[]>> = {
+  jsonl: readJsonLines,
+  json: readJson,
+  csv: readTable,
+  tsv: readTable,
+};
+
+export interface ReadFile extends InputFile {
+  readonly entries: readonly FileEntry[];
+}
+
+/** Throws CommandError if any part of the file cannot be imported as it is. */
+export async function readEntries(path: string, options: ReadOptions): Promise<ReadFile> {
+  const isStdin = path === "-";
+  const name = isStdin ? "The standard input" : path;
+  const { buffer, byteOffset, length } = isStdin ? await readStdin() : await readBytes(path);
+  const content = unpack(name, Buffer.from(buffer, byteOffset, length));
+  refuseWrongFile(name, content.bytes);
+  const text = blankLines(decodeText(name, content.bytes, options.encoding), options.skipLines);
+  const format = options.format ?? formatOfName(content.name) ?? formatOfText(text, options);
+  const file: InputFile = { name, options, notes: new Set(), skipped: new SkippedKeys() };
+  const entries = READERS[format](file, text);
+  checkEntries(name, entries);
+  return { ...file, entries };
+}
+
+/** Empties the first lines rather than removing them, so that line numbers stay right. */
+function blankLines(text: string, count = 0): string {
+  const line = /[^\r\n]*(\r\n?|\n|$)/y;
+  for (let left = count; left > 0; left--) line.test(text);
+  return "\n".repeat(count) + text.slice(line.lastIndex);
+}
+
+function formatOfText(text: string, { plainObject, keyColumn }: ReadOptions): FileFormat {
+  if (!/^\s*[[{]/.test(text)) return "csv";
+  return !plainObject && isJsonLines(text, keyColumn) ? "jsonl" : "json";
 }

@@ -1,6 +1,10 @@
-/** What the readers of all formats share: the file's name, the options, and what to report. */
+/** What the readers of all formats share: the options, the entries, and what to report. */
+
+import { isUtf8 } from "node:buffer";
+import { type CommandError, UsageError } from "../../base/exit-code.ts";
+import { count } from "../output.ts";
 import type { FileFormat } from "../transfer/formats.ts";
-import type { SkippedKeys } from "./skipped-keys.ts";
+import type { StoredEntry } from "../transfer/operations.ts";
 
 export interface ReadOptions {
   readonly format?: FileFormat;
@@ -30,4 +34,66 @@ export interface InputFile {
 /** Whether the user has named columns. Only then may the file have columns that are not used. */
 export function selectsColumns({ keyColumn, valueColumn, ttlColumn }: ReadOptions): boolean {
   return [keyColumn, valueColumn, ttlColumn].some((name) => name !== undefined);
+}
+
+/** An entry that is ready to be stored. */
+export interface FileEntry extends StoredEntry {
+  /** The line on which it starts, from 1. */
+  readonly line: number;
+  /** Set if the file names its database. */
+  readonly db?: number;
+  /** The key is deleted instead, and `value` is `null`. */
+  readonly deleted?: true;
+}
+
+/** The error for a file that cannot be imported. */
+export function wrongFile(file: string, what: string, line?: number): CommandError {
+  const place = line === undefined ? file : `${file}, line ${line}`;
+  return new UsageError(`${place}: ${what}`);
+}
+
+/** Quotes a string and truncates it. */
+export function quote(text: string): string {
+  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
+}
+
+/** Quotes the first few strings. */
+export function quoteAll(texts: readonly string[]): string {
+  return texts.slice(0, 12).map(quote).join(", ") + (texts.length > 12 ? ", …" : "");
+}
+
+const EXAMPLES_MAX = 3;
+
+/** Keys of another store that kvnode cannot hold: their number and a few examples, by reason. */
+export class SkippedKeys {
+  readonly #reasons = new Map<string, { total: number; readonly examples: string[] }>();
+  total = 0;
+
+  add(key: Buffer, reason: string): void {
+    const group = this.#reasons.get(reason) ?? { total: 0, examples: [] };
+    this.#reasons.set(reason, group);
+    if (group.examples.length < EXAMPLES_MAX) group.examples.push(showKeyBytes(key));
+    group.total += 1;
+    this.total += 1;
+  }
+
+  /** One sentence for each reason. */
+  describe(): string[] {
+    return [...this.#reasons].map(([reason, { total, examples }]) => {
+      const more = total > examples.length ? ", …" : "";
+      return `Skipped ${count(total, "key")} (${reason}): ${examples.join(", ")}${more}`;
+    });
+  }
+
+  /** The number of keys for each reason. */
+  counts(): Record<string, number> {
+    return Object.fromEntries([...this.#reasons].map(([reason, { total }]) => [reason, total]));
+  }
+}
+
+/** A key in quotes; one that is not UTF-8 with `\xff` escapes, as redis-cli shows it. */
+export function showKeyBytes(key: Buffer): string {
+  if (isUtf8(key)) return quote(key.toString());
+  const escaped = (byte: string) => `\\x${byte.charCodeAt(0).toString(16)}`;
+  return quote(key.toString("latin1")).replace(/[\x80-\xff]/g, escaped);
 }

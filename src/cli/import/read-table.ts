@@ -1,12 +1,10 @@
 /** Reads CSV and TSV as entries. */
-import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
-import { unguardText } from "../transfer/formula.ts";
+
+import { unguardText } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { csvRows, QuoteError, type Row } from "./csv-rows.ts";
-import { type InputFile, selectsColumns } from "./input-file.ts";
-import { quote } from "./quote.ts";
-import { type Columns, findColumns } from "./table-columns.ts";
-import { columnName, findHeader, type Header } from "./table-header.ts";
+import { type FileEntry, type InputFile, quote, selectsColumns, wrongFile } from "./input-file.ts";
+import { type Columns, columnName, findColumns, findHeader, type Header } from "./table-header.ts";
 
 const QUOTE_IT = "put quotes around a value that contains the delimiter.";
 

@@ -1,12 +1,23 @@
 /** Turns JSON records into entries: kvnode's own, those with selected fields, and foreign ones. */
 import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
-import { type FileEntry, wrongFile } from "../transfer/entry-rows.ts";
+import {
+  lastIdFromJson,
+  MEMBER_FORMS,
+  placedMemberFromJson,
+} from "../../entries/collections/member-transfer.ts";
+import { COLLECTION_TYPES, type CollectionType } from "../../entries/value.ts";
+import type { Contents } from "../transfer/operations.ts";
 import { withTtlUnit } from "./check-entries.ts";
-import { COLLECTION_FIELDS, isCollectionRecord, readContents } from "./collection-record.ts";
 import { foreignEntry, foreignStoreOf, refuseKeysOnly } from "./foreign-records.ts";
-import { type InputFile, selectsColumns } from "./input-file.ts";
+import {
+  type FileEntry,
+  type InputFile,
+  quote,
+  quoteAll,
+  selectsColumns,
+  wrongFile,
+} from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
-import { quote, quoteAll } from "./quote.ts";
 
 /** `version`, `epoch`, `node` and `warning` are what kvnode's own responses add to an entry. */
 const OWN_FIELDS = ["key", "db", "value", "base64", "ttl", "version", "epoch", "node", "warning"];
@@ -116,4 +127,63 @@ function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefine
   const ttl = fieldOf(record, field);
   if (ttl === null) return undefined;
   return { ttl: withTtlUnit(typeof ttl === "string" ? ttl : JSON.stringify(ttl)) };
+}
+
+/** The last three are in the response of `GET /kv/{key}`. */
+export const COLLECTION_FIELDS = ["type", "members", "lastId", "size", "offset", "next"];
+
+type Fail = (problem: string) => Error;
+
+export function isCollectionRecord({ fields }: JsonRecord): boolean {
+  return fields.has("type") && !fields.has("value") && !fields.has("base64");
+}
+
+export function readContents(record: JsonRecord, fail: Fail): Contents {
+  const type = COLLECTION_TYPES.find((name) => name === fieldOf(record, "type"));
+  if (type === undefined) {
+    throw fail(`expected one of ${COLLECTION_TYPES.join(", ")} in the field "type".`);
+  }
+  const [listed, size] = [fieldOf(record, "members"), fieldOf(record, "size")];
+  const isPart = size !== null && size !== (Array.isArray(listed) ? listed.length : undefined);
+  if (isPart || fieldOf(record, "next") !== null) {
+    throw fail(`this ${type} lacks members; import the output of kvnode export instead.`);
+  }
+  if (!Array.isArray(listed)) throw fail('expected an array in the field "members".');
+  if (listed.length === 0 && type !== "stream") {
+    throw fail(`a ${type} can't be empty; to delete the key, use "deleted": true.`);
+  }
+  const highest = checkMembers(type, listed, fail);
+  const members = listed.map((json) => JSON.stringify(json));
+  const lastId = fieldOf(record, "lastId");
+  if (lastId === null) return { type, members };
+  const name = type === "stream" ? lastIdFromJson(lastId) : undefined;
+  if (name === undefined || name < highest) {
+    throw fail(
+      '"lastId" is only for a stream, and must be an ID no lower than those of its members.',
+    );
+  }
+  return { type, members, lastId: lastId as string };
+}
+
+/** Returns the highest name. */
+function checkMembers(type: CollectionType, listed: readonly unknown[], fail: Fail): string {
+  const numbers = new Map<string, number>();
+  let highest = "";
+  for (const [at, json] of listed.entries()) {
+    const name = placedMemberFromJson(type, json)?.name;
+    // JSON.stringify would turn a score that overflows into null.
+    const isHuge = Math.abs((json as { score?: number } | null)?.score ?? 0) === Infinity;
+    if (name === undefined || (type === "list" && name !== "") || isHuge) {
+      const found = quote(JSON.stringify(json));
+      throw fail(`member ${at + 1} must look like ${MEMBER_FORMS[type]}, but is ${found}.`);
+    }
+    if (type === "list") continue;
+    const first = numbers.get(name);
+    if (first !== undefined) {
+      throw fail(`member ${at + 1} repeats member ${first}; keep only one of them.`);
+    }
+    numbers.set(name, at + 1);
+    if (name > highest) highest = name;
+  }
+  return highest;
 }

@@ -1,9 +1,8 @@
 /** What `kvnode import` prints at the end, for a file and for Redis alike. */
 import { printEntries } from "../entry-table.ts";
 import { count, printJson, printNote } from "../output.ts";
-import type { FileEntry } from "../transfer/entry-rows.ts";
-import type { StoredEntry } from "../transfer/put-text.ts";
-import type { SkippedKeys } from "./skipped-keys.ts";
+import type { StoredEntry } from "../transfer/operations.ts";
+import type { FileEntry, SkippedKeys } from "./input-file.ts";
 
 /** How many entries a dry run shows. */
 export const PREVIEW_ENTRIES = 10;

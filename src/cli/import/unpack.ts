@@ -1,7 +1,7 @@
 /** Decompresses a file. The format is recognized by content, because names are often wrong. */
 import { brotliDecompressSync, gunzipSync, type Zlib } from "node:zlib";
 import { CommandError } from "../../base/exit-code.ts";
-import { wrongFile } from "../transfer/entry-rows.ts";
+import { wrongFile } from "./input-file.ts";
 import { type NamedBytes, unzip } from "./unzip.ts";
 
 /** A download may add a layer to a compressed file; an archive may also contain itself. */

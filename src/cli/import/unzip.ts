@@ -3,8 +3,8 @@
  * libraries do not. The offsets are those of PKWARE's APPNOTE, section 4.3.
  */
 import { crc32, inflateRawSync } from "node:zlib";
-import { wrongFile } from "../transfer/entry-rows.ts";
-import { WORKBOOK } from "./wrong-files.ts";
+import { WORKBOOK } from "./decode-text.ts";
+import { wrongFile } from "./input-file.ts";
 
 export interface NamedBytes {
   readonly name: string;

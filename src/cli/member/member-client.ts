@@ -2,8 +2,9 @@
  * Sends the requests of `kvnode member`. They are safe to repeat, so while the leader changes they
  * are retried, at another member if the given node has stopped or was removed.
  */
+
 import type { MemberChange, MemberList } from "../../api/members.ts";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
 import { isAccessError } from "../call-errors.ts";
 import { type ClientOptions, clientOf } from "../client-options.ts";
 import { type NodeClient, type NodeRequest, type Reply, refusal } from "../node-client.ts";
@@ -115,7 +116,7 @@ export class MemberClient {
 
 function errorOf(reply: Reply): CommandError {
   const { error, message, partitioned } = reply.body;
-  if (partitioned === true) return new CommandError(String(message), EXIT.usage);
+  if (partitioned === true) return new UsageError(String(message));
   if (error !== "not_found") return refusal(reply);
   return new CommandError("The node runs an earlier release; upgrade all members first.", EXIT.no);
 }

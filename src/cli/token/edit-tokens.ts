@@ -1,13 +1,14 @@
 /** Reads and edits a tokens file. A lock file serializes concurrent commands. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
 import {
   parseTokens,
   TOKENS_HEADING,
   type TokenLine,
   TokensFileError,
 } from "../../security/tokens-file.ts";
-import { explainFileError, replaceFile, targetOf } from "../replace-file.ts";
+import { explainFileError, replaceFile, targetOf } from "../files.ts";
 
 const LOCK = { everyMs: 20, forMs: 10_000 };
 
@@ -60,5 +61,5 @@ async function takeLock(path: string): Promise<Disposable> {
 
 function explain(error: unknown, path: string): unknown {
   if (!(error instanceof TokensFileError)) return explainFileError(error, path);
-  return new CommandError(`In ${path}, ${error.message}.`, EXIT.usage);
+  return new UsageError(`In ${path}, ${error.message}.`);
 }

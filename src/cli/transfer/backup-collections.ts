@@ -11,9 +11,9 @@ import {
   readBackupMember,
   shortNameOf,
   ttlAt,
-} from "./backup-entry.ts";
+} from "./backup-format.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
-import { CHUNK_MAX, loadOperation, type Target } from "./load-operations.ts";
+import { CHUNK_MAX, loadOperation, type Target } from "./operations.ts";
 
 interface Planned extends Target {
   readonly id: string;

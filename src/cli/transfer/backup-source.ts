@@ -2,18 +2,17 @@
  * The input of `kvnode restore`, which is read several times: first to check it, and last to write
  * it. What can be read only once, such as a pipe, is kept in a temporary file in between.
  */
+
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { formatDuration } from "../../base/duration.ts";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
-import { writeError } from "../write-error.ts";
-import { decompressed } from "./backup-compression.ts";
-import { writeAll } from "./open-target.ts";
-import { unreadable } from "./read-bytes.ts";
-import { untilSilent } from "./until-silent.ts";
+import { CommandError, UsageError } from "../../base/exit-code.ts";
+import { writeError } from "../files.ts";
+import { unreadable, untilSilent } from "../input.ts";
+import { writeAll } from "./save-as.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 
@@ -37,9 +36,8 @@ export class BackupSource {
   /** `-` is the standard input. */
   constructor(file: string, options: SourceOptions) {
     if (file === "-" && process.stdin.isTTY) {
-      throw new CommandError(
+      throw new UsageError(
         "The standard input is a terminal: pipe a backup into it, or name a file.",
-        EXIT.usage,
       );
     }
     this.name = file === "-" ? "The standard input" : file;
@@ -71,10 +69,9 @@ export class BackupSource {
     const isStdin = ["-", "/dev/stdin", "/dev/fd/0"].includes(this.#file);
     const stream = (isStdin ? Bun.stdin : Bun.file(this.#file)).stream();
     const silence = () =>
-      new CommandError(
+      new UsageError(
         `${this.name} was silent for ${formatDuration(timeoutMs)}: check the command that ` +
           "writes to it, or raise --timeout.",
-        EXIT.usage,
       );
     for await (const bytes of untilSilent(stream, timeoutMs, silence)) {
       if (twice) await this.#keep(bytes);
@@ -105,4 +102,50 @@ async function* chunksOf(fd: number): AsyncGenerator<Uint8Array> {
     position += bytesRead;
     yield buffer.subarray(0, bytesRead);
   }
+}
+
+const MAGIC_BYTES = 4;
+
+/** The first bytes identify the compression, as a pipe has no name. Plain input passes through. */
+async function* decompressed(
+  name: string,
+  input: AsyncGenerator<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  try {
+    let start = Buffer.alloc(0);
+    while (start.length < MAGIC_BYTES) {
+      const { done, value } = await input.next();
+      if (done) break;
+      start = Buffer.concat([start, value]);
+    }
+    const format = formatOf(start);
+    if (format === undefined) {
+      yield start;
+      yield* input;
+      return;
+    }
+    const compressed = new ReadableStream({
+      start: (controller) => controller.enqueue(start),
+      async pull(controller) {
+        const { done, value } = await input.next();
+        if (done) controller.close();
+        else controller.enqueue(value);
+      },
+    });
+    // Unlike node:zlib, this reports a truncated zstd frame.
+    yield* compressed.pipeThrough(new DecompressionStream(format));
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new UsageError(`${name} is truncated or damaged: use a complete copy or another backup.`);
+  } finally {
+    void input.return(undefined);
+  }
+}
+
+function formatOf(start: Buffer): "gzip" | "zstd" | undefined {
+  if (start.length < MAGIC_BYTES) return undefined;
+  if (start.readUInt16BE() === 0x1f8b) return "gzip";
+  const magic = start.readUInt32LE();
+  // The second is a skippable frame, with which pzstd starts its output.
+  return magic === 0xfd2fb528 || magic >>> 4 === 0x184d2a5 ? "zstd" : undefined;
 }

@@ -2,8 +2,9 @@
  * TLS, tokens and the peer secret of a local cluster. The command has access to all of the nodes'
  * files, so it connects to them as a peer and needs no token.
  */
+
 import { connectTo, DialError, type Dialer } from "../../base/dial.ts";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { HttpConnection, requestTo } from "../../base/http-connection.ts";
 import { silentLogger as logger } from "../../base/log.ts";
 import { withoutHttps } from "../../base/loopback.ts";
@@ -39,12 +40,12 @@ export function secureCluster(settings: SecuritySettings): ClusterSecurity {
 
 function openCertificates({ tls }: SecuritySettings): Certificates {
   if (tls.TLS_CERT !== undefined && tls.TLS_CA === undefined) {
-    throw new CommandError("Set TLS_CA to the CA certificate that signed TLS_CERT.", EXIT.usage);
+    throw new UsageError("Set TLS_CA to the CA certificate that signed TLS_CERT.");
   }
   try {
     return new Certificates(tls, logger);
   } catch (error) {
-    throw error instanceof CertificateError ? new CommandError(error.message, EXIT.usage) : error;
+    throw error instanceof CertificateError ? new UsageError(error.message) : error;
   }
 }
 

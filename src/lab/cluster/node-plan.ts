@@ -1,6 +1,7 @@
 /** The plan for one process of a local cluster: its name, address and environment. */
+
 import { join } from "node:path";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
 import { withHttps } from "../../base/loopback.ts";
 import { defaultAddress } from "../../config/address.ts";
@@ -117,7 +118,7 @@ export function warmUpMsOf({ env }: NodePlan): number {
 /** Throws CommandError unless `port` and the next `others` ports are all valid port numbers. */
 export function refusePortsOutside(port: number, others: number, what: string): void {
   if (port >= 1 && port + others <= 65_535) return;
-  throw new CommandError(`${what} do not fit in the port range 1 to 65535.`, EXIT.usage);
+  throw new UsageError(`${what} do not fit in the port range 1 to 65535.`);
 }
 
 /** The variable assignments needed to restart a node by hand. */

@@ -3,7 +3,7 @@
  * before any process starts.
  */
 
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
 import type { ControllerSettings, WorkerSettings } from "../../config/settings.ts";
 import {
@@ -54,7 +54,7 @@ export function planPartitioned(
   const { host, port, workers: amount } = options;
   refusePortsOutside(port, amount, `A controller on port ${port} and ${amount} workers after it`);
   if (amount < 1 || amount > LOCAL_WORKERS_MAX) {
-    throw new CommandError(`--workers must be from 1 to ${LOCAL_WORKERS_MAX}.`, EXIT.usage);
+    throw new UsageError(`--workers must be from 1 to ${LOCAL_WORKERS_MAX}.`);
   }
   const shared = sharedEnvironment(options.settings, environment);
   // A single worker could never reach the default quorum.
@@ -78,10 +78,9 @@ export function planPartitioned(
   const [worker] = workers.map(({ env }) => readPlanned(env, ["worker"]));
   invariant(worker !== undefined, "there is a worker");
   if (worker.writeQuorum > amount) {
-    throw new CommandError(
+    throw new UsageError(
       `WRITE_QUORUM is ${worker.writeQuorum}, which requires at least that many workers. ` +
         `Use --workers ${worker.writeQuorum}.`,
-      EXIT.usage,
     );
   }
   return { controller, workers, worker, settings: readPlanned(controller.env, ["controller"]) };

@@ -2,8 +2,9 @@
  * Plans a local group: a leader and its followers. All settings are validated here, before any
  * process starts.
  */
+
 import { formatDuration } from "../../base/duration.ts";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { defaultAddress, FOLLOWERS_MAX } from "../../config/address.ts";
 import { GROUP_ROLES, type GroupNodeSettings } from "../../config/settings.ts";
 import {
@@ -47,7 +48,7 @@ export function planCluster(options: ClusterOptions, environment: Environment): 
     `A leader on port ${port} and ${followers} followers after it`,
   );
   if (followers > FOLLOWERS_MAX) {
-    throw new CommandError(`--followers must be at most ${FOLLOWERS_MAX}.`, EXIT.usage);
+    throw new UsageError(`--followers must be at most ${FOLLOWERS_MAX}.`);
   }
   const addresses = Array.from({ length: followers + 1 }, (_, index) =>
     defaultAddress(host, port + index),

@@ -1,6 +1,7 @@
 /** Checks that a local cluster's ports are free, and finds the processes that hold those in use. */
+
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { count } from "../../cli/output.ts";
 import type { NodePlan } from "./node-plan.ts";
 
@@ -22,9 +23,8 @@ export function refuseTakenPorts(
   const redisPorts = nodes.flatMap(({ redisPort }) => redisPort ?? []);
   const twice = redisPorts.find((port) => ports.includes(port));
   if (twice !== undefined) {
-    throw new CommandError(
+    throw new UsageError(
       `Port ${twice} would serve both HTTP and Redis. Set --port and --redis-port further apart.`,
-      EXIT.usage,
     );
   }
   refuseTaken(ports, host, "--port");
@@ -36,17 +36,16 @@ function refuseTaken(wanted: readonly number[], host: string, flag: string): voi
   const [first] = taken;
   if (first === undefined) return;
   if (first.reason !== "EADDRINUSE") {
-    throw new CommandError(`Can't listen on ${host}:${first.port} (${first.reason}).`, EXIT.usage);
+    throw new UsageError(`Can't listen on ${host}:${first.port} (${first.reason}).`);
   }
   const ports = taken.map(({ port }) => port);
   const [holder, ...others] = holdersOf(ports);
   const who = holder === undefined ? "Another process" : showHolder(holder);
   const alone = others.length === 0;
   const listen = alone ? "is" : `and ${count(others.length, "other")} are`;
-  throw new CommandError(
+  throw new UsageError(
     `${who} ${listen} already listening on port ${ports.join(", ")}. Stop ` +
       `${alone ? "it" : "them"}, or use other ports with ${flag} ${(wanted[0] ?? 0) + 1000}.`,
-    EXIT.usage,
   );
 }
 

@@ -3,7 +3,7 @@
 import type { LinkRule } from "../../api/link-rules.ts";
 import { maxOf } from "../../base/arrays.ts";
 import { formatDuration } from "../../base/duration.ts";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
 import { stopSignals } from "../../base/stop-signals.ts";
 import { transport } from "../../cli/access/transport.ts";
@@ -132,7 +132,7 @@ export class RunningCluster {
     for (const node of this.nodes) node.thaw();
     await Promise.all(this.nodes.map(({ ended }) => ended));
     clearTimeout(killer);
-    if (first.why === "hopeless") throw new CommandError(first.reason, EXIT.usage);
+    if (first.why === "hopeless") throw new UsageError(first.reason);
     this.#reportLeftovers();
   }
 

@@ -1,6 +1,7 @@
 /** Injects faults into the real processes of a running cluster. */
+
 import type { LinkRule } from "../../api/link-rules.ts";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
 import type { ChildNode } from "../cluster/child-node.ts";
 import type { RunningCluster } from "../cluster/running-cluster.ts";
 import type { LabNode, LinkFault, LocalLab, NodeAction } from "./local-lab.ts";
@@ -32,8 +33,7 @@ export class ClusterLab implements LocalLab {
   async act(name: string, deed: NodeAction): Promise<void> {
     const node = this.#find(name);
     if (deed === "start") return this.#start(node);
-    if (!node.running)
-      throw new CommandError(`${name} is not running. Start it first.`, EXIT.usage);
+    if (!node.running) throw new UsageError(`${name} is not running. Start it first.`);
     if (deed === "freeze") return node.freeze();
     if (deed === "stop") return this.#running.end(node, "SIGTERM");
     if (deed === "kill") return this.#running.end(node, "SIGKILL");
@@ -47,7 +47,7 @@ export class ClusterLab implements LocalLab {
 
   async setLink(from: string, to: string, { cut, delayMs }: LinkFault): Promise<void> {
     const ends = [this.#find(from), this.#find(to)];
-    if (from === to) throw new CommandError("A link needs two different nodes.", EXIT.usage);
+    if (from === to) throw new UsageError("A link needs two different nodes.");
     const faults = this.#faults.get(from) ?? new Map<string, LinkFault>();
     this.#faults.set(from, faults);
     if (cut || delayMs > 0) faults.set(to, { cut, delayMs });
@@ -86,7 +86,7 @@ export class ClusterLab implements LocalLab {
   #find(name: string): ChildNode {
     const node = this.#running.nodes.find(({ plan }) => plan.id === name);
     if (node !== undefined) return node;
-    throw new CommandError(`This cluster has no node ${JSON.stringify(name)}.`, EXIT.usage);
+    throw new UsageError(`This cluster has no node ${JSON.stringify(name)}.`);
   }
 }
 

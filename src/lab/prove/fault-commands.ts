@@ -1,5 +1,5 @@
 /** Validates and runs the user's commands for injecting faults. */
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
 import { environmentWithProxies } from "../../cli/proxies.ts";
 import type { FaultInjector } from "./faults.ts";
 import type { TestedNode } from "./tested-nodes.ts";
@@ -21,15 +21,13 @@ export function commandInjectorOf(commands: FaultCommands): FaultInjector | unde
     const undo = fault === "kill" ? "start" : "thaw";
     const [makes, undoes] = [commands[fault], commands[undo]];
     if ((makes === undefined) !== (undoes === undefined)) {
-      throw new CommandError(
+      throw new UsageError(
         `--${fault} and --${undo} must be used together, so that each fault can be undone.`,
-        EXIT.usage,
       );
     }
     if (makes !== undefined && !/\{(node|host|port)\}/.test(makes)) {
-      throw new CommandError(
+      throw new UsageError(
         `--${fault} must identify the node. Put {node}, {host} or {port} in the command.`,
-        EXIT.usage,
       );
     }
     return makes !== undefined;
@@ -58,10 +56,7 @@ export function wordsFor({ id, address }: Pick<TestedNode, "id" | "address">) {
   };
   const odd = Object.values(words).find((word) => !SAFE.test(word));
   if (odd === undefined) return words;
-  throw new CommandError(
-    `${JSON.stringify(odd)} is not safe to use in a shell command.`,
-    EXIT.usage,
-  );
+  throw new UsageError(`${JSON.stringify(odd)} is not safe to use in a shell command.`);
 }
 
 /** Resolves if the command succeeds. Ctrl-C does not reach it, since it may be undoing a fault. */

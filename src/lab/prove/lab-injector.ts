@@ -1,6 +1,7 @@
 /** Injects faults into a local `kvnode cluster` through its console. */
+
 import type { LabView } from "../../api/lab-view.ts";
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { type NodeClient, refusal } from "../../cli/node-client.ts";
 import type { FaultAction, FaultInjector } from "./faults.ts";
 
@@ -9,7 +10,7 @@ export async function labInjectorOf(lab: NodeClient): Promise<FaultInjector> {
   const { nodes, partitioned } = (await lab.get("/lab/state")) as unknown as LabView;
   if (!Array.isArray(nodes)) {
     const hint = 'Use the URL that kvnode cluster prints after "Faults page"';
-    throw new CommandError(`${lab.url} is not a faults page. ${hint}.`, EXIT.usage);
+    throw new UsageError(`${lab.url} is not a faults page. ${hint}.`);
   }
   const names = nodes.map(({ name }) => name);
   const ask = async (path: string, body: object) => {
@@ -30,7 +31,7 @@ export async function labInjectorOf(lab: NodeClient): Promise<FaultInjector> {
     others: controllers.map(({ name, url }) => ({ id: name, address: url, client: lab.at(url) })),
     check({ id, address }) {
       if (nodes.some(({ name, url }) => name === id && url === address)) return;
-      throw new CommandError(`${id} at ${address} is not a node of ${lab.url}.`, EXIT.usage);
+      throw new UsageError(`${id} at ${address} is not a node of ${lab.url}.`);
     },
     act({ id }, deed: FaultAction) {
       if (deed === "isolate" || deed === "rejoin") return separate(id, deed === "isolate");

@@ -1,9 +1,8 @@
 /** An import reads an export back unchanged. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { FILE_FORMATS } from "../../../src/cli/transfer/formats.ts";
-import type { StoredEntry } from "../../../src/cli/transfer/put-text.ts";
-import { writeEntries } from "../../../src/cli/transfer/write-entries.ts";
+import { FILE_FORMATS, writeEntries } from "../../../src/cli/transfer/formats.ts";
+import type { StoredEntry } from "../../../src/cli/transfer/operations.ts";
 import { importFiles } from "../../support/import-files.ts";
 import { byTier } from "../../support/tier.ts";
 

@@ -1,11 +1,11 @@
 /** Imports the keys of a running Redis, writing while it scans. */
-import { CommandError, EXIT } from "../../../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../../../base/exit-code.ts";
 import { type ClientOptions, clientOf } from "../../client-options.ts";
-import { count, printNote } from "../../output.ts";
+import { readBytes } from "../../input.ts";
+import { count, Progress, printNote } from "../../output.ts";
 import { BulkWriter } from "../../transfer/bulk-writer.ts";
-import { Progress } from "../../transfer/progress.ts";
-import type { StoredEntry } from "../../transfer/put-text.ts";
-import { readBytes } from "../../transfer/read-bytes.ts";
+import type { StoredEntry } from "../../transfer/operations.ts";
+import { SkippedKeys } from "../input-file.ts";
 import {
   PREVIEW_ENTRIES,
   type PreviewEntry,
@@ -13,13 +13,10 @@ import {
   printIncomplete,
   printPreview,
 } from "../report.ts";
-import { SkippedKeys } from "../skipped-keys.ts";
-import type { RedisTarget } from "./connection.ts";
-import { copyCollection, type ScannedCollection } from "./copy-collection.ts";
-import { EntrySink } from "./entry-sink.ts";
+import { parseRedisUrl, type RedisTarget, showAddress } from "./connection.ts";
+import { copyCollection, EntrySink, type ScannedCollection } from "./entry-sink.ts";
 import { type ScannedKey, scanKeys, VALUE_TOO_LARGE } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
-import { parseRedisUrl, showAddress } from "./source-url.ts";
 
 export interface RedisImportOptions extends ClientOptions {
   readonly dryRun?: boolean;
@@ -136,10 +133,10 @@ async function targetOf(text: string, options: RedisImportOptions): Promise<Redi
   const url = parseRedisUrl(text, process.env.REDISCLI_AUTH);
   const { fromCa, fromCert, fromKey } = options;
   if (!url.usesTls && (fromCa ?? fromCert ?? fromKey) !== undefined) {
-    throw new CommandError("--from-ca, --from-cert and --from-key need rediss://.", EXIT.usage);
+    throw new UsageError("--from-ca, --from-cert and --from-key need rediss://.");
   }
   if ((fromCert === undefined) !== (fromKey === undefined)) {
-    throw new CommandError("Give --from-cert and --from-key together.", EXIT.usage);
+    throw new UsageError("Give --from-cert and --from-key together.");
   }
   const read = async (file: string) => Buffer.from(await readBytes(file));
   const tls = {

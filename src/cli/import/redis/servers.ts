@@ -1,8 +1,7 @@
 /** Finds the servers that hold the keys: the one in the URL, or every primary of its cluster. */
-import { CommandError, EXIT } from "../../../base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "../../../base/exit-code.ts";
 import { count } from "../../output.ts";
-import { RedisConnection, type RedisTarget } from "./connection.ts";
-import { type RedisAddress, showAddress } from "./source-url.ts";
+import { type RedisAddress, RedisConnection, type RedisTarget, showAddress } from "./connection.ts";
 
 const CLUSTER_SLOTS = 16_384;
 
@@ -32,7 +31,7 @@ export async function openServers(target: RedisTarget): Promise<RedisServers> {
     const info = await readInfo(first);
     if (info.mode === "sentinel") {
       const message = `${first.name} is a Sentinel; use the address of the Redis primary.`;
-      throw new CommandError(message, EXIT.usage);
+      throw new UsageError(message);
     }
     const cluster = info.mode === "cluster" ? await readCluster(first, target) : undefined;
     for (const address of cluster?.primaries ?? []) {

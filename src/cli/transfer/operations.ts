@@ -1,8 +1,37 @@
-/** Splits a collection into the `load` operations of batches. */
+/** Turns entries into the operations of batches: a `put`, or the `load`s of a collection. */
+
 import { partsOf, placedMemberFromJson } from "../../entries/collections/member-transfer.ts";
 import { type CollectionType, toJson } from "../../entries/value.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
-import type { Contents } from "./put-text.ts";
+
+/** What a collection holds. */
+export interface Contents {
+  readonly type: CollectionType;
+  /** As JSON text, in order; see entries/collections/member-json.ts. */
+  readonly members: readonly string[];
+  readonly lastId?: string | undefined;
+}
+
+export interface StoredEntry {
+  readonly key: string;
+  /** JSON text, or base64 in a JSON string for raw bytes. */
+  readonly value: string;
+  readonly raw?: true;
+  /** In the API's format, such as `30s`. */
+  readonly ttl?: string;
+  /** Set for a collection, whose `value` is `null`. */
+  readonly collection?: Contents;
+}
+
+export function putText(entry: StoredEntry): string {
+  return `{"put":${JSON.stringify(entry.key)},${fieldsOf(entry)}}`;
+}
+
+/** Everything but the key, as members of a JSON object. */
+export function fieldsOf({ value, raw, ttl }: StoredEntry): string {
+  const expiry = ttl === undefined ? "" : `,"ttl":${JSON.stringify(ttl)}`;
+  return `"${raw ? "base64" : "value"}":${value}${expiry}`;
+}
 
 /** A chunk is atomic, so it must be small enough not to block the node. */
 export const CHUNK_MAX = { members: 2_000, units: 256 * 1024 };

@@ -1,14 +1,19 @@
-/** A temporary file that replaces its target atomically, or leaves no trace. */
+/** Replaces files atomically, so that no reader sees a partial one, and explains write errors. */
+
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { constants } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
+import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 
 /** Keeps the temporary name within the 255 bytes that file systems allow. */
 const NAME_UNITS_MAX = 64;
 
-/** Write to `fd`, call `commit` on success, and always call `discard`. */
+/**
+ * A temporary file that replaces its target atomically, or leaves no trace. Write to `fd`, call
+ * `commit` on success, and always call `discard`.
+ */
 export class DraftFile {
   readonly fd: number;
   readonly #target: string;
@@ -107,4 +112,72 @@ function succeeds(action: () => void): boolean {
   } catch {
     return false;
   }
+}
+
+/** Resolves symbolic links, even if the final file does not exist yet. */
+export function targetOf(path: string): string {
+  // This throws if the links form a loop.
+  if (fs.statSync(path, { throwIfNoEntry: false })) return fs.realpathSync(path);
+  if (!fs.lstatSync(path, { throwIfNoEntry: false })) return path;
+  return targetOf(resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path)));
+}
+
+/**
+ * An existing file keeps its mode, its owner and the symbolic links to it. A new one gets `mode`.
+ */
+export function replaceFile(path: string, text: string | Buffer, mode: number): void {
+  const target = targetOf(path);
+  const before = fs.statSync(target, { throwIfNoEntry: false });
+  if (before?.isFile() === false) {
+    throw new UsageError(`${path} is not a regular file: choose another path.`);
+  }
+  const draft = new DraftFile(target, mode);
+  try {
+    // If the owner changed, a node that runs as the old owner could no longer read the file.
+    if (before !== undefined) fs.fchownSync(draft.fd, before.uid, before.gid);
+    fs.writeFileSync(draft.fd, text);
+    draft.commit();
+  } finally {
+    draft.discard();
+  }
+}
+
+/** Converts a file system error to a CommandError, and returns other errors unchanged. */
+export function explainFileError(error: unknown, path: string): unknown {
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  if (syscall === undefined) return error;
+  if (isDiskFull(error)) return new UsageError(writeError(path, error).message);
+  return new UsageError(
+    `Can't access ${path} (${code}): check the path, and run this command as the owner of ` +
+      "the file and its directory.",
+  );
+}
+
+const DENIED = "permission denied; check the permissions of the file and its directory";
+
+const REASONS: Readonly<Record<string, string>> = {
+  ENOSPC: "the disk is full; free some space or write elsewhere",
+  EDQUOT: "the disk quota is used up; free some space or write elsewhere",
+  EFBIG: "the file size limit was reached; raise it or write elsewhere",
+  EPIPE: "the reader closed the pipe early, so its copy is incomplete",
+  EACCES: DENIED,
+  EPERM: DENIED,
+  EROFS: "the file system is read-only; write elsewhere",
+  ENOENT: "the directory does not exist; create it first",
+  ENOTDIR: "part of the path is not a directory; check the path",
+  EISDIR: "it is a directory; name a file",
+  ELOOP: "its symbolic links form a loop; check the path",
+  ENAMETOOLONG: "the name is too long; use a shorter one",
+  EBUSY: "it is a mount point and can't be replaced; mount its directory instead",
+};
+
+/** The error that ends a command which could not write to `target`. */
+export function writeError(target: string, error: unknown): CommandError {
+  const { code = "", message } = error as NodeJS.ErrnoException;
+  return new CommandError(`Can't write to ${target}: ${REASONS[code] ?? message}.`, EXIT.no);
+}
+
+/** Whether a write failed for lack of space. */
+export function isDiskFull(error: unknown): boolean {
+  return /^(ENOSPC|EDQUOT|EFBIG)$/.test((error as NodeJS.ErrnoException).code ?? "");
 }

@@ -1,0 +1,169 @@
+/** Reads all entries for an export: from a backup or, for a token with a prefix, page by page. */
+
+import { isEntryLine, isMemberLine } from "../../api/backup.ts";
+import { pushAll } from "../../base/arrays.ts";
+import { elementTexts, memberTexts } from "../../base/json-text.ts";
+import { type Member, shortName } from "../../entries/collections/member-entry.ts";
+import { memberToJson } from "../../entries/collections/member-json.ts";
+import { placedMemberFromJson } from "../../entries/collections/member-transfer.ts";
+import { requestAtLeader } from "../at-leader.ts";
+import { ForbiddenError } from "../call-errors.ts";
+import { selectedDatabase } from "../database.ts";
+import { linesOf } from "../input.ts";
+import { type NodeClient, pathOfKey, refusal, requestKeys, withQuery } from "../node-client.ts";
+import { printNote } from "../output.ts";
+import {
+  BackupCheck,
+  type BackupCollection,
+  type BackupEntry,
+  RESET,
+  readBackupEntry,
+  readBackupMember,
+  ttlAt,
+  typeOfBackupId,
+} from "./backup-format.ts";
+import {
+  downloadBackup,
+  isLeaderless,
+  NoLeaderError,
+  type StaleOptions,
+  warnStale,
+} from "./download.ts";
+import type { FileFormat } from "./formats.ts";
+import type { Contents, StoredEntry } from "./operations.ts";
+
+export interface ReadOptions extends StaleOptions {
+  readonly prefix: string;
+}
+
+/** Sorted by key, with values as they were written. */
+export function readStore(client: NodeClient, options: ReadOptions, format: FileFormat) {
+  return backedUpEntries(client, options, format).catch((error: unknown) => {
+    if (!(error instanceof ForbiddenError)) throw error;
+    return listedEntries(client, options);
+  });
+}
+
+/** All entries at one point in time. */
+async function backedUpEntries(
+  client: NodeClient,
+  options: ReadOptions,
+  format: FileFormat,
+): Promise<readonly StoredEntry[]> {
+  await client.connect();
+  const check = new BackupCheck(`The response of ${client.url}`);
+  const entries = new Map<string, BackupEntry>();
+  const members = new GatheredMembers();
+  for await (const line of linesOf(downloadBackup(client, check, options))) {
+    if (line === RESET) {
+      entries.clear();
+      members.clear();
+    } else if (isMemberLine(line)) {
+      if (format === "json" || format === "jsonl") members.add(line);
+    } else if (isEntryLine(line)) {
+      const entry = readBackupEntry(line);
+      if (entry.db !== selectedDatabase()) continue;
+      if ((entry.value ?? entry.collection) === undefined) entries.delete(entry.key);
+      else if (entry.key.startsWith(options.prefix)) entries.set(entry.key, entry);
+    }
+  }
+  const { moment } = check.end();
+  return [...entries.values()]
+    .flatMap((entry) => {
+      const expiry = ttlAt(moment, entry);
+      const { key, value = "null", raw } = entry;
+      if (expiry === null) return [];
+      const contents = entry.collection && { collection: members.take(entry.collection) };
+      return [{ key, value, ...(raw && { raw }), ...contents, ...expiry }];
+    })
+    .sort((one, other) => (one.key < other.key ? -1 : 1));
+}
+
+async function listedEntries(
+  client: NodeClient,
+  { prefix, stale }: ReadOptions,
+): Promise<readonly StoredEntry[]> {
+  const entries = await Array.fromAsync(readPages(client, prefix));
+  const [first] = entries;
+  // A follower lists its own replica without a warning, so test for a leader with a linearizable
+  // read.
+  if (first !== undefined) {
+    const path = withQuery(pathOfKey(first.key), { level: "linearizable" });
+    const reply = await requestAtLeader(client, { path });
+    if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
+    if (isLeaderless(reply)) warnStale(client);
+  }
+  printNote(
+    "The token has a prefix, so the keys were read page by page and not at one point in time.",
+  );
+  return entries;
+}
+
+async function* readPages(client: NodeClient, prefix: string): AsyncGenerator<StoredEntry> {
+  let after: string | null = null;
+  do {
+    const query = { limit: "1000", ...(prefix && { prefix }), ...(after && { after }) };
+    const reply = await requestKeys(client, { path: withQuery("/kv", query) });
+    if (!reply.ok) throw refusal(reply);
+    for (const text of elementTexts(memberTexts(reply.text).get("items") ?? "[]")) {
+      const entry = memberTexts(text).has("type")
+        ? await readCollection(client, text)
+        : entryOf(text);
+      if (entry !== undefined) yield entry;
+    }
+    after = reply.body.next as string | null;
+  } while (after !== null);
+}
+
+/** Undefined if the key was deleted after it was listed. */
+async function readCollection(client: NodeClient, item: string): Promise<StoredEntry | undefined> {
+  const { key, type } = JSON.parse(item) as { key: string; type: Contents["type"] };
+  const members: string[] = [];
+  for (let query: Record<string, string> = { limit: "1000" }; ; ) {
+    const reply = await requestKeys(client, { path: withQuery(pathOfKey(key), query) });
+    if (reply.status === 404) return undefined;
+    if (!reply.ok) throw refusal(reply);
+    if (reply.body.type === undefined) return entryOf(reply.text);
+    if (reply.body.type !== type) return readCollection(client, reply.text);
+    pushAll(members, elementTexts(memberTexts(reply.text).get("members") ?? "[]"));
+    const { next, lastId } = reply.body as { next: string | null; lastId?: string };
+    if (next === null) return { ...entryOf(reply.text), collection: { type, members, lastId } };
+    query = { ...query, after: next };
+  }
+}
+
+function entryOf(text: string): StoredEntry {
+  const { key, ttl } = JSON.parse(text) as { key: string; ttl?: string };
+  const members = memberTexts(text);
+  const value = members.get("base64") ?? members.get("value") ?? "null";
+  return { key, value, ...(members.has("base64") && { raw: true }), ...(ttl && { ttl }) };
+}
+
+/** Collects the members in the lines of a backup. */
+class GatheredMembers {
+  /** By ID and short name. */
+  readonly #members = new Map<string, Map<string, Member>>();
+
+  add(line: string): void {
+    const { id, member: text, removed = "" } = readBackupMember(line);
+    const members = this.#members.get(id) ?? new Map<string, Member>();
+    this.#members.set(id, members);
+    const member = text && placedMemberFromJson(typeOfBackupId(id), JSON.parse(text));
+    if (member) members.set(shortName(member.name), member);
+    else members.delete(removed);
+  }
+
+  clear(): void {
+    this.#members.clear();
+  }
+
+  /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
+  take({ id, type, lastId }: BackupCollection): Contents {
+    const sortKey = ({ name, value }: Member) => (type === "zset" ? value + name : name);
+    const members = [...(this.#members.get(id)?.values() ?? [])]
+      .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
+      .map((member) => JSON.stringify(memberToJson(type, member)));
+    this.#members.delete(id);
+    return { type, members, lastId };
+  }
+}
