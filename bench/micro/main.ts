@@ -1,6 +1,7 @@
 /** `npm run bench:micro`: the cost of each step of a write, for finding what to optimize. */
 
 import { bench, do_not_optimize, group, run, summary } from "mitata";
+import type { EntriesMessage } from "../../src/api/messages.ts";
 import type { KvService } from "../../src/api/service.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
@@ -13,7 +14,6 @@ import { createApp } from "../../src/http/app.ts";
 import { Follower } from "../../src/replication/follower/follower.ts";
 import { Watermark } from "../../src/replication/follower/watermark.ts";
 import { Leader } from "../../src/replication/leader/leader.ts";
-import type { EntriesMessage } from "../../src/replication/messages.ts";
 import { Node } from "../../src/replication/node.ts";
 import { createGroupService } from "../../src/routing/group/service.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";

@@ -10,7 +10,7 @@ import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { LogFields, Logger } from "../base/log.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
-import type { LabSettings } from "./leader/leadership.ts";
+import type { LabSettings } from "./options.ts";
 
 interface RevertParts {
   readonly lab: LabSettings;

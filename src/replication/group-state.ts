@@ -1,12 +1,10 @@
 /**
  * A node's state for one group in any role: the group record, the entries, the changes that are not
- * stored yet, and the callbacks that wait for them. The follower, acceptor, candidate and leader
- * all share this object.
+ * stored yet, and the callbacks that wait for them. Each role sees only a part of it, through an
+ * interface that the role declares, such as those in election/hosts.ts.
  */
 
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
-import type { DiskStatus } from "../api/disk.ts";
-import type { CreateEngine } from "../api/engine.ts";
 import {
   blankRecord,
   type GroupRecord,
@@ -14,107 +12,38 @@ import {
   type KnownPositions,
 } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Change, CreateFile, GroupChange, Storage, StoredGroup } from "../api/storage.ts";
-import type { Clock } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
-import { type Random, randomId } from "../base/random.ts";
+import type { VoteState } from "../api/replica-state.ts";
+import type { Change, GroupChange } from "../api/storage.ts";
+import { randomId } from "../base/random.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf, stableQuorum } from "../entries/quorum-entry.ts";
 import type { Replica } from "../entries/replica.ts";
 import { ClockKeeper } from "./clock/clock-keeper.ts";
-import type { DiskMonitor } from "./disk-monitor.ts";
-import type { VoteState } from "./election/vote-count.ts";
-import { newestIncarnationRecords, see, withIncarnationRecords } from "./election/votes.ts";
 import type { Shown } from "./follower/before.ts";
 import { GroupFollower } from "./follower/group-follower.ts";
-import type { Holding } from "./follower/holding.ts";
 import { type Room, roomOf } from "./follower/room.ts";
-import type { Journal, Participant } from "./journal.ts";
+import { type Holding, holdingOf } from "./holding.ts";
+import type { Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
-import type { LabSettings } from "./leader/leadership.ts";
-import type { LinkPool } from "./links/link-pool.ts";
 import { Roster } from "./membership/roster.ts";
 import { Sightings } from "./membership/sightings.ts";
-import type { Memory } from "./memory.ts";
-import type { HelloMessage } from "./messages.ts";
-import type { Pace } from "./pace.ts";
+import type { GroupAssignment, GroupOptions } from "./options.ts";
 import { PossibleLosses } from "./possible-losses.ts";
 import { RecordKeeper } from "./record-keeper.ts";
 import type { Lineage } from "./rollback/history.ts";
 import { LostWrites } from "./rollback/lost-writes.ts";
 import type { Lookup } from "./rollback/missing-writes.ts";
 import { mergePositions } from "./rollback/positions.ts";
-import { replicaOf } from "./stored-replica.ts";
-import { TombstoneLimits, type TombstoneLimitsOptions } from "./tombstone-limits.ts";
-
-export interface GroupOptions extends TombstoneLimitsOptions {
-  readonly group: number;
-  /** URL of this node. */
-  readonly address: string;
-  /** This replica's number (see AssignedReplica); 0 without a controller. */
-  readonly copy: number;
-  /** Set if this node bootstraps the group. `members` lists all URLs, this node's first. */
-  readonly bootstrap:
-    | {
-        readonly members: readonly string[];
-        readonly writeQuorum: number;
-        readonly defaultQuorum?: boolean | undefined;
-      }
-    | undefined;
-  readonly stored: StoredGroup | undefined;
-  /** The stored data of this group belongs to an older replica number and must be discarded. */
-  readonly discards?: boolean;
-  /** Whether stored data survives a restart. */
-  readonly durable: boolean;
-  readonly lab: LabSettings;
-  readonly replicationTimeoutMs: number;
-  /**
-   * How long a follower waits without a leader before it campaigns; undefined if automatic failover
-   * is off.
-   */
-  readonly failoverMs?: number | undefined;
-  readonly linkQueueBytes: number;
-  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
-  readonly thriftAfterTurns?: number;
-  /** See RoomOptions. */
-  readonly catchUpBytes?: number | undefined;
-  readonly pendingBytes: number;
-  readonly hello: HelloMessage;
-  readonly pool: LinkPool;
-  readonly pace: Pace;
-  readonly memory: Memory;
-  /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
-  changed(): void;
-  readonly journal: Journal;
-  readonly storage: Pick<Storage, "staged">;
-  readonly disk: DiskMonitor;
-  /** The disk of a node that has opened a link to this one, if it reports it. */
-  dialerDisk(address: string): DiskStatus | undefined;
-  readonly createEngine: CreateEngine;
-  /** See NodeParts. */
-  readonly createFile?: CreateFile | undefined;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-}
-
-/** The controller's assignment for a group, as known to one worker. */
-export interface GroupAssignment {
-  readonly assignment: Assignment;
-  /** How many followers must acknowledge a write. */
-  readonly writeQuorum: number;
-  /** See GroupIdentity. */
-  readonly groupId: string;
-}
+import { TombstoneLimits } from "./tombstone-limits.ts";
+import { newestIncarnationRecords, see, withIncarnationRecords } from "./votes.ts";
 
 export class GroupState {
   readonly options: GroupOptions;
-  /** Set while this node is the leader. */
-  leader: GroupLeader | undefined;
   readonly tombstoneLimits: TombstoneLimits;
   readonly clock: ClockKeeper;
   readonly #participant: Participant;
   readonly #room: Room;
   readonly #keeper: RecordKeeper;
+  #leader: GroupLeader | undefined;
   #follower: GroupFollower;
   #assigned: GroupAssignment | undefined;
   #afterwards: (() => void)[] = [];
@@ -159,6 +88,25 @@ export class GroupState {
   assign(assignment: Assignment, cluster: ClusterIdentity): void {
     const groupId = `${cluster.id}/${assignment.partition}`;
     this.#assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
+  }
+
+  /** Set while this node is the leader. */
+  get leader(): GroupLeader | undefined {
+    return this.#leader;
+  }
+
+  startLeading(leader: GroupLeader): void {
+    this.#leader = leader;
+    this.roster.led(undefined);
+  }
+
+  /** Makes this node a follower that has the leader's state and no leader. */
+  stopLeading(): void {
+    const leader = this.#leader;
+    if (leader === undefined) return;
+    this.stage(leader.takeChange());
+    this.resetFollower(leader.holding);
+    this.#leader = undefined;
   }
 
   /** The follower state, which is unused while this node is the leader. */
@@ -407,12 +355,4 @@ export class GroupState {
       call();
     }
   }
-}
-
-function holdingOf({ record, entries }: StoredGroup): Holding {
-  const replica = replicaOf(entries);
-  const { synced: epoch, watermark, commitWatermark, half = false } = record;
-  replica.mayLack((record.rolledBack ?? record).watermark);
-  replica.raiseHorizon(record.horizon ?? 0);
-  return { epoch, replica, watermark, commitWatermark, half };
 }

@@ -5,15 +5,15 @@
  */
 
 import type { DiskStatus } from "../api/disk.ts";
+import { type HelloMessage, isAnswer, type PeerMessage } from "../api/messages.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { isSamePlace } from "../base/loopback.ts";
+import { type Builds, isCallHello, isTopicHello, protocolOf } from "../links/builds.ts";
+import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
+import type { Link, LinkEvents } from "../links/network.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import type { Group } from "./group.ts";
-import { type Builds, isCallHello, isTopicHello, protocolOf } from "./links/builds.ts";
-import { answerToProbe, isProbe } from "./links/mtu-probe.ts";
-import type { Link, LinkEvents } from "./links/network.ts";
-import { type HelloMessage, isAnswer, type PeerMessage } from "./messages.ts";
 
 /** The messages that follow the handshake. */
 type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;

@@ -12,8 +12,8 @@ import { type GroupChange, type Storage, StorageError } from "../api/storage.ts"
 import { pushAll } from "../base/arrays.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
+import type { Network } from "../links/network.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
-import type { Network } from "./links/network.ts";
 
 const RETRY_AFTER_MS = 500;
 

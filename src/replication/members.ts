@@ -6,16 +6,7 @@
  */
 import type { GroupRecord } from "../api/group-record.ts";
 import { isLoopback, isSamePlace } from "../base/loopback.ts";
-
-/** One member of a group, as seen by the others. */
-export interface Member {
-  /** The member's fixed number in its group. */
-  readonly slot: number;
-  /** The node's URL. */
-  readonly address: string;
-  /** The node's ID, in a partitioned cluster. */
-  readonly worker?: string;
-}
+import type { Member } from "../links/peer-link.ts";
 
 /** Returns the members of a group without a controller, where a slot is a position in the list. */
 export function inPlace(addresses: readonly string[]): readonly Member[] {

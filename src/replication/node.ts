@@ -7,7 +7,7 @@ import { isMuchFaster } from "../api/disk.ts";
 import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { ReadLevel } from "../api/service.ts";
+import type { HelloMessage } from "../api/messages.ts";
 import {
   type CreateFile,
   type GroupChange,
@@ -19,67 +19,26 @@ import type { Cancel, Clock } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
+import { Builds, instanceOf, isCallHello } from "../links/builds.ts";
+import { LinkPool } from "../links/link-pool.ts";
+import type { Link, LinkEvents, Network } from "../links/network.ts";
+import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
-import { type Follower, Leaderless } from "./follower/leaderless.ts";
 import { Group } from "./group.ts";
-import type { GroupOptions } from "./group-state.ts";
 import { InboundLinks } from "./inbound-links.ts";
 import { Journal, type Participant } from "./journal.ts";
-import type { LabSettings } from "./leader/leadership.ts";
-import { Builds, instanceOf, isCallHello } from "./links/builds.ts";
-import { LinkPool } from "./links/link-pool.ts";
-import type { Link, LinkEvents, Network } from "./links/network.ts";
-import { SILENCE_MAX_MS } from "./links/peer-connection.ts";
+import { type Follower, Leaderless } from "./leaderless.ts";
 import { type Probed, probe } from "./membership/probe.ts";
 import { REMOVED } from "./membership/roster.ts";
-import { Memory, type MemorySettings } from "./memory.ts";
-import type { HelloMessage } from "./messages.ts";
+import { Memory } from "./memory.ts";
+import type { GroupOptions, LabSettings, NodeSettings } from "./options.ts";
 import { Pace } from "./pace.ts";
-import type { TombstoneSettings } from "./tombstone-limits.ts";
 
 /** The group number in a cluster without partitions. */
 const ONLY_GROUP = 0;
 /** The interval of the periodic work on groups and links. */
 const TICK_EVERY_MS = 500;
-
-export interface NodeSettings extends MemorySettings, TombstoneSettings {
-  readonly nodeId: string;
-  /** The URL at which other nodes reach this one. */
-  readonly address: string;
-  readonly cluster: string;
-  /**
-   * A `leader` bootstraps the group if it does not exist yet; after that, the group's state
-   * determines who leads. A `worker` hosts the groups that a controller assigns to it.
-   */
-  readonly role: "leader" | "follower" | "worker";
-  /** The followers' URLs. Ignored on a follower. */
-  readonly followers: readonly string[];
-  /** The URLs of all members in slot order, if they have moved. */
-  readonly members?: readonly string[] | undefined;
-  /** The initial write quorum of a new group. */
-  readonly writeQuorum: number;
-  /** Whether `writeQuorum` is the default, which follows the number of voters. */
-  readonly defaultQuorum?: boolean | undefined;
-  readonly minDelayMs: number;
-  readonly maxDelayMs: number;
-  readonly replicationTimeoutMs: number;
-  /**
-   * How long a follower waits without a leader before it campaigns; undefined if automatic failover
-   * is off.
-   */
-  readonly failoverMs?: number | undefined;
-  /** The level of reads that do not specify one; local by default. */
-  readonly readLevel?: ReadLevel | undefined;
-  readonly linkQueueBytes: number;
-  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
-  readonly thriftAfterTurns?: number;
-  /** See RoomOptions. */
-  readonly catchUpBytes?: number | undefined;
-  readonly pendingBytes: number;
-  /** A worker's total rate limit for catching up learners; unlimited by default. */
-  readonly rebalanceBytesPerSecond?: number;
-}
 
 export interface NodeParts {
   readonly settings: NodeSettings;
@@ -315,6 +274,7 @@ export class Node {
       durable: this.durable,
       lab: this.lab,
       hello: this.#hello,
+      builds: this.builds,
       pool: this.#pool,
       pace: this.#pace,
       memory: this.memory,

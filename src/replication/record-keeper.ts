@@ -10,9 +10,9 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Change, GroupChange } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import { isMetadata } from "../entries/group-metadata.ts";
-import { see } from "./election/votes.ts";
-import type { Holding } from "./follower/holding.ts";
+import type { Holding } from "./holding.ts";
 import type { Lineage } from "./rollback/history.ts";
+import { see } from "./votes.ts";
 
 /** How often the watermarks are stored while entries are being written. */
 const RECORD_EVERY_MS = 100;

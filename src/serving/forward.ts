@@ -1,7 +1,7 @@
 /** Assembles the port through which a node forwards requests. */
 import type { LeaderForward } from "../api/forward-port.ts";
 import { systemClock as clock } from "../base/clock.ts";
-import type { Network } from "../replication/links/network.ts";
+import type { Network } from "../links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Caller } from "../routing/calls/caller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";

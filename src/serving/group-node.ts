@@ -3,7 +3,7 @@
 import { systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
-import { MembershipCheck } from "../replication/follower/membership-check.ts";
+import { MembershipCheck } from "../replication/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { createForwardingService, createRedirectingService } from "../routing/group/service.ts";
 import { groupDirectory } from "../routing/peers/directory.ts";

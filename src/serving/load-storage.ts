@@ -4,7 +4,7 @@ import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import type { YoungGarbage } from "../base/young-garbage.ts";
-import { loadInSteps } from "../replication/stored-replica.ts";
+import { loadInSteps } from "../replication/holding.ts";
 import { storedBytes } from "../storage/data-directory.ts";
 import { createMemoryStorage } from "../storage/memory.ts";
 import { openSqliteStorage, openSqliteStorageInSteps } from "../storage/sqlite.ts";

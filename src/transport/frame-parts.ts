@@ -10,6 +10,13 @@ import type {
   RolledBackState,
 } from "../api/group-record.ts";
 import { MAX_KEY_BYTES } from "../api/keys.ts";
+import type {
+  Acknowledgement,
+  Building,
+  CatchUpPage,
+  Provenance,
+  VoteState,
+} from "../api/replica-state.ts";
 import {
   COUNT,
   type Codec,
@@ -30,9 +37,6 @@ import type { Entry } from "../entries/entry.ts";
 import { isMembership, type Membership } from "../entries/membership.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
 import { QUORUM_KEY, type QuorumState, type QuorumTerms } from "../entries/quorum-entry.ts";
-import type { Provenance, VoteState } from "../replication/election/vote-count.ts";
-import type { Building } from "../replication/follower/holding.ts";
-import type { Acknowledgement, CatchUpPage } from "../replication/leader/progress.ts";
 import { SEALED_ENTRY } from "./legacy/protocol-3.ts";
 
 const LONGEST_KEY_UNITS = MAX_KEY_BYTES + DATABASE_PREFIX_LENGTH;

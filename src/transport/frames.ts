@@ -8,6 +8,12 @@
  */
 
 import type { ClockReading } from "../api/group-record.ts";
+import type {
+  AcknowledgeMessage,
+  EntriesMessage,
+  HeartbeatMessage,
+  PeerMessage,
+} from "../api/messages.ts";
 import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "../api/protocol.ts";
 import {
   BYTES,
@@ -26,12 +32,6 @@ import {
 } from "../base/codec.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Entry } from "../entries/entry.ts";
-import type {
-  AcknowledgeMessage,
-  EntriesMessage,
-  HeartbeatMessage,
-  PeerMessage,
-} from "../replication/messages.ts";
 import {
   ACK,
   BUILDING,

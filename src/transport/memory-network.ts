@@ -3,10 +3,10 @@
  * the same frames. Messages arrive in order, each in its own turn.
  */
 
+import type { PeerMessage } from "../api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../api/protocol.ts";
 import type { Clock } from "../base/clock.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "../replication/links/network.ts";
-import type { PeerMessage } from "../replication/messages.ts";
+import type { AcceptLink, Link, LinkEvents, Network } from "../links/network.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 
 export interface MemoryNetwork extends Network {

@@ -4,12 +4,12 @@
  */
 
 import type { Server, ServerWebSocket } from "bun";
+import type { PeerMessage } from "../api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../api/protocol.ts";
 import { FrameError } from "../base/codec.ts";
 import { DialError, dialDirectly, whyClosed } from "../base/dial.ts";
 import { seenFrom } from "../base/loopback.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "../replication/links/network.ts";
-import type { PeerMessage } from "../replication/messages.ts";
+import type { AcceptLink, Link, LinkEvents, Network } from "../links/network.ts";
 import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 import type { LinkFaults } from "./link-faults.ts";

@@ -13,8 +13,8 @@ import type {
 import { refusal } from "../base/errors.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
+import { cutOffError } from "../replication/contact.ts";
 import type { Node } from "../replication/node.ts";
-import { cutOffError } from "../replication/watching/contact.ts";
 import { measureUsage } from "../routing/prefixes/usage.ts";
 import { backupFormatOf } from "../routing/replicas.ts";
 import type { Router } from "../routing/router.ts";

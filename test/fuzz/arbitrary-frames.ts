@@ -5,8 +5,8 @@
  */
 import fc from "fast-check";
 import type { GroupIdentity } from "../../src/api/group-record.ts";
+import type { PeerMessage } from "../../src/api/messages.ts";
 import { QUORUM_KEY } from "../../src/entries/quorum-entry.ts";
-import type { PeerMessage } from "../../src/replication/messages.ts";
 import { FrameEncoder } from "../../src/transport/frames.ts";
 import { arbitraryMessage, arbitraryMessageOf } from "../support/arbitrary-messages.ts";
 import { OPCODE, type WireFrame } from "./web-socket-bytes.ts";

@@ -3,7 +3,7 @@
  * leader connects to. `drain` waits until the node has processed what was sent.
  */
 import { connect, type Socket } from "node:net";
-import type { PeerMessage } from "../../src/replication/messages.ts";
+import type { PeerMessage } from "../../src/api/messages.ts";
 import { unbundleFrames } from "../../src/transport/frame-bundle.ts";
 import { decodeFrame } from "../../src/transport/frames.ts";
 import {

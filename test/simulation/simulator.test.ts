@@ -3,11 +3,11 @@
  * sabotage violates one invariant in an otherwise correct group.
  */
 import { describe, expect, test } from "bun:test";
+import type { PeerMessage } from "../../src/api/messages.ts";
 import { type TransactionAnswer, transactionOf } from "../../src/api/transaction.ts";
 import { KvError } from "../../src/base/errors.ts";
 import type { Operation } from "../../src/engine/types/operations.ts";
 import type { Entry } from "../../src/entries/entry.ts";
-import type { PeerMessage } from "../../src/replication/messages.ts";
 import { FAULTS } from "./faults/names.ts";
 import type { Rule } from "./invariants/violation.ts";
 import type { Parameters as SimulationParameters } from "./parameters.ts";

@@ -2,7 +2,7 @@
 import { type LogFields, type Logger, silentLogger } from "../../src/base/log.ts";
 import { Connections } from "../../src/http/server/connections.ts";
 import { listen } from "../../src/http/server/server.ts";
-import type { AcceptLink } from "../../src/replication/links/network.ts";
+import type { AcceptLink } from "../../src/links/network.ts";
 import { endServer } from "../../src/serving/process.ts";
 import { createPeerSockets } from "../../src/transport/web-socket-network.ts";
 

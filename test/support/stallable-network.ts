@@ -3,10 +3,11 @@
  * without losing it, like a frozen process. A narrow link stalls at its first large message. A cut
  * closes the links and notifies both ends.
  */
+
+import type { PeerMessage } from "../../src/api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../../src/api/protocol.ts";
 import type { Clock } from "../../src/base/clock.ts";
-import type { AcceptLink, Link, LinkEvents } from "../../src/replication/links/network.ts";
-import type { PeerMessage } from "../../src/replication/messages.ts";
+import type { AcceptLink, Link, LinkEvents } from "../../src/links/network.ts";
 import { FrameEncoder } from "../../src/transport/frames.ts";
 import type { MemoryNetwork } from "../../src/transport/memory-network.ts";
 

@@ -33,7 +33,7 @@ export class ClockKeeper {
   /** The host must have its record and its replica. */
   constructor(host: ClockHost) {
     this.#host = host;
-    this.#startedUpgraded = host.options.pool.builds.upgraded;
+    this.#startedUpgraded = host.options.builds.upgraded;
     if (!host.blank || host.rolledBack) {
       const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
       this.#restart = { stored: host.record.clock, metadataMs };
@@ -90,8 +90,8 @@ export class ClockKeeper {
 
   /** The present time according to this node alone. Undefined if it cannot tell. */
   report(): ClockReading | undefined {
-    const { clock, pool } = this.#host.options;
-    if (!pool.builds.upgraded) {
+    const { clock, builds } = this.#host.options;
+    if (!builds.upgraded) {
       return undefined;
     }
     const { epoch } = this.sync();

@@ -3,7 +3,7 @@ import type { GroupRecord } from "../../api/group-record.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Builds } from "../links/builds.ts";
+import type { Builds } from "../../links/builds.ts";
 
 interface OfEpoch {
   readonly epoch: number;
@@ -13,7 +13,7 @@ export interface ClockHost {
   readonly options: {
     readonly clock: Clock;
     readonly logger: Logger;
-    readonly pool: { readonly builds: Builds };
+    readonly builds: Builds;
   };
   readonly record: GroupRecord;
   readonly replica: Replica;

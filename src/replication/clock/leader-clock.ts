@@ -4,10 +4,10 @@
  * first stores the clock, because a later advance would shorten the TTLs that it has given out.
  */
 import type { ClockReading } from "../../api/group-record.ts";
+import type { AnswerMessage } from "../../api/messages.ts";
 import type { Downtime } from "../../api/proposer.ts";
 import { maxOf } from "../../base/arrays.ts";
 import type { GroupMetadata } from "../../entries/group-metadata.ts";
-import type { AnswerMessage } from "../messages.ts";
 import type { ClockKeeper } from "./clock-keeper.ts";
 import type { ClockHost } from "./host.ts";
 import { agreedTime, later, originOf } from "./reports.ts";
@@ -48,7 +48,7 @@ export class LeaderClock implements Downtime {
     if (report !== undefined && isMember && voteState.incarnation !== record.incarnation) {
       this.#others.set(voteState.incarnation, { report, atMs: this.#nowMs });
       // Only a node with the marker reports, and an empty candidate needs it before it leads.
-      options.pool.builds.markUpgraded();
+      options.builds.markUpgraded();
     }
   }
 
@@ -97,9 +97,9 @@ export class LeaderClock implements Downtime {
 
   fix(): Pick<GroupMetadata, "epoch" | "originMs"> {
     const host = this.#host;
-    const { clock, pool } = host.options;
+    const { clock, builds } = host.options;
     if (this.#inherited !== undefined) this.#giveUp();
-    if (!pool.builds.upgraded) return {};
+    if (!builds.upgraded) return {};
     const times = this.#reports(this.#others.values()).map(({ timeOfDayMs }) => timeOfDayMs);
     const now = { clockMs: host.clock.read(), members: this.#members };
     return { epoch: host.leader?.epoch, originMs: originOf([clock.timeOfDayMs(), ...times], now) };
@@ -135,7 +135,7 @@ export class LeaderClock implements Downtime {
   /** Whether the rules for downtime apply, and there is anything that can expire. */
   get #matters(): boolean {
     const { options, replica } = this.#host;
-    return options.pool.builds.upgraded && replica.hasExpiringKeys;
+    return options.builds.upgraded && replica.hasExpiringKeys;
   }
 
   get #nowMs(): number {

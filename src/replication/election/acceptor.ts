@@ -6,12 +6,6 @@
 
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import { generationOf } from "../../entries/epoch.ts";
-import { isRemoved } from "../../entries/membership.ts";
-import type { FlowMessage } from "../follower/group-follower.ts";
-import type { GroupState } from "../group-state.ts";
-import type { Link } from "../links/network.ts";
-import { inPlace, ownSlot } from "../members.ts";
 import type {
   AnnounceMessage,
   BarrierMessage,
@@ -22,16 +16,22 @@ import type {
   PreVoteMessage,
   RecordIncarnationMessage,
   RequestVoteMessage,
-} from "../messages.ts";
+} from "../../api/messages.ts";
+import { generationOf } from "../../entries/epoch.ts";
+import { isRemoved } from "../../entries/membership.ts";
+import type { Link } from "../../links/network.ts";
+import type { FlowMessage } from "../follower/group-follower.ts";
+import { inPlace, ownSlot } from "../members.ts";
 import { forkOf } from "../rollback/history.ts";
+import { grantVote, see, withIncarnationRecords } from "../votes.ts";
+import type { AcceptorHost } from "./hosts.ts";
 import type { Roles } from "./roles.ts";
-import { grantVote, see, withIncarnationRecords } from "./votes.ts";
 
 /** Approximate size of one page of entries for a candidate, in UTF-16 code units. */
 const PAGE_BUDGET = 256 * 1024;
 
 export class Acceptor {
-  readonly #state: GroupState;
+  readonly #state: AcceptorHost;
   readonly #roles: Roles;
   #leaderAddress: string | null = null;
   /**
@@ -42,7 +42,7 @@ export class Acceptor {
   /** The messages that the leader has sent in this turn. */
   #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
 
-  constructor(state: GroupState, roles: Roles) {
+  constructor(state: AcceptorHost, roles: Roles) {
     this.#state = state;
     this.#roles = roles;
   }
@@ -88,7 +88,7 @@ export class Acceptor {
       case "upgraded":
         // A leader of another group knows nothing about this one's members.
         if (this.#state.follower.leadership?.link === link) {
-          this.#state.options.pool.builds.markUpgraded();
+          this.#state.options.builds.markUpgraded();
         }
         return;
       default:
@@ -147,7 +147,7 @@ export class Acceptor {
     const isReachable = leader
       ? leader.followerView(index).connected
       : follower.leadership !== undefined;
-    if (options.copy === 0 && options.pool.builds.upgraded && !isReachable) {
+    if (options.copy === 0 && options.builds.upgraded && !isReachable) {
       roster.announced(message, address);
     }
   }
@@ -307,7 +307,7 @@ export class Acceptor {
       building: leads ? undefined : follower.core.summary.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
       witness: this.#state.sightings.witness,
-      upgraded: options.pool.builds.upgraded,
+      upgraded: options.builds.upgraded,
       clock: this.#state.clock.report(),
     });
   }
@@ -343,7 +343,7 @@ export class Acceptor {
     }
     const members = membership?.members ?? inPlace(identity.members);
     // A node that has moved finds its address nowhere, and is known only by the slot it has stored.
-    const stored = kept.epoch > 0 && options.pool.builds.upgraded ? record.slot : undefined;
+    const stored = kept.epoch > 0 && options.builds.upgraded ? record.slot : undefined;
     return ownSlot(members, slot, { address: options.address, dialer, stored });
   }
 

@@ -8,8 +8,9 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { randomId } from "../../base/random.ts";
 import { epochWithin, firstEpoch, firstSequence } from "../../entries/epoch.ts";
 import { isVoter } from "../../entries/membership.ts";
-import type { GroupState } from "../group-state.ts";
-import { configuredMembers, inPlace, type Member } from "../members.ts";
+import type { Member } from "../../links/peer-link.ts";
+import { configuredMembers, inPlace } from "../members.ts";
+import type { GroupView } from "./hosts.ts";
 import { everybody } from "./vote-count.ts";
 
 export interface Campaign {
@@ -56,7 +57,7 @@ export function copyOf({ assigned }: Campaign, slot: number): number {
  * so, and VoteCount replaces the electorates.
  */
 export function campaignAmong(
-  state: GroupState,
+  state: GroupView,
   { members, slot }: Pick<Campaign, "members" | "slot">,
   why: Pick<Campaign, "manual" | "bootstrap"> = {},
 ): Campaign {
@@ -72,7 +73,7 @@ export function campaignAmong(
  * controller, if any. The last leader and the node that bootstraps the group always campaign. Other
  * members do so only when their election timer has expired (`isDue`).
  */
-export function automaticCampaign(state: GroupState, isDue: boolean): Campaign | undefined {
+export function automaticCampaign(state: GroupView, isDue: boolean): Campaign | undefined {
   const { address, bootstrap } = state.options;
   const { slot, led } = state.record;
   const synced = state.kept.epoch;
@@ -89,13 +90,13 @@ export function automaticCampaign(state: GroupState, isDue: boolean): Campaign |
   return campaignAmong(state, { members, slot: own?.slot ?? 0 }, { bootstrap });
 }
 
-function mayLead({ roster }: GroupState): boolean {
+function mayLead({ roster }: GroupView): boolean {
   const { own, removed } = roster;
   return (own !== undefined && isVoter(own) && !removed) || INJECTED_BUG === "removed-gets-votes";
 }
 
 /** Returns this worker's campaign if the controller has assigned it as primary. */
-export function assignedCampaign(state: GroupState): Campaign | undefined {
+export function assignedCampaign(state: GroupView): Campaign | undefined {
   const { assigned, blank, follower, options } = state;
   const { node: worker } = options.hello;
   if (assigned === undefined || assigned.assignment.primary !== worker) {
@@ -129,7 +130,7 @@ export function assignedCampaign(state: GroupState): Campaign | undefined {
  * Returns the members' addresses according to this node's settings, if they differ from the stored
  * ones; see configuredMembers.
  */
-export function movedMembers({ options, record }: GroupState): readonly string[] | undefined {
+export function movedMembers({ options, record }: GroupView): readonly string[] | undefined {
   const { address, bootstrap } = options;
   return configuredMembers(record, {
     address,
@@ -148,7 +149,7 @@ export interface NewGroup {
  * Returns the initial state of a group that is created here because no member has state. Returns
  * undefined if this node may not bootstrap a group or its generation has been superseded.
  */
-export function newGroup({ record, assigned, options }: GroupState): NewGroup | undefined {
+export function newGroup({ record, assigned, options }: GroupView): NewGroup | undefined {
   const { clock, bootstrap, random } = options;
   const { promised: seen } = record;
   const timeOfDayMs = clock.timeOfDayMs();

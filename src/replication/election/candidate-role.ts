@@ -6,20 +6,20 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import type { Member } from "../../links/peer-link.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
-import type { GroupState } from "../group-state.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
-import type { Member } from "../members.ts";
 import { REMOVED } from "../membership/roster.ts";
 import { type Campaign, newGroup } from "./campaign.ts";
 import { Candidate, type Outcome } from "./candidate.ts";
+import type { CandidateRoleHost } from "./hosts.ts";
 import type { Elected } from "./leader-role.ts";
 import { superseded } from "./refusals.ts";
 import type { SettingsCheck } from "./settings-check.ts";
 import type { Inherited, Victory } from "./state-merge.ts";
 
 export interface CandidateRoleParts {
-  readonly state: GroupState;
+  readonly state: CandidateRoleHost;
   readonly settingsCheck: SettingsCheck;
   linksTo(members: readonly Member[], slot: number): PeerLinks;
   /** Delays this node's next automatic campaign. */
@@ -32,7 +32,7 @@ export interface CandidateRoleParts {
 
 export class CandidateRole {
   readonly #parts: CandidateRoleParts;
-  readonly #state: GroupState;
+  readonly #state: CandidateRoleHost;
   #candidate: Candidate | undefined;
   #links: PeerLinks | undefined;
   /** Set from a victory until the end of that turn. */
@@ -119,7 +119,7 @@ export class CandidateRole {
     }
     const state = this.#state;
     // An older release would lead without adding to the history, which would then be wrong.
-    const history = state.options.pool.builds.upgraded ? won.victory.history : [];
+    const history = state.options.builds.upgraded ? won.victory.history : [];
     if (!stateMerge.keepsOwn && !state.lostWrites.mayDrop({ epoch, history })) {
       this.#won = won;
       return;

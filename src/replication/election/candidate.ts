@@ -12,21 +12,23 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { KvError } from "../../base/errors.ts";
-import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
-import type { LeaderClock } from "../clock/leader-clock.ts";
-import type { GroupState } from "../group-state.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
-import type { Member } from "../members.ts";
 import type {
   AnswerMessage,
   FencedMessage,
   FetchedMessage,
   StateMessage,
   VoteMessage,
-} from "../messages.ts";
+} from "../../api/messages.ts";
+import { withKeptData } from "../../api/replica-state.ts";
+import type { KvError } from "../../base/errors.ts";
+import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
+import type { Member } from "../../links/peer-link.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
+import type { LeaderClock } from "../clock/leader-clock.ts";
 import { isSuspect } from "../rollback/rollback-check.ts";
+import { grantVote } from "../votes.ts";
 import { type Campaign, copyOf } from "./campaign.ts";
+import type { CandidateHost } from "./hosts.ts";
 import {
   addressesOf,
   LAST_LEADER_MS,
@@ -38,8 +40,7 @@ import {
 import { electionInProgress, lookingForLeader, overtaken, tookTooLong } from "./refusals.ts";
 import { type Victory, victoryOf } from "./state-merge.ts";
 import { type ElectionTimeouts, electionTimeouts } from "./timeouts.ts";
-import { type ElectionDecision, type VoteCount, withKeptData } from "./vote-count.ts";
-import { grantVote } from "./votes.ts";
+import type { ElectionDecision, VoteCount } from "./vote-count.ts";
 
 /** How long a manual campaign runs before it fails. */
 const MANUAL_MS_MAX = 10_000;
@@ -51,7 +52,7 @@ export type Outcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
 
 export interface CandidateOptions {
   readonly campaign: Campaign;
-  readonly state: GroupState;
+  readonly state: CandidateHost;
   readonly links: PeerLinks;
   /** Collects the members' reports of the time. */
   readonly leaderClock: LeaderClock;
@@ -62,7 +63,7 @@ export interface CandidateOptions {
 export class Candidate {
   readonly #options: CandidateOptions;
   readonly #campaign: Campaign;
-  readonly #state: GroupState;
+  readonly #state: CandidateHost;
   readonly #links: PeerLinks;
   readonly #startedMs: number;
   readonly #timeouts: ElectionTimeouts;

@@ -6,13 +6,13 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { StateMessage } from "../../api/messages.ts";
+import type { VoteState } from "../../api/replica-state.ts";
 import { memberAt } from "../../entries/membership.ts";
-import type { GroupState } from "../group-state.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
-import type { StateMessage } from "../messages.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
+import type { GroupView } from "./hosts.ts";
 import { advantageOf, type Contender } from "./preference.ts";
 import { electionTimeouts } from "./timeouts.ts";
-import type { VoteState } from "./vote-count.ts";
 
 /**
  * A candidate waits one period for each better member, so that the second best goes ahead of it if
@@ -21,7 +21,7 @@ import type { VoteState } from "./vote-count.ts";
 const PERIODS_MAX = 2;
 
 export interface DeferralOptions {
-  readonly state: GroupState;
+  readonly state: GroupView;
   readonly links: PeerLinks;
   /** Called when the preferred member changes, to tell it. */
   onPreferred(slot: number): void;

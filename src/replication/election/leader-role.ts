@@ -4,15 +4,15 @@ import type { Assignment } from "../../api/assignment.ts";
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { hasNeverVoted } from "../../entries/membership.ts";
+import type { Member } from "../../links/peer-link.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
-import type { GroupState } from "../group-state.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
-import type { Member } from "../members.ts";
+import { see } from "../votes.ts";
 import type { ElectionTimer } from "./election-timer.ts";
+import type { LeaderRoleHost } from "./hosts.ts";
 import { SlowLeader } from "./slow-leader.ts";
 import type { Inherited } from "./state-merge.ts";
-import { see } from "./votes.ts";
 
 /** What a successful candidate passes on once its new state is stored. */
 export interface Elected {
@@ -29,7 +29,7 @@ export interface Elected {
 }
 
 export interface LeaderRoleParts {
-  readonly state: GroupState;
+  readonly state: LeaderRoleHost;
   /** Undefined if automatic failover is off. */
   readonly electionTimer: ElectionTimer | undefined;
   linksTo(members: readonly Member[], slot: number): PeerLinks;
@@ -39,7 +39,7 @@ export interface LeaderRoleParts {
 
 export class LeaderRole {
   readonly #parts: LeaderRoleParts;
-  readonly #state: GroupState;
+  readonly #state: LeaderRoleHost;
   /** Undefined if automatic failover is off. */
   readonly #slowLeader: SlowLeader | undefined;
   #links: PeerLinks | undefined;
@@ -116,8 +116,7 @@ export class LeaderRole {
         handOverTo: (follower) => this.#handOverTo(follower),
       },
     );
-    state.leader = leader;
-    state.roster.led(undefined);
+    state.startLeading(leader);
     if (links !== voterLinks) {
       links.start();
       voterLinks.stop();
@@ -198,12 +197,10 @@ export class LeaderRole {
     }
     options.changed();
     leader.end("deposed");
-    state.stage(leader.takeChange());
-    state.resetFollower(leader.holding);
+    state.stopLeading();
     if (this.#retired) {
       state.follower.leave();
     }
-    state.leader = undefined;
     this.#links?.stop();
     this.#links = undefined;
     this.#parts.backOff();

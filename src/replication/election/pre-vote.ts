@@ -6,17 +6,18 @@
 
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { StateMessage } from "../../api/messages.ts";
+import { hasData } from "../../api/replica-state.ts";
 import { maxOf } from "../../base/arrays.ts";
 import type { KvError } from "../../base/errors.ts";
 import { isVoter } from "../../entries/membership.ts";
-import type { GroupState } from "../group-state.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
+import { HANDOVER_MS, slowDiskAllowanceMs } from "../leader/handover.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
 import { inPlace } from "../members.ts";
-import type { StateMessage } from "../messages.ts";
 import { type AssignedElection, type Campaign, copyOf } from "./campaign.ts";
 import { Deferral } from "./deferral.ts";
-import { HANDOVER_MS, slowDiskAllowanceMs } from "./handover.ts";
+import type { GroupView } from "./hosts.ts";
 import {
   anotherLeads,
   conflict,
@@ -28,7 +29,7 @@ import {
   unsafeElection,
 } from "./refusals.ts";
 import { electionTimeouts } from "./timeouts.ts";
-import { type ElectionDecision, hasData, newestMembership, VoteCount } from "./vote-count.ts";
+import { type ElectionDecision, newestMembership, VoteCount } from "./vote-count.ts";
 
 /** How long an assigned primary waits for the previous leader to commit its pending writes. */
 export const LAST_LEADER_MS = HANDOVER_MS + 150;
@@ -59,7 +60,7 @@ export type PreVoteEnd =
 
 export interface PreVoteOptions {
   readonly campaign: Campaign;
-  readonly state: GroupState;
+  readonly state: GroupView;
   readonly links: PeerLinks;
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { type DiskStatus, isMuchFaster } from "../../api/disk.ts";
-import type { VoteState } from "./vote-count.ts";
+import type { VoteState } from "../../api/replica-state.ts";
 
 /**
  * A candidate may lack this many sequence numbers and still count as up to date. The limit is low

@@ -6,29 +6,29 @@
 
 import { type Assignment, type ClusterIdentity, isNewer } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { GroupMessage } from "../../api/messages.ts";
 import { maxOf } from "../../base/arrays.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import type { GroupState } from "../group-state.ts";
-import { PeerLinks } from "../links/peer-links.ts";
-import type { Member } from "../members.ts";
+import type { Member } from "../../links/peer-link.ts";
+import { PeerLinks } from "../../links/peer-links.ts";
 import { REMOVED } from "../membership/roster.ts";
-import type { GroupMessage } from "../messages.ts";
 import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
+import { see } from "../votes.ts";
 import { assignedCampaign, automaticCampaign, campaignAmong } from "./campaign.ts";
 import type { Candidate } from "./candidate.ts";
 import { CandidateRole } from "./candidate-role.ts";
 import { ElectionTimer } from "./election-timer.ts";
+import type { RolesHost } from "./hosts.ts";
 import { applyAssignment, LeaderRole } from "./leader-role.ts";
 import { blankElection, notVoter } from "./refusals.ts";
 import { SettingsCheck } from "./settings-check.ts";
-import { see } from "./votes.ts";
 
 /** A deposed leader or failed candidate waits one to two times this long before it campaigns. */
 const BACK_OFF_MS = 2_000;
 
 export class Roles {
-  readonly #state: GroupState;
+  readonly #state: RolesHost;
   /** Undefined if automatic failover is off. */
   readonly #electionTimer: ElectionTimer | undefined;
   readonly #settingsCheck: SettingsCheck;
@@ -39,7 +39,7 @@ export class Roles {
   #expectsSuccessor = false;
   #stopped = false;
 
-  constructor(state: GroupState) {
+  constructor(state: RolesHost) {
     this.#state = state;
     const { failoverMs } = state.options;
     this.#electionTimer =

@@ -1,14 +1,14 @@
 /** Warns once if this node's settings differ from the members or write quorum of its group. */
 
-import type { GroupState } from "../group-state.ts";
 import { settingsThatDiffer } from "../members.ts";
 import { movedMembers } from "./campaign.ts";
+import type { GroupView } from "./hosts.ts";
 
 export class SettingsCheck {
-  readonly #state: GroupState;
+  readonly #state: GroupView;
   #done = false;
 
-  constructor(state: GroupState) {
+  constructor(state: GroupView) {
     this.#state = state;
   }
 

@@ -4,10 +4,10 @@
  */
 
 import { isMuchFaster } from "../../api/disk.ts";
-import type { GroupState } from "../group-state.ts";
+import type { PeerLink } from "../../links/peer-link.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
 import type { GroupLeader } from "../leader/group-leader.ts";
-import type { PeerLink } from "../links/peer-link.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
+import type { GroupView } from "./hosts.ts";
 
 /**
  * For how many FAILOVER_TIMEOUTs a follower must have been much faster. Nodes measure at different
@@ -18,14 +18,14 @@ const OUTPACED_TIMEOUTS = 2;
 const DOUBLINGS_MAX = 8;
 
 export class SlowLeader {
-  readonly #state: GroupState;
+  readonly #state: GroupView;
   readonly #failoverMs: number;
   /** The epoch in which a follower has been much faster, and since when. */
   #outpaced: { readonly epoch: number; readonly sinceMs: number } | undefined;
   /** How many times this node has handed over since its disk became slow. */
   #handovers = 0;
 
-  constructor(state: GroupState, failoverMs: number) {
+  constructor(state: GroupView, failoverMs: number) {
     this.#state = state;
     this.#failoverMs = failoverMs;
   }

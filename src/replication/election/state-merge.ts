@@ -13,6 +13,7 @@
 
 import type { EndedEpoch, GroupRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { FetchedPage, VoteState } from "../../api/replica-state.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import { maxOf, pushAll } from "../../base/arrays.ts";
 import { type Entry, toEntry, versionOf } from "../../entries/entry.ts";
@@ -20,19 +21,9 @@ import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import { Replica } from "../../entries/replica.ts";
-import type { Holding } from "../follower/holding.ts";
+import type { Holding } from "../holding.ts";
 import { forkOf, historyAfter } from "../rollback/history.ts";
-import type { ElectionDecision, VoteState } from "./vote-count.ts";
-
-/** One page of a source's entries. */
-export interface FetchedPage {
-  /** The page starts after this sequence number, as requested. */
-  readonly above: number;
-  /** The source has no other entries up to this sequence number. */
-  readonly upTo: number;
-  readonly last: boolean;
-  readonly entries: readonly Entry[];
-}
+import type { ElectionDecision } from "./vote-count.ts";
 
 /** The result of collecting enough votes. */
 export interface Victory {

@@ -25,60 +25,15 @@
  *   record proves nothing, because the node may have been reached at another member's address.
  */
 
-import type {
-  EndedEpoch,
-  IncarnationRecord,
-  MemberPosition,
-  RolledBackState,
-} from "../../api/group-record.ts";
+import type { IncarnationRecord } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { type VoteState, withKeptData } from "../../api/replica-state.ts";
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { type Membership, votersOf } from "../../entries/membership.ts";
 import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";
 import { compareProgress } from "../rollback/positions.ts";
-import { newestIncarnationRecords } from "./votes.ts";
-
-/** The state that a member reports with its vote. The candidate uses the same for itself. */
-export interface VoteState {
-  readonly blank: boolean;
-  readonly incarnation: string;
-  /** `before`, `led` and `synced` are epochs; see GroupRecord. */
-  readonly before: number;
-  readonly led: number;
-  readonly synced: number;
-  readonly watermark: number;
-  readonly commitWatermark: number;
-  /** The highest sequence number that the member holds or has seen in use. */
-  readonly sequence: number;
-  /** See GroupRecord. */
-  readonly forcedEpoch: number;
-  /** See Replica.horizon. Absent in protocol 3. */
-  readonly horizon?: number;
-  /** The quorum according to the member's quorum entry. */
-  readonly quorum: QuorumState;
-  readonly incarnationRecords: readonly IncarnationRecord[];
-  /** Undefined in protocol 3, and until the member knows its group. */
-  readonly provenance?: Provenance | undefined;
-}
-
-/** The parts of a member's group record that concern rolled-back data; see GroupRecord. */
-export interface Provenance {
-  readonly slot: number;
-  readonly positions: readonly MemberPosition[];
-  readonly history: readonly EndedEpoch[];
-  readonly rolledBack: RolledBackState | undefined;
-}
-
-/** Whether the member has state, or counts as empty but has kept its data after a rollback. */
-export function hasData({ blank, provenance }: VoteState): boolean {
-  return !blank || provenance?.rolledBack !== undefined;
-}
-
-/** Describes the data that a member still has, even if it counts as empty after a rollback. */
-export function withKeptData(answer: VoteState): VoteState {
-  return { ...answer, ...answer.provenance?.rolledBack };
-}
+import { newestIncarnationRecords } from "../votes.ts";
 
 /** What a new leader starts with, besides the entries. */
 export interface StateMerge {

@@ -19,21 +19,28 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type {
+  Acknowledgement,
+  Building,
+  CatchUpPage,
+  Compared,
+  Comparison,
+} from "../../api/replica-state.ts";
 import type { Change } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Acknowledgement, CatchUpPage } from "../leader/progress.ts";
+import type { Holding } from "../holding.ts";
 import type { Lookup } from "../rollback/missing-writes.ts";
 import { type Allowance, TombstoneDropper } from "../tombstone-dropper.ts";
 import type { Shown } from "./before.ts";
 import { Changes } from "./changes.ts";
-import type { Compared, Comparison, FollowerSummary, Holding, Target } from "./holding.ts";
 import { OverlayState } from "./incoming.ts";
 import { OwnState } from "./own-state.ts";
 import { AMPLE_ROOM, type Room } from "./room.ts";
 import { Snapshot } from "./snapshot.ts";
 import type { SortedStaging } from "./sorted-staging.ts";
 import { UncommittedTail } from "./uncommitted-tail.ts";
+import type { Target } from "./watermark.ts";
 
 export class Follower {
   readonly #createReplica: () => Replica;
@@ -507,4 +514,14 @@ function needsSnapshot(target: Target, { horizon = 0, upTo }: CatchUpPage): bool
     !target.watermark.wouldReach(has, Math.min(horizon, upTo)) &&
     INJECTED_BUG !== "stale-caught-up";
   return isStale || (target instanceof OverlayState && target.hopeless);
+}
+
+/** What a follower reports when a leader connects. */
+export interface FollowerSummary {
+  /** The epoch of the leader that its state comes from; 0 if it is empty. */
+  readonly synced: number;
+  readonly watermark: number;
+  readonly commitWatermark: number;
+  /** The progress of the new state that it is building, if any. */
+  readonly building: Building | undefined;
 }

@@ -4,16 +4,16 @@
  */
 
 import type { IncarnationRecord } from "../../api/group-record.ts";
-import { Replica } from "../../entries/replica.ts";
-import type { Link } from "../links/network.ts";
 import type {
   ComparedMessage,
   EntriesMessage,
   HeartbeatMessage,
   PageMessage,
-} from "../messages.ts";
+} from "../../api/messages.ts";
+import { Replica } from "../../entries/replica.ts";
+import type { Link } from "../../links/network.ts";
+import type { Holding } from "../holding.ts";
 import { Follower } from "./follower.ts";
-import type { Holding } from "./holding.ts";
 import type { Room } from "./room.ts";
 
 /** The leader that this follower is connected to. */

@@ -11,11 +11,12 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Compared, Comparison } from "../../api/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Compared, Comparison, Holding, Jump, Target } from "./holding.ts";
+import type { Holding } from "../holding.ts";
 import type { Room } from "./room.ts";
-import { Watermark } from "./watermark.ts";
+import { type Jump, type Target, Watermark } from "./watermark.ts";
 
 /** The number of keys per comparison, which limits the size of the request and the reply. */
 const KEYS_AT_ONCE = 500;

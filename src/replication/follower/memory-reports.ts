@@ -2,26 +2,27 @@
  * Tells a follower's leader how much room the follower has, and remembers whether the leader has
  * paused replication because there is too little (leader/group-memory.ts).
  */
+
+import type { PauseMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import { roundBytes } from "../../base/bytes.ts";
-import type { GroupState } from "../group-state.ts";
-import type { Link } from "../links/network.ts";
+import type { Link } from "../../links/network.ts";
 import { marginOf } from "../memory.ts";
-import type { PauseMessage } from "../messages.ts";
 import type { Leadership } from "./group-follower.ts";
+import type { FollowerHost } from "./host.ts";
 
 /** A report is due when the room has changed by this share of the margin. */
 const STEP_SHARE = 1 / 4;
 
 export class MemoryReports {
-  readonly #state: GroupState;
+  readonly #state: FollowerHost;
   readonly #stepBytes: number;
   /** The recipient of the last report. */
   #reportedTo: Leadership | undefined;
   #roomBytes = 0;
   #pause: { readonly by: Leadership; readonly reason: string } | undefined;
 
-  constructor(state: GroupState) {
+  constructor(state: FollowerHost) {
     this.#state = state;
     this.#stepBytes = STEP_SHARE * marginOf(state.options.memory.limitBytes);
   }

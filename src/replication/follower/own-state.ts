@@ -3,17 +3,17 @@
  * a catch-up. Every change to it is also collected for the disk. This file is pure.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { CatchUpPage } from "../../api/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { CatchUpPage } from "../leader/progress.ts";
+import type { Holding } from "../holding.ts";
 import { Before, type Shown } from "./before.ts";
 import type { Changes } from "./changes.ts";
-import type { Holding, Target } from "./holding.ts";
 import type { OverlayState } from "./incoming.ts";
 import type { Snapshot } from "./snapshot.ts";
-import { Watermark } from "./watermark.ts";
+import { type Target, Watermark } from "./watermark.ts";
 
 export class OwnState {
   target: Target;

@@ -10,11 +10,11 @@
 
 import type { BarrierReader, Freshness } from "../../api/freshness.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { BarrierMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
-import type { GroupState } from "../group-state.ts";
-import type { Link } from "../links/network.ts";
-import type { BarrierMessage } from "../messages.ts";
+import type { Link } from "../../links/network.ts";
 import type { Leadership } from "./group-follower.ts";
+import type { FollowerHost } from "./host.ts";
 
 /** How long reads wait for this follower before they go to the leader instead. */
 export const BARRIER_WAIT_MS = 100;
@@ -30,7 +30,7 @@ interface Barrier {
 }
 
 export class ReadBarriers {
-  readonly #state: GroupState;
+  readonly #state: FollowerHost;
   /** The readers of this turn, whose barrier has not been sent yet. */
   #readers: BarrierReader[] = [];
   /** The barriers in flight, oldest first. */
@@ -44,7 +44,7 @@ export class ReadBarriers {
   #overdue: Barrier | undefined;
   #sweeping = false;
 
-  constructor(state: GroupState) {
+  constructor(state: FollowerHost) {
     this.#state = state;
   }
 

@@ -7,18 +7,18 @@
 import { StorageError } from "../../api/storage.ts";
 import { inOwnTurn, TimeSlice } from "../../base/time-slice.ts";
 import type { Entry } from "../../entries/entry.ts";
-import type { GroupState } from "../group-state.ts";
-import type { Link } from "../links/network.ts";
+import type { Link } from "../../links/network.ts";
+import type { FollowerHost } from "./host.ts";
 
 const RETRY_AFTER_MS = 2_000;
 
 export class SnapshotLoader {
-  readonly #state: GroupState;
+  readonly #state: FollowerHost;
   /** The latest request of each kind on each link. */
   readonly #waiting = new Map<Link, Map<string, () => void>>();
   #phase: "idle" | "reading" | "stopped" = "idle";
 
-  constructor(state: GroupState) {
+  constructor(state: FollowerHost) {
     this.#state = state;
   }
 

@@ -2,12 +2,13 @@
  * The new state of an empty or stale follower, which is built from nothing next to its own state.
  * This file is pure.
  */
+
+import type { Compared } from "../../api/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Changes } from "./changes.ts";
-import type { Compared, Jump, Target } from "./holding.ts";
 import { SortedStaging } from "./sorted-staging.ts";
-import { Watermark } from "./watermark.ts";
+import { type Jump, type Target, Watermark } from "./watermark.ts";
 
 export class Snapshot implements Target {
   readonly epoch: number;

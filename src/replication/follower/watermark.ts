@@ -7,6 +7,7 @@
  * Invariants: every sequence number ≤ `value` is held, `above` contains only numbers > `value` + 1,
  * and `value` never decreases.
  */
+import type { Replica } from "../../entries/replica.ts";
 export class Watermark {
   #value: number;
   readonly #above = new Set<number>();
@@ -80,4 +81,26 @@ export class Watermark {
       this.#value += 1;
     }
   }
+}
+
+/** The state that the leader's entries are applied to: the follower's own, or its replacement. */
+export interface Target {
+  readonly epoch: number;
+  readonly replica: Replica;
+  readonly watermark: Watermark;
+  /** A snapshot uses nothing that the leader sent before this sequence number. Otherwise 0. */
+  readonly since: number;
+  pagedTo: number;
+  commitWatermark: number;
+  jump: Jump | undefined;
+  /** Whether the watermark has been raised past all pages that were applied. */
+  jumped: boolean;
+}
+
+/**
+ * After the last page, the watermark may rise to `to` once all entries up to `needs` have arrived.
+ */
+export interface Jump {
+  readonly to: number;
+  readonly needs: number;
 }

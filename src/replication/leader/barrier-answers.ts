@@ -3,7 +3,7 @@
  * entries that it names, so the follower can usually serve its reads as soon as it arrives.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { RequestBarrierMessage } from "../messages.ts";
+import type { RequestBarrierMessage } from "../../api/messages.ts";
 import type { SendingParts } from "./sender.ts";
 
 export class BarrierAnswers {

@@ -4,8 +4,9 @@
  * A report trails the leader's writes. The leader therefore assumes that the follower will hold
  * what the leader holds now. That way its own deletes count at once, and it evicts nothing twice.
  */
+
+import type { MemoryMessage } from "../../api/messages.ts";
 import { dataLimitOf, marginOf } from "../memory.ts";
-import type { MemoryMessage } from "../messages.ts";
 
 export type Report = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
 

@@ -4,9 +4,9 @@
  * quorum tolerates.
  */
 
+import type { IncarnationRecordedMessage } from "../../api/messages.ts";
+import type { VoteState } from "../../api/replica-state.ts";
 import { votersOf } from "../../entries/membership.ts";
-import type { VoteState } from "../election/vote-count.ts";
-import type { IncarnationRecordedMessage } from "../messages.ts";
 import { Admissions } from "./admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { NOTHING } from "./progress.ts";

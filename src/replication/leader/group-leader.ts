@@ -8,26 +8,26 @@
 import type { AssignedReplica } from "../../api/assignment.ts";
 import type { Engine } from "../../api/engine.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type {
+  AcknowledgeMessage,
+  AnswerMessage,
+  CompareMessage,
+  FencedMessage,
+} from "../../api/messages.ts";
 import type { Waiter } from "../../api/proposer.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type { WriteTrace } from "../../api/write-trace.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Holding } from "../follower/holding.ts";
-import { MemberChanges } from "../membership/member-changes.ts";
+import type { Holding } from "../holding.ts";
 import { memberIsChanging } from "../membership/refusals.ts";
-import type {
-  AcknowledgeMessage,
-  AnswerMessage,
-  CompareMessage,
-  FencedMessage,
-} from "../messages.ts";
 import { BarrierAnswers } from "./barrier-answers.ts";
 import { Clients } from "./clients.ts";
 import { Joining } from "./joining.ts";
 import { Leader } from "./leader.ts";
 import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
+import { MemberChanges } from "./member-changes.ts";
 import { PageSender } from "./page-sender.ts";
 import type { WantedQuorum } from "./quorum-change.ts";
 import { Sender } from "./sender.ts";

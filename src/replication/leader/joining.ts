@@ -6,12 +6,11 @@
  */
 import type { AssignedReplica } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { IncarnationRecordedMessage, StateMessage } from "../../api/messages.ts";
+import { hasData } from "../../api/replica-state.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
-import { hasData } from "../election/vote-count.ts";
-import type { PeerLink } from "../links/peer-link.ts";
-import type { Member } from "../members.ts";
-import type { IncarnationRecordedMessage, StateMessage } from "../messages.ts";
+import type { Member, PeerLink } from "../../links/peer-link.ts";
 import { GroupAdmission } from "./group-admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { PositionReports } from "./position-reports.ts";

@@ -16,6 +16,12 @@
  * watermark within one incarnation.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type {
+  Acknowledgement,
+  CatchUpPage,
+  Compared,
+  Comparison,
+} from "../../api/replica-state.ts";
 import { invariant } from "../../base/invariant.ts";
 import { type Entry, toEntry, type Write } from "../../entries/entry.ts";
 import {
@@ -28,7 +34,6 @@ import {
   stableQuorum,
 } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Compared, Comparison } from "../follower/holding.ts";
 import {
   FOLLOWERS_MAX,
   type OutgoingVoters,
@@ -36,7 +41,7 @@ import {
   PendingWrites,
   type ReleasedWrite,
 } from "./pending-writes.ts";
-import { type Acknowledgement, type CatchUpPage, type Held, Progress } from "./progress.ts";
+import { type Held, Progress } from "./progress.ts";
 
 export interface LeaderOptions {
   readonly epoch: number;

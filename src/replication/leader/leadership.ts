@@ -1,19 +1,15 @@
 /** A leader's inputs: its initial state, the group that hosts it, and its settings. */
+
 import type { CreateEngine } from "../../api/engine.ts";
 import type { GroupIdentity, IncarnationRecord, KnownPositions } from "../../api/group-record.ts";
 import type { Waiter } from "../../api/proposer.ts";
-import type { Clock } from "../../base/clock.ts";
-import type { Logger } from "../../base/log.ts";
-import type { Random } from "../../base/random.ts";
 import type { GroupMember } from "../../entries/membership.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import type { DiskMonitor } from "../disk-monitor.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
-import type { Memory } from "../memory.ts";
-import type { HelloMessage } from "../messages.ts";
-import type { Pace } from "../pace.ts";
+import type { GroupOptions, GroupSettings } from "../options.ts";
 import type { Lineage } from "../rollback/history.ts";
 import type { TombstoneLimits } from "../tombstone-limits.ts";
 import type { Leader } from "./leader.ts";
@@ -72,34 +68,11 @@ export interface LeaderHost {
   readonly storageFailure: Error | undefined;
 }
 
-/** Settings that can be changed at run time. */
-export interface LabSettings {
-  minDelayMs: number;
-  maxDelayMs: number;
-}
+type OfGroup = "group" | "lab" | "pace" | "memory" | "hello" | "clock" | "random" | "logger";
 
-export interface GroupLeaderOptions {
-  readonly group: number;
+export interface GroupLeaderOptions extends GroupSettings, Pick<GroupOptions, OfGroup> {
   readonly links: PeerLinks;
-  readonly lab: LabSettings;
-  /** How long a write or a linearizable read may wait. */
-  readonly replicationTimeoutMs: number;
-  /** How many bytes may be in flight to one follower before replication to it pauses. */
-  readonly linkQueueBytes: number;
-  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
-  readonly thriftAfterTurns?: number;
-  /** See RoomOptions. */
-  readonly catchUpBytes?: number | undefined;
-  /** How many bytes of writes may be pending before new ones are rejected. */
-  readonly pendingBytes: number;
-  /** The rate limit for catching up learners. */
-  readonly pace: Pace;
   readonly disk: Pick<DiskMonitor, "status" | "nextCommit">;
-  readonly memory: Memory;
-  readonly hello: HelloMessage;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
   readonly host: LeaderHost;
   readonly leaderClock: LeaderClock;
   readonly createEngine: CreateEngine;
@@ -107,8 +80,6 @@ export interface GroupLeaderOptions {
   fenced(promised: number): void;
   /** Commits the pending writes, asks the follower with this index to campaign, and steps down. */
   handOverTo(follower: number): void;
-  /** Undefined if automatic failover is off. */
-  readonly failoverMs?: number | undefined;
 }
 
 /** The dependencies shared by all components of a leader. */

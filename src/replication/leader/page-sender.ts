@@ -2,7 +2,8 @@
  * Sends catch-up pages, with at most one in flight to each follower. Pages to learners share the
  * node's rate limit.
  */
-import type { CatchUpPage, Held } from "./progress.ts";
+import type { CatchUpPage } from "../../api/replica-state.ts";
+import type { Held } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** The dependencies of the components that bring followers up to date. */

@@ -4,7 +4,7 @@
  * because it samples the followers' progress periodically.
  */
 import type { MemberPosition } from "../../api/group-record.ts";
-import type { StateMessage } from "../messages.ts";
+import type { StateMessage } from "../../api/messages.ts";
 import type { LeaderParts } from "./leadership.ts";
 
 export class PositionReports {

@@ -13,48 +13,7 @@
  * Within one incarnation, the watermark and `pagedTo` never decrease.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { Entry } from "../../entries/entry.ts";
-
-/** A follower's report of what it has stored. */
-export interface Acknowledgement {
-  /** Whether its state derives from this leader's epoch. Until then, nothing it holds counts. */
-  readonly synced: boolean;
-  /** It has everything up to this sequence number. */
-  readonly watermark: number;
-  /** It has applied catch-up pages up to this sequence number. */
-  readonly pagedTo: number;
-  /**
-   * Sequence numbers above the watermark that it holds and has not yet reported on this connection.
-   */
-  readonly above: readonly number[];
-  /** The highest heartbeat round that it has received. */
-  readonly round: number;
-  /**
-   * The commit watermark that it would have after a crash. The stored record trails the
-   * acknowledgements. Absent in protocol 3.
-   */
-  readonly storedCommit?: number;
-}
-
-/** One catch-up page: every key whose sequence number is in (from, upTo]. */
-export interface CatchUpPage {
-  readonly entries: readonly Entry[];
-  /** The end of the previous page. */
-  readonly from: number;
-  readonly upTo: number;
-  /** Whether this is the first page for an empty follower. */
-  readonly reset: boolean;
-  readonly last: boolean;
-  /**
-   * The leader's newest sequence number when it built this page. A key that was overwritten after
-   * the end of the pages is in none of them. The follower's state is therefore complete only when
-   * it also has all new entries up to `needs`, and only then does its watermark jump.
-   */
-  readonly needs: number;
-  /** The leader's horizon and commit watermark when it built this page. Absent in protocol 3. */
-  readonly horizon?: number;
-  readonly commitWatermark?: number;
-}
+import type { Acknowledgement } from "../../api/replica-state.ts";
 
 /** What a follower has of this leader's epoch when it connects. */
 export interface Held {

@@ -1,9 +1,9 @@
 /** The errors with which a leader rejects client requests. */
 import { KvError, refusal } from "../../base/errors.ts";
 import { anyOf, list } from "../../base/words.ts";
-import type { Builds } from "../links/builds.ts";
-import type { PeerLink } from "../links/peer-link.ts";
-import type { PeerLinks } from "../links/peer-links.ts";
+import type { Builds } from "../../links/builds.ts";
+import type { PeerLink } from "../../links/peer-link.ts";
+import type { PeerLinks } from "../../links/peer-links.ts";
 import type { Leader } from "./leader.ts";
 
 interface MissingPeer {

@@ -11,13 +11,13 @@
  * most of it has arrived ("behind" in progress.ts).
  */
 
+import type { EntriesMessage, HeartbeatMessage } from "../../api/messages.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import { pushAll } from "../../base/arrays.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
-import type { PeerLink } from "../links/peer-link.ts";
-import type { EntriesMessage, HeartbeatMessage } from "../messages.ts";
+import type { PeerLink } from "../../links/peer-link.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, split } from "./message-batches.ts";

@@ -4,7 +4,7 @@
  * has it tells the others. In a partitioned cluster, it originates only from the controller.
  */
 import { PROTOCOL } from "../../api/protocol.ts";
-import { protocolOf } from "../links/builds.ts";
+import { protocolOf } from "../../links/builds.ts";
 import type { LeaderParts } from "./leadership.ts";
 
 export class UpgradeCheck {

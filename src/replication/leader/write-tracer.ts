@@ -9,10 +9,11 @@
  * the link's round trip after sending. The time between the two network legs is the follower's own:
  * it applies the write, stores it, and ends its turn.
  */
+
+import type { Acknowledgement } from "../../api/replica-state.ts";
 import type { ReplicaTrace, WriteTrace } from "../../api/write-trace.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { PendingWrite } from "./pending-writes.ts";
-import type { Acknowledgement } from "./progress.ts";
 
 /** The leader's observations of one follower, in ms on the leader's clock. */
 interface AssignedReplica {

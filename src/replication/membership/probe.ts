@@ -1,10 +1,11 @@
 /** Checks that the node at an address can join a group, without changing anything there. */
+
+import type { HelloMessage, StateMessage } from "../../api/messages.ts";
 import { PROTOCOL } from "../../api/protocol.ts";
+import { hasData } from "../../api/replica-state.ts";
 import type { Clock } from "../../base/clock.ts";
-import { hasData } from "../election/vote-count.ts";
-import { protocolOf } from "../links/builds.ts";
-import type { Network } from "../links/network.ts";
-import type { HelloMessage, StateMessage } from "../messages.ts";
+import { protocolOf } from "../../links/builds.ts";
+import type { Network } from "../../links/network.ts";
 import { cannotJoin } from "./refusals.ts";
 
 const TIMEOUT_MS = 2_500;

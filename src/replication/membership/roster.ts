@@ -3,6 +3,8 @@
  * other nodes have reported, and addresses that have changed since. Unused with a controller.
  */
 import type { GroupRecord, KnownPositions } from "../../api/group-record.ts";
+import type { AnnounceMessage } from "../../api/messages.ts";
+import type { VoteState } from "../../api/replica-state.ts";
 import type { Logger } from "../../base/log.ts";
 import { isLoopback, isSamePlace } from "../../base/loopback.ts";
 import {
@@ -13,9 +15,7 @@ import {
   memberAt,
 } from "../../entries/membership.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
-import type { VoteState } from "../election/vote-count.ts";
-import type { Member } from "../members.ts";
-import type { AnnounceMessage } from "../messages.ts";
+import type { Member } from "../../links/peer-link.ts";
 import { founders } from "./steps.ts";
 
 export const REMOVED =

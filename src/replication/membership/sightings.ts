@@ -4,8 +4,9 @@
  * runs elsewhere, and their replies alone would allow a second group. MembershipCheck reports to
  * this class, and the pre-vote consults it. This file is pure.
  */
+
+import type { VoteState } from "../../api/replica-state.ts";
 import { MEMBERS_MAX } from "../../entries/membership.ts";
-import type { VoteState } from "../election/vote-count.ts";
 
 export class Sightings {
   /**

@@ -13,7 +13,7 @@ import {
   votersOf,
 } from "../../entries/membership.ts";
 import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";
-import { newestIncarnationRecords } from "../election/votes.ts";
+import { newestIncarnationRecords } from "../votes.ts";
 
 /** How many former addresses and names are remembered. */
 const FORMER_MAX = 32;

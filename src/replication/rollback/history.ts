@@ -3,8 +3,8 @@
  * histories shows where two states parted. This file is pure.
  */
 import type { EndedEpoch } from "../../api/group-record.ts";
+import type { VoteState } from "../../api/replica-state.ts";
 import { maxOf, minOf } from "../../base/arrays.ts";
-import type { VoteState } from "../election/vote-count.ts";
 
 /** The history is stored with every group record, so it is kept short. */
 const EPOCHS_KEPT = 16;

@@ -9,7 +9,7 @@ import type { Logger } from "../../base/log.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { isCollection } from "../../entries/value.ts";
-import type { Holding } from "../follower/holding.ts";
+import type { Holding } from "../holding.ts";
 import { type Fork, forkOf, type Lineage } from "./history.ts";
 import { type Lookup, lineOf, toSave } from "./missing-writes.ts";
 

@@ -2,12 +2,29 @@
  * Passes the members' positions on, and checks this node against its own. A node judges only
  * itself, because only it knows its current state; the others have reports that may be outdated.
  */
-import type { KnownPositions, MemberPosition } from "../../api/group-record.ts";
+import type { GroupRecord, KnownPositions, MemberPosition } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { VoteState } from "../election/vote-count.ts";
-import type { GroupState } from "../group-state.ts";
-import type { GroupMessage } from "../messages.ts";
+import type { GroupMessage } from "../../api/messages.ts";
+import type { VoteState } from "../../api/replica-state.ts";
+import type { Builds } from "../../links/builds.ts";
+import type { Holding } from "../holding.ts";
 import { compareProgress, isRolledBack } from "./positions.ts";
+
+/** The part of a group's state that the check reads. */
+export interface RollbackView {
+  readonly options: { readonly builds: Builds };
+  readonly record: GroupRecord;
+  readonly kept: Holding;
+  readonly blank: boolean;
+  readonly voteState: VoteState;
+  readonly knownPositions: KnownPositions | undefined;
+  readonly leader: { readonly epoch: number; readonly open: boolean } | undefined;
+  readonly follower: { readonly core: { readonly loading: boolean } };
+}
+
+export interface RollbackHost extends RollbackView {
+  learnPositions(positions: KnownPositions): void;
+}
 
 /** Why a node that was rolled back is not ready and serves no reads. */
 export const ROLLED_BACK =
@@ -19,7 +36,7 @@ export const ROLLED_BACK =
  * Stores the positions in a message from another node. Returns true if they show that this node
  * was rolled back.
  */
-export function revealsRollback(state: GroupState, message: GroupMessage): boolean {
+export function revealsRollback(state: RollbackHost, message: GroupMessage): boolean {
   const known = positionsIn(state, message);
   if (known === undefined) return false;
   if (state.kept.epoch > 0 && known.groupId !== state.record.identity?.groupId) return false;
@@ -38,7 +55,7 @@ export function revealsRollback(state: GroupState, message: GroupMessage): boole
  * A candidate that needs only its own vote can win before it hears from anyone, which puts it ahead
  * of its known position. Until it takes writes, its history still shows what it had.
  */
-function wonUnchecked({ leader, record }: GroupState, { members }: KnownPositions): boolean {
+function wonUnchecked({ leader, record }: RollbackView, { members }: KnownPositions): boolean {
   const ended = record.history?.at(-1);
   if (leader === undefined || ended === undefined) return false;
   if (leader.open || record.forcedEpoch === leader.epoch) return false;
@@ -52,7 +69,7 @@ function wonUnchecked({ leader, record }: GroupState, { members }: KnownPosition
 }
 
 /** Whether this vote is behind its sender's known position, so that it must be requested again. */
-export function isSuspect({ knownPositions }: GroupState, vote: VoteState): boolean {
+export function isSuspect({ knownPositions }: RollbackView, vote: VoteState): boolean {
   const voter = positionOf(vote, Number.POSITIVE_INFINITY);
   const isBehind = voter !== undefined && isRolledBack(voter, knownPositions?.members ?? []);
   return isBehind && !isBlind();
@@ -73,7 +90,7 @@ function positionOf(reply: VoteState, promised: number): MemberPosition | undefi
   return { slot: provenance.slot, incarnation, promised, synced, sequence };
 }
 
-function positionsIn(state: GroupState, message: GroupMessage): KnownPositions | undefined {
+function positionsIn(state: RollbackView, message: GroupMessage): KnownPositions | undefined {
   switch (message.type) {
     case "preVote":
     case "lead":
@@ -97,14 +114,14 @@ function positionsIn(state: GroupState, message: GroupMessage): KnownPositions |
 }
 
 function reported(
-  state: GroupState,
+  state: RollbackView,
   reply: VoteState,
   groupId: string | undefined,
   promised: number,
 ): KnownPositions | undefined {
   if (groupId === undefined || reply.provenance === undefined) return undefined;
   const members = [...reply.provenance.positions];
-  if (members.length === 0 && !state.options.pool.builds.upgraded) return undefined;
+  if (members.length === 0 && !state.options.builds.upgraded) return undefined;
   const voter = promised > 0 ? positionOf(reply, promised) : undefined;
   // Its `sequence` may include entries that it has discarded, which a restart forgets.
   if (voter !== undefined) members.push({ ...voter, sequence: 0 });

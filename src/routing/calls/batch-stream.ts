@@ -5,10 +5,11 @@
  * Records are encoded only when the peer has room for them. A slow peer therefore delays records,
  * but never makes their bytes pile up in a socket buffer.
  */
+
+import type { CallsMessage } from "../../api/messages.ts";
 import type { Clock } from "../../base/clock.ts";
 import { ByteReader, ByteWriter, FrameError } from "../../base/codec.ts";
-import type { Link } from "../../replication/links/network.ts";
-import type { CallsMessage } from "../../replication/messages.ts";
+import type { Link } from "../../links/network.ts";
 
 /** A batch takes no more records once it has this size. */
 const BATCH_BYTES = 256 * 1024;

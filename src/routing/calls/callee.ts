@@ -4,7 +4,7 @@ import type { Clock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
-import type { Link, LinkEvents } from "../../replication/links/network.ts";
+import type { Link, LinkEvents } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import type { Method, Target } from "./methods.ts";

@@ -13,8 +13,8 @@ import type {
 } from "../../api/transaction.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
-import { callHello } from "../../replication/links/builds.ts";
-import type { Network } from "../../replication/links/network.ts";
+import { callHello } from "../../links/builds.ts";
+import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
 import { type Call, OutgoingCalls } from "./outgoing-calls.ts";

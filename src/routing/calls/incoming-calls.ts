@@ -1,12 +1,13 @@
 /** The serving end of one call link. It starts calls in order, and replies as they finish. */
+
+import type { PeerMessage } from "../../api/messages.ts";
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { Timing } from "../../api/timing.ts";
 import type { Wait, Waiting } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
-import type { Link, LinkEvents } from "../../replication/links/network.ts";
-import type { PeerMessage } from "../../replication/messages.ts";
+import type { Link, LinkEvents } from "../../links/network.ts";
 import { BatchStream } from "./batch-stream.ts";
 import { IncomingWaits } from "./incoming-waits.ts";
 import type { Method } from "./methods.ts";

@@ -3,7 +3,7 @@ import type { Wait, Waiting } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
-import type { Link } from "../../replication/links/network.ts";
+import type { Link } from "../../links/network.ts";
 import { stopping } from "../refusals.ts";
 import { PINGS_MISSED_MAX, WAITS_MAX, type WaitRecord, type WaitReply } from "./records.ts";
 

@@ -3,15 +3,15 @@
  * order. A call that ends without a reply is `unsent` only if the peer certainly did not run it.
  */
 import type { ForwardedWait, Sent } from "../../api/forward-port.ts";
+import type { HelloMessage, PeerMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
+import { protocolOf } from "../../links/builds.ts";
+import type { Link, Network } from "../../links/network.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
-import { protocolOf } from "../../replication/links/builds.ts";
-import type { Link, Network } from "../../replication/links/network.ts";
-import type { HelloMessage, PeerMessage } from "../../replication/messages.ts";
 import { BatchStream } from "./batch-stream.ts";
 import { OutgoingWaits } from "./outgoing-waits.ts";
 import { type Invocation, readReply, UNANSWERED_MAX, writeCall } from "./records.ts";

@@ -6,7 +6,7 @@ import type { ForwardedWait, SentWait } from "../../api/forward-port.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { ByteWriter } from "../../base/codec.ts";
-import type { Link } from "../../replication/links/network.ts";
+import type { Link } from "../../links/network.ts";
 import { PINGS_MISSED_MAX, WAITS_MAX, type WaitReply, writeCancel, writeWait } from "./records.ts";
 
 export interface OutgoingWaitsOptions {

@@ -3,7 +3,7 @@ import type { Readiness } from "../../api/service.ts";
 import type { NodeStatus } from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { type GroupMember, isVoter } from "../../entries/membership.ts";
-import { whyLeaderless } from "../../replication/follower/leaderless.ts";
+import { whyLeaderless } from "../../replication/leaderless.ts";
 import { REMOVED } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";

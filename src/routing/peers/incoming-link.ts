@@ -1,9 +1,10 @@
 /** The receiving end of one topic link. It handles messages in order, and answers questions. */
+
+import type { PeerMessage } from "../../api/messages.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import { inOwnTurn, TimeSlice } from "../../base/time-slice.ts";
-import type { Link, LinkEvents } from "../../replication/links/network.ts";
-import type { PeerMessage } from "../../replication/messages.ts";
+import type { Link, LinkEvents } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { SILENCE_MS } from "../calls/incoming-calls.ts";
 import { BACKLOG_BYTES_MAX, Backlog } from "./backlog.ts";

@@ -1,11 +1,12 @@
 /** Implements Peers with a topic link to each other node, dialed when it is first needed. */
+
+import type { HelloMessage } from "../../api/messages.ts";
 import type { Peers, Topic, TopicHandler } from "../../api/peers.ts";
 import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
-import { topicHello } from "../../replication/links/builds.ts";
-import type { Link, LinkEvents, Network } from "../../replication/links/network.ts";
-import type { HelloMessage } from "../../replication/messages.ts";
+import { topicHello } from "../../links/builds.ts";
+import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { HELD_BYTES_MAX, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts } from "./destination.ts";

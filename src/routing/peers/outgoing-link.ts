@@ -2,12 +2,13 @@
  * The dialing end of one topic link. It checks who has answered, sends the messages of a backlog,
  * and pings only while something that it sent is unconfirmed.
  */
+
+import type { HelloMessage, PeerMessage } from "../../api/messages.ts";
 import { PROTOCOL } from "../../api/protocol.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { ByteReader, ByteWriter } from "../../base/codec.ts";
-import { protocolOf } from "../../replication/links/builds.ts";
-import type { Link, Network } from "../../replication/links/network.ts";
-import type { HelloMessage, PeerMessage } from "../../replication/messages.ts";
+import { protocolOf } from "../../links/builds.ts";
+import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
 import { BACKLOG_BYTES_MAX } from "./backlog.ts";

@@ -8,7 +8,7 @@
  */
 import { refusal } from "../../base/errors.ts";
 import { sha256Prefix } from "../../base/hash.ts";
-import { readToken } from "../../replication/watching/token.ts";
+import { readToken } from "../../watching/token.ts";
 
 /** The token without a position, used before the first `caught-up` and for too many partitions. */
 export const NOWHERE = "0";

@@ -13,8 +13,8 @@ import {
 } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
 import type { Group } from "../../replication/group.ts";
-import type { GroupWatch } from "../../replication/watching/group-watch.ts";
-import { formatToken, readToken } from "../../replication/watching/token.ts";
+import type { GroupWatch } from "../../watching/group-watch.ts";
+import { formatToken, readToken } from "../../watching/token.ts";
 import { EventWaiter } from "./event-waiter.ts";
 
 /** How many events without values are sent in one batch. */

@@ -3,12 +3,12 @@
  * entries.
  */
 import type { IncarnationRecord } from "../../../src/api/group-record.ts";
+import type { VoteState } from "../../../src/api/replica-state.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 import {
   type ElectionDecision,
   everybody,
   VoteCount,
-  type VoteState,
 } from "../../../src/replication/election/vote-count.ts";
 import type { FetchedMessage, Item, Send, State } from "./messages.ts";
 

@@ -1,10 +1,10 @@
 /** The state of a model member, with or without a disk: its record and its entries. */
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
+import type { VoteState } from "../../../src/api/replica-state.ts";
 import { QUORUM_KEY, type QuorumState, quorumOf } from "../../../src/entries/quorum-entry.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
-import type { VoteState } from "../../../src/replication/election/vote-count.ts";
-import { withIncarnationRecords } from "../../../src/replication/election/votes.ts";
 import { Watermark } from "../../../src/replication/follower/watermark.ts";
+import { withIncarnationRecords } from "../../../src/replication/votes.ts";
 import type { Inherited } from "./campaign.ts";
 import type { Item, SyncMessage } from "./messages.ts";
 

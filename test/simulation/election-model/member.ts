@@ -1,7 +1,7 @@
 /** One member of the model: its actions and its message handlers. */
 
 import { INJECTED_BUG } from "../../../src/api/injected-bug.ts";
-import { grantVote, see, withIncarnationRecords } from "../../../src/replication/election/votes.ts";
+import { grantVote, see, withIncarnationRecords } from "../../../src/replication/votes.ts";
 import { Campaign, type Inherited } from "./campaign.ts";
 import type { Invariants } from "./invariants.ts";
 import { LeaderState } from "./leader-state.ts";

@@ -1,7 +1,7 @@
 /** The messages between the members of the model. */
 import type { IncarnationRecord } from "../../../src/api/group-record.ts";
+import type { VoteState } from "../../../src/api/replica-state.ts";
 import type { Version } from "../../../src/entries/version.ts";
-import type { VoteState } from "../../../src/replication/election/vote-count.ts";
 
 /** An entry of the model. */
 export interface Item extends Version {

@@ -3,9 +3,10 @@
  * deferring to a better one. It looks only at the reply that completes a pre-vote, because that is
  * the one reply that the candidate certainly took into account.
  */
+
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import { memberAt } from "../../../src/entries/membership.ts";
 import { electionInProgress } from "../../../src/replication/election/refusals.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import type { Rule } from "./violation.ts";
 

@@ -3,9 +3,9 @@
  * faults are those that the schedule injects. See play-stage.ts for steps that time out.
  */
 import type { MemberService } from "../../../src/api/members.ts";
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { Operation } from "../../../src/engine/types/operations.ts";
 import type { Membership } from "../../../src/entries/membership.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { requestOf } from "../collections/workload.ts";

@@ -3,8 +3,8 @@
  * and faults. edit.ts turns the recording into a story.
  */
 
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { NodeState } from "../../../src/http/ui/stories/story.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
 import type { Route } from "../world/cuts.ts";
 import type { Packet } from "../world/faulty-link.ts";
 import type { FaultyNetwork } from "../world/faulty-network.ts";

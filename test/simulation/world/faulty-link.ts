@@ -3,9 +3,9 @@
  * direction. Messages go through the real encoder and decoder.
  */
 
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../../../src/api/protocol.ts";
-import type { Link, LinkEvents } from "../../../src/replication/links/network.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
+import type { Link, LinkEvents } from "../../../src/links/network.ts";
 import { decodeFrame, type FrameEncoder } from "../../../src/transport/frames.ts";
 import type { ProcessGate } from "./process-gate.ts";
 

@@ -11,14 +11,10 @@
  * lost, duplicated and reordered within a link, which never happens on a real link. Noise may stall
  * nodes until the link is closed, but must never make them violate an invariant.
  */
+
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type {
-  AcceptLink,
-  Link,
-  LinkEvents,
-  Network,
-} from "../../../src/replication/links/network.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
+import type { AcceptLink, Link, LinkEvents, Network } from "../../../src/links/network.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 import { chance, logUniform } from "../draw.ts";
 import type { NetworkParameters } from "../parameters.ts";

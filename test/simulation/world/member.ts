@@ -4,8 +4,9 @@
  * simulation. `slot` numbers the machine, and differs from the node's slot once members change.
  */
 
-import { MembershipCheck } from "../../../src/replication/follower/membership-check.ts";
-import { Node, type NodeSettings } from "../../../src/replication/node.ts";
+import { MembershipCheck } from "../../../src/replication/membership-check.ts";
+import { Node } from "../../../src/replication/node.ts";
+import type { NodeSettings } from "../../../src/replication/options.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";

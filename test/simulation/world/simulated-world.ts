@@ -2,7 +2,7 @@
  * The state shared by group and cluster simulations: the clock, the trace, the client history and
  * the first violation.
  */
-import type { PeerMessage } from "../../../src/replication/messages.ts";
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { OperationLog } from "../invariants/operation-log.ts";
 import type { Rule, Violation } from "../invariants/violation.ts";

@@ -1,5 +1,5 @@
 /** An in-memory group whose members can be added and removed. */
-import type { NodeSettings } from "../../../src/replication/node.ts";
+import type { NodeSettings } from "../../../src/replication/options.ts";
 import { Member, MemoryCluster, type MemoryClusterOptions } from "../../support/memory-cluster.ts";
 import { putAt } from "../../support/writes.ts";
 

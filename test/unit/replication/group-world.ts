@@ -16,13 +16,14 @@
  *   deleted key come back. This catches old entries applied late, and tombstones purged early.
  * - `commits`: the commit watermark has no gaps below it. This catches using the highest commit.
  */
+
+import type { Acknowledgement, CatchUpPage } from "../../../src/api/replica-state.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { Follower } from "../../../src/replication/follower/follower.ts";
 import { Leader } from "../../../src/replication/leader/leader.ts";
 import type { PendingWrite } from "../../../src/replication/leader/pending-writes.ts";
-import type { Acknowledgement, CatchUpPage } from "../../../src/replication/leader/progress.ts";
 
 const EPOCH = 1;
 /** Two or three small entries. */

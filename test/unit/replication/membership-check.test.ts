@@ -1,7 +1,7 @@
 /** A node without a leader keeps asking the other members about its membership. */
 import { expect, test } from "bun:test";
-import { MembershipCheck } from "../../../src/replication/follower/membership-check.ts";
-import type { Network } from "../../../src/replication/links/network.ts";
+import type { Network } from "../../../src/links/network.ts";
+import { MembershipCheck } from "../../../src/replication/membership-check.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 
 test("a member whose machine was off is dialed again", async () => {

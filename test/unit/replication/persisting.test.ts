@@ -1,13 +1,13 @@
 /** A turn persists first and acknowledges second. No node acknowledges what it has not stored. */
 
 import { describe, expect, test } from "bun:test";
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../../../src/api/protocol.ts";
 import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
-import type { Link } from "../../../src/replication/links/network.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
+import type { Link } from "../../../src/links/network.ts";
 import { Node } from "../../../src/replication/node.ts";
 import { createGroupService } from "../../../src/routing/group/service.ts";
 import { createMemoryNetwork } from "../../../src/transport/memory-network.ts";

@@ -4,7 +4,7 @@
  */
 import { afterEach, describe, expect, test } from "bun:test";
 import { type LogFields, silentLogger } from "../../../src/base/log.ts";
-import type { NodeSettings } from "../../../src/replication/node.ts";
+import type { NodeSettings } from "../../../src/replication/options.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { transactionOf } from "../../../src/api/transaction.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import type { Link } from "../../../src/replication/links/network.ts";
+import type { Link } from "../../../src/links/network.ts";
 import { Disk } from "../../simulation/world/disk.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";

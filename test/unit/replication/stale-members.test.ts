@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Logger } from "../../../src/base/log.ts";
 import { limitFor } from "../../../src/replication/memory.ts";
-import type { NodeSettings } from "../../../src/replication/node.ts";
+import type { NodeSettings } from "../../../src/replication/options.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";

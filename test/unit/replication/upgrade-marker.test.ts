@@ -1,8 +1,8 @@
 /** When a group sets the upgrade marker, how it spreads, and whom it rejects. */
 import { afterEach, expect, test } from "bun:test";
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import { type Logger, silentLogger } from "../../../src/base/log.ts";
-import type { Link } from "../../../src/replication/links/network.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
+import type { Link } from "../../../src/links/network.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";

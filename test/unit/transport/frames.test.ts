@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import { FrameError } from "../../../src/base/codec.ts";
 import { storedKey } from "../../../src/entries/databases.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
 import { decodeFrame, FrameEncoder } from "../../../src/transport/frames.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
 import { unpackedMessage } from "../../support/unpacked-message.ts";

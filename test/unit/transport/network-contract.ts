@@ -1,17 +1,12 @@
 /**
- * The contract in src/replication/links/network.ts, as a test suite that runs against every
+ * The contract in src/links/network.ts, as a test suite that runs against every
  * implementation.
  */
 import { afterEach, describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import { PROTOCOL } from "../../../src/api/protocol.ts";
-import type {
-  AcceptLink,
-  Link,
-  LinkEvents,
-  Network,
-} from "../../../src/replication/links/network.ts";
-import type { PeerMessage } from "../../../src/replication/messages.ts";
+import type { AcceptLink, Link, LinkEvents, Network } from "../../../src/links/network.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
 import { unpackedMessage } from "../../support/unpacked-message.ts";
 import { waitUntil } from "../../support/wait-until.ts";

@@ -4,7 +4,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import type { ServerWebSocket } from "bun";
 import { PEER_PATH } from "../../../src/api/forward-port.ts";
-import type { AcceptLink } from "../../../src/replication/links/network.ts";
+import type { AcceptLink } from "../../../src/links/network.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
 import { FRAME_BYTES_MAX } from "../../../src/transport/socket.ts";
 import {

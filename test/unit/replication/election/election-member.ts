@@ -4,22 +4,23 @@
  */
 
 import { blankRecord, type GroupRecord } from "../../../../src/api/group-record.ts";
+import type {
+  Acknowledgement,
+  CatchUpPage,
+  Compared,
+  Comparison,
+  VoteState,
+} from "../../../../src/api/replica-state.ts";
 import type { GroupChange } from "../../../../src/api/storage.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { QUORUM_KEY, quorumOf } from "../../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import type { Inherited } from "../../../../src/replication/election/state-merge.ts";
-import type { VoteState } from "../../../../src/replication/election/vote-count.ts";
-import { grantVote } from "../../../../src/replication/election/votes.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
-import type {
-  Compared,
-  Comparison,
-  Holding,
-} from "../../../../src/replication/follower/holding.ts";
+import type { Holding } from "../../../../src/replication/holding.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
-import type { Acknowledgement, CatchUpPage } from "../../../../src/replication/leader/progress.ts";
 import { RecordKeeper } from "../../../../src/replication/record-keeper.ts";
+import { grantVote } from "../../../../src/replication/votes.ts";
 import { DiskModel } from "../disk-model.ts";
 
 /** Two or three small entries. */

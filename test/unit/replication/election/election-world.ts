@@ -20,6 +20,7 @@
  * - `ends`: once all faults are fixed, one election brings all members to the same state.
  */
 
+import type { Acknowledgement, CatchUpPage, Compared } from "../../../../src/api/replica-state.ts";
 import type { GroupChange } from "../../../../src/api/storage.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { generationOf, nextEpoch } from "../../../../src/entries/epoch.ts";
@@ -31,8 +32,7 @@ import {
   everybody,
   VoteCount,
 } from "../../../../src/replication/election/vote-count.ts";
-import type { Compared, Holding } from "../../../../src/replication/follower/holding.ts";
-import type { Acknowledgement, CatchUpPage } from "../../../../src/replication/leader/progress.ts";
+import type { Holding } from "../../../../src/replication/holding.ts";
 import { History } from "./election-invariants.ts";
 import { type Down, type Link, Member, PAGE_BUDGET } from "./election-member.ts";
 

@@ -1,9 +1,9 @@
 /** What a candidate concludes from the other members' answers before any vote is cast. */
 import { describe, expect, test } from "bun:test";
 import type { GroupIdentity } from "../../../../src/api/group-record.ts";
+import type { StateMessage } from "../../../../src/api/messages.ts";
 import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import { decideBootstrap, livingLeader } from "../../../../src/replication/election/pre-vote.ts";
-import type { StateMessage } from "../../../../src/replication/messages.ts";
 
 const SELF = "http://self";
 const identity = (groupId: string): GroupIdentity => ({ groupId, members: [SELF], firstQuorum: 1 });

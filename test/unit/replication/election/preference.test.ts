@@ -1,5 +1,6 @@
 /** Which member makes a clearly better leader than a candidate. */
 import { expect, test } from "bun:test";
+import type { VoteState } from "../../../../src/api/replica-state.ts";
 import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
 import {
   type Advantage,
@@ -7,7 +8,6 @@ import {
   type Contender,
   LAG_MAX,
 } from "../../../../src/replication/election/preference.ts";
-import type { VoteState } from "../../../../src/replication/election/vote-count.ts";
 
 const SLOW = { commitMs: 1_000, slow: true };
 

@@ -1,10 +1,7 @@
 import { describe, expect, test } from "bun:test";
+import type { VoteState } from "../../../../src/api/replica-state.ts";
 import { stableQuorum } from "../../../../src/entries/quorum-entry.ts";
-import {
-  everybody,
-  VoteCount,
-  type VoteState,
-} from "../../../../src/replication/election/vote-count.ts";
+import { everybody, VoteCount } from "../../../../src/replication/election/vote-count.ts";
 
 /** A member that is synced to epoch 1 and follows slot 0, with a quorum of 2. */
 const PLAIN: VoteState = {

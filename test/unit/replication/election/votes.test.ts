@@ -4,11 +4,7 @@ import {
   type GroupRecord,
   type IncarnationRecord,
 } from "../../../../src/api/group-record.ts";
-import {
-  grantVote,
-  see,
-  withIncarnationRecords,
-} from "../../../../src/replication/election/votes.ts";
+import { grantVote, see, withIncarnationRecords } from "../../../../src/replication/votes.ts";
 
 const RECORD: GroupRecord = { ...blankRecord("own"), promised: 3, before: 2, synced: 3 };
 

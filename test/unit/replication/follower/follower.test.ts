@@ -2,11 +2,10 @@
  * Example-based tests of a follower. leader-follower.test.ts has randomized tests with a leader.
  */
 import { describe, expect, test } from "bun:test";
+import type { CatchUpPage, Compared, Comparison } from "../../../../src/api/replica-state.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
-import type { Compared, Comparison } from "../../../../src/replication/follower/holding.ts";
-import type { CatchUpPage } from "../../../../src/replication/leader/progress.ts";
 
 const entry = (
   key: string,

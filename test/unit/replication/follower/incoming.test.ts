@@ -2,10 +2,10 @@
 import { describe, expect, test } from "bun:test";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
-import type { Holding } from "../../../../src/replication/follower/holding.ts";
 import { OverlayState } from "../../../../src/replication/follower/incoming.ts";
 import { AMPLE_ROOM } from "../../../../src/replication/follower/room.ts";
 import { Snapshot } from "../../../../src/replication/follower/snapshot.ts";
+import type { Holding } from "../../../../src/replication/holding.ts";
 
 const entry = (key: string, epoch: number, sequence: number, value?: string): Entry => ({
   key,

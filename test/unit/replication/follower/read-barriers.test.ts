@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import type { Freshness } from "../../../../src/api/freshness.ts";
 import { OLD_PROTOCOL } from "../../../../src/api/protocol.ts";
+import type { Link } from "../../../../src/links/network.ts";
 import { BARRIER_WAIT_MS } from "../../../../src/replication/follower/read-barriers.ts";
 import { THRIFT_AFTER_TURNS } from "../../../../src/replication/leader/thrift.ts";
-import type { Link } from "../../../../src/replication/links/network.ts";
 import {
   type Member,
   MemoryCluster,

@@ -1,10 +1,10 @@
 /** The state that a follower votes with never has part of an uncommitted batch. */
 import { describe, expect, test } from "bun:test";
+import type { CatchUpPage } from "../../../../src/api/replica-state.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
 import { AMPLE_ROOM, type Room } from "../../../../src/replication/follower/room.ts";
-import type { CatchUpPage } from "../../../../src/replication/leader/progress.ts";
 
 /** The entries of one write. Each letter is a key. */
 function batch(keys: string, sequence: number, epoch = 1): Entry[] {

@@ -1,11 +1,11 @@
 /** A caller and a callee on the in-memory network, with a service that the test controls. */
 
 import type { KeyForward } from "../../../../src/api/forward-port.ts";
+import type { PeerMessage } from "../../../../src/api/messages.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import { type Logger, silentLogger } from "../../../../src/base/log.ts";
 import { createEngine } from "../../../../src/engine/engine.ts";
-import type { Link, Network } from "../../../../src/replication/links/network.ts";
-import type { PeerMessage } from "../../../../src/replication/messages.ts";
+import type { Link, Network } from "../../../../src/links/network.ts";
 import { Node } from "../../../../src/replication/node.ts";
 import { Callee } from "../../../../src/routing/calls/callee.ts";
 import { Caller } from "../../../../src/routing/calls/caller.ts";

@@ -1,11 +1,11 @@
 /** How a callee stops, and how it treats callers that are faulty or not nodes at all. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import type { CallsMessage } from "../../../../src/api/messages.ts";
 import { PROTOCOL } from "../../../../src/api/protocol.ts";
 import type { TransactionAnswer } from "../../../../src/api/transaction.ts";
 import { ByteWriter } from "../../../../src/base/codec.ts";
-import { callHello } from "../../../../src/replication/links/builds.ts";
-import type { CallsMessage } from "../../../../src/replication/messages.ts";
+import { callHello } from "../../../../src/links/builds.ts";
 import { PIECE_BYTES, WINDOW_BYTES } from "../../../../src/routing/calls/batch-stream.ts";
 import { SILENCE_MS } from "../../../../src/routing/calls/incoming-calls.ts";
 import { EXECUTE } from "../../../../src/routing/calls/methods.ts";

@@ -1,0 +1,381 @@
+/**
+ * The messages between nodes. Each group message carries its group and epoch, so one link serves
+ * any number of groups, and a deposed leader's messages can be told from the current leader's.
+ *
+ * A leader or candidate dials the other members. It sends `DialerMessage`s and receives
+ * `AnswerMessage`s.
+ */
+
+import type { Entry } from "../entries/entry.ts";
+import type { Membership } from "../entries/membership.ts";
+import type { DiskStatus } from "./disk.ts";
+import type {
+  ClockReading,
+  EndedEpoch,
+  GroupIdentity,
+  IncarnationRecord,
+  KnownPositions,
+} from "./group-record.ts";
+import type {
+  Acknowledgement,
+  Building,
+  CatchUpPage,
+  Compared,
+  Comparison,
+  FetchedPage,
+  VoteState,
+} from "./replica-state.ts";
+
+/** The first message on a link in each direction, which identifies the sender. */
+export interface HelloMessage {
+  readonly type: "hello";
+  readonly cluster: string;
+  readonly node: string;
+  /**
+   * A random ID, new at each start. It distinguishes two nodes from one node with two addresses.
+   */
+  readonly instance: string;
+  /** The URL at which other nodes reach the sender. */
+  readonly address: string;
+}
+
+/** Rejects the connection with a reason. The link closes after this message. */
+export interface RefuseMessage {
+  readonly type: "refuse";
+  readonly reason: string;
+}
+
+/** The dialer's keep-alive, answered by `pong`. */
+export interface PingMessage {
+  readonly type: "ping";
+  /** The sender's disk. Protocol 4 only, and not on call links. */
+  readonly disk?: DiskStatus | undefined;
+}
+
+export interface PongMessage {
+  readonly type: "pong";
+  /** How many bytes have arrived on this link, including the ping. */
+  readonly receivedBytes: number;
+  /** See PingMessage. */
+  readonly disk?: DiskStatus | undefined;
+}
+
+/** Sent by the dialer when a group stops using the link. The group treats the link as closed. */
+export interface LeaveMessage {
+  readonly type: "leave";
+  readonly group: number;
+}
+
+/** A batch of forwarded requests or of their replies, or a piece of one; see routing/calls. */
+export interface CallsMessage {
+  readonly type: "calls";
+  /** How many bytes of batches the sender has sent before these. */
+  readonly offset: number;
+  /** How many bytes of batches the sender has received, for flow control. */
+  readonly confirmed: number;
+  /** Whether these bytes complete a batch. */
+  readonly last: boolean;
+  readonly bytes: Uint8Array;
+}
+
+/** Requests the receiver's state without changing it. Answered by `state`. */
+export interface PreVoteMessage {
+  readonly type: "preVote";
+  readonly group: number;
+  /** See LeadMessage. */
+  readonly copy: number;
+  /**
+   * The generation that the sender is assigned to lead; 0 without a controller. A leader of an
+   * older generation stops accepting writes, and replies when its pending writes commit or time
+   * out.
+   */
+  readonly generation: number;
+  /**
+   * The sender could win an election but would rather have the receiver lead, which then campaigns
+   * without waiting for its timer. Protocol 4 only.
+   */
+  readonly defers?: boolean | undefined;
+  /** See LeadMessage. */
+  readonly positions?: KnownPositions | undefined;
+}
+
+/** The fields of every message that belongs to an epoch. */
+interface OfEpoch {
+  readonly group: number;
+  readonly epoch: number;
+}
+
+/** Announces the sender as the leader of this epoch. Answered by `state`. */
+export interface LeadMessage extends OfEpoch {
+  readonly type: "lead";
+  /** The leader's slot, and the members if they have ever changed. Absent in protocol 3. */
+  readonly leaderSlot?: number | undefined;
+  readonly membership?: Membership | undefined;
+  readonly identity: GroupIdentity;
+  /** The receiver's slot. */
+  readonly slot: number;
+  /** The receiver's replica number (see AssignedReplica); 0 without a controller. */
+  readonly copy: number;
+  /** The leader has everything that earlier epochs committed up to this sequence number. */
+  readonly vouched: number;
+  /** See GroupRecord. */
+  readonly forcedEpoch: number;
+  /** See GroupRecord. Protocol 4 only. */
+  readonly history?: readonly EndedEpoch[] | undefined;
+  /** Lets the receiver check whether it was rolled back, before it replies. Protocol 4 only. */
+  readonly positions?: KnownPositions | undefined;
+}
+
+/** The sender's state in the group, in reply to `preVote` or `lead`. */
+export interface StateMessage {
+  readonly type: "state";
+  readonly group: number;
+  /** The epoch of the `lead` being answered, or 0 for a `preVote`. */
+  readonly epoch: number;
+  /** The sender's replica number. A late message may describe a replica that has been replaced. */
+  readonly copy: number;
+  readonly identity: GroupIdentity | undefined;
+  readonly promised: number;
+  readonly voteState: VoteState;
+  /** The progress of the new state that the sender is building, if any. */
+  readonly building: Building | undefined;
+  /** URL of the sender's current leader, which may be the sender itself; "" if it has none. */
+  readonly leader: string;
+  /** Set by an empty sender that is connected to a node with data; see Sightings.witness. */
+  readonly witness?: string | undefined;
+  /** Whether the sender has the upgrade marker. Always false in protocol 3. */
+  readonly upgraded: boolean;
+  /** The present time according to the sender; see clock/DESIGN.md. Absent in protocol 3. */
+  readonly clock?: ClockReading | undefined;
+}
+
+/** Passes the upgrade marker from a leader to a follower that lacks it. It has no answer. */
+export interface UpgradedMessage extends OfEpoch {
+  readonly type: "upgraded";
+}
+
+/** Tells a follower what the members have confirmed. It has no answer. Protocol 4 only. */
+export interface PositionsMessage extends OfEpoch {
+  readonly type: "positions";
+  readonly positions: KnownPositions;
+}
+
+/** Tells the followers who succeeds a leader that is being removed. It has no answer. */
+export interface CampaignMessage extends OfEpoch {
+  readonly type: "campaign";
+  /** The slot of the follower that campaigns at once. The others wait for it. */
+  readonly successor: number;
+}
+
+/** Tells a member that the sender has moved to the address in its `hello`. It has no answer. */
+export interface AnnounceMessage {
+  readonly type: "announce";
+  readonly group: number;
+  readonly groupId: string;
+  /** The sender's slot and incarnation. */
+  readonly slot: number;
+  readonly incarnation: string;
+}
+
+/** Requests a vote in this epoch. Answered by `vote` or `fenced`. */
+export interface RequestVoteMessage extends OfEpoch {
+  readonly type: "requestVote";
+  /** See LeadMessage. */
+  readonly membership?: Membership | undefined;
+  readonly identity: GroupIdentity;
+  /** The receiver's slot. */
+  readonly slot: number;
+  /** See LeadMessage. */
+  readonly copy: number;
+  /** Numbers the request. Only the reply to the latest one counts. */
+  readonly number: number;
+  /** The candidate's slot; `incarnation` is also the candidate's. */
+  readonly candidate: number;
+  readonly incarnation: string;
+  /** Whether the candidate is empty. If so, each voter records its new incarnation. */
+  readonly blank: boolean;
+  /** See LeadMessage. */
+  readonly positions?: KnownPositions | undefined;
+}
+
+export interface VoteMessage extends OfEpoch {
+  readonly type: "vote";
+  readonly number: number;
+  readonly voteState: VoteState;
+  /** See StateMessage. */
+  readonly clock?: ClockReading | undefined;
+}
+
+/** Rejects a message because the sender has seen a higher epoch. */
+export interface FencedMessage {
+  readonly type: "fenced";
+  readonly group: number;
+  /** The epoch of the rejected message. */
+  readonly epoch: number;
+  readonly promised: number;
+}
+
+/** Requests a voter's entries above a sequence number. Answered by `fetched`. */
+export interface FetchMessage extends OfEpoch {
+  readonly type: "fetch";
+  readonly above: number;
+}
+
+export interface FetchedMessage extends OfEpoch, FetchedPage {
+  readonly type: "fetched";
+  /** The sender's incarnation. The entries are usable only if it matches that of the vote. */
+  readonly incarnation: string;
+}
+
+/**
+ * Asks the receiver to record a member's new incarnation. Answered by `incarnationRecorded` or
+ * `fenced`.
+ */
+export interface RecordIncarnationMessage extends IncarnationRecord {
+  readonly type: "recordIncarnation";
+  readonly group: number;
+}
+
+export interface IncarnationRecordedMessage extends OfEpoch {
+  readonly type: "incarnationRecorded";
+  readonly slot: number;
+  readonly incarnation: string;
+  /** The sender is empty itself and has recorded nothing. */
+  readonly blank: boolean;
+}
+
+/** New entries, sent as they are written. */
+export interface EntriesMessage extends OfEpoch {
+  readonly type: "entries";
+  readonly commitWatermark: number;
+  readonly entries: readonly Entry[];
+}
+
+/** A catch-up page. */
+export interface PageMessage extends OfEpoch {
+  readonly type: "page";
+  readonly page: CatchUpPage;
+  /** The leader's incarnation records, which the follower adopts when it becomes synced. */
+  readonly incarnationRecords: readonly IncarnationRecord[];
+}
+
+/** Asks the new leader about keys that may have diverged. Answered by `compared`. */
+export interface CompareMessage extends OfEpoch, Comparison {
+  readonly type: "compare";
+}
+
+export interface ComparedMessage extends OfEpoch, Compared {
+  readonly type: "compared";
+}
+
+/** The leader's watermarks. A `round` above 0 requests an acknowledgement. */
+export interface HeartbeatMessage extends OfEpoch {
+  readonly type: "heartbeat";
+  readonly sequence: number;
+  readonly commitWatermark: number;
+  /** Tombstones up to this sequence number may be dropped. */
+  readonly stableWatermark: number;
+  /** Whether dropping them raises the horizon. Set once the group has the upgrade marker. */
+  readonly raisesHorizon?: boolean;
+  readonly round: number;
+}
+
+/** Reports what the follower has stored. */
+export interface AcknowledgeMessage extends OfEpoch {
+  readonly type: "acknowledge";
+  /** How many bytes have arrived on this link, for the leader's flow control. */
+  readonly receivedBytes: number;
+  readonly ack: Acknowledgement;
+}
+
+/** Requests a read barrier. Answered by `barrier`. Protocol 4 only. */
+export interface RequestBarrierMessage extends OfEpoch {
+  readonly type: "requestBarrier";
+  /** Numbers the request. The answer repeats it. */
+  readonly number: number;
+  /** See AcknowledgeMessage. */
+  readonly receivedBytes: number;
+}
+
+/** The leader's position at a moment after it received the request with this number. */
+export interface BarrierMessage extends OfEpoch {
+  readonly type: "barrier";
+  readonly number: number;
+  /** The sequence number of the newest write, committed or not. */
+  readonly sequence: number;
+  /** The group clock in whole milliseconds. */
+  readonly clockMs: number;
+}
+
+/** A follower's memory, sent when it joins and after changes. Protocol 4 only. */
+export interface MemoryMessage extends OfEpoch {
+  readonly type: "memory";
+  /** Its MAX_MEMORY. */
+  readonly limitBytes: number;
+  /** The `Replica.bytes` of all its groups, and of this one. */
+  readonly dataBytes: number;
+  readonly replicaBytes: number;
+}
+
+/** Replication to the receiver pauses because of its memory, or resumes. Protocol 4 only. */
+export interface PauseMessage extends OfEpoch {
+  readonly type: "pause";
+  /** The MAX_MEMORY with which it could catch up, or 0 if replication resumes. */
+  readonly neededBytes: number;
+}
+
+/** A message from a leader or candidate. */
+export type DialerMessage =
+  | PreVoteMessage
+  | LeadMessage
+  | UpgradedMessage
+  | CampaignMessage
+  | AnnounceMessage
+  | PositionsMessage
+  | RequestVoteMessage
+  | FetchMessage
+  | RecordIncarnationMessage
+  | EntriesMessage
+  | PageMessage
+  | ComparedMessage
+  | HeartbeatMessage
+  | PauseMessage
+  | BarrierMessage;
+
+/** A message to a leader or candidate. */
+export type AnswerMessage =
+  | StateMessage
+  | VoteMessage
+  | FencedMessage
+  | FetchedMessage
+  | IncarnationRecordedMessage
+  | CompareMessage
+  | AcknowledgeMessage
+  | MemoryMessage
+  | RequestBarrierMessage;
+
+/** A message for one group. */
+export type GroupMessage = DialerMessage | AnswerMessage;
+
+/** A message about the link itself. */
+export type LinkMessage = HelloMessage | RefuseMessage | PingMessage | PongMessage | LeaveMessage;
+
+export type PeerMessage = LinkMessage | GroupMessage | CallsMessage;
+
+/** Whether this message is sent to the dialer rather than by it. */
+export function isAnswer(message: GroupMessage): message is AnswerMessage {
+  switch (message.type) {
+    case "state":
+    case "vote":
+    case "fenced":
+    case "fetched":
+    case "incarnationRecorded":
+    case "compare":
+    case "acknowledge":
+    case "memory":
+    case "requestBarrier":
+      return true;
+    default:
+      return false;
+  }
+}

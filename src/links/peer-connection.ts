@@ -1,0 +1,314 @@
+/**
+ * The dialing end of a connection to another node, shared by all groups that need it. It connects,
+ * exchanges `hello`, checks that large messages arrive, pings, detects silence, and reconnects with
+ * backoff until it is stopped. Messages sent while it is down are dropped; their sender brings the
+ * peer up to date after the connection is back.
+ */
+import type { DiskStatus } from "../api/disk.ts";
+import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../api/messages.ts";
+import { minOf } from "../base/arrays.ts";
+import type { Cancel, Clock } from "../base/clock.ts";
+import type { Logger } from "../base/log.ts";
+import type { Random } from "../base/random.ts";
+import { type Builds, protocolOf } from "./builds.ts";
+import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
+import type { Link, Network } from "./network.ts";
+
+export const BACKOFF_FIRST_MS = 50;
+export const BACKOFF_MAX_MS = 2_000;
+/** The number of failures after which the backoff reaches its maximum. */
+const FAILURES_UNTIL_MAX = Math.ceil(Math.log2(BACKOFF_MAX_MS / BACKOFF_FIRST_MS));
+/**
+ * The longest time a peer may be silent before it counts as gone. Pings keep a live peer
+ * responding.
+ */
+export const SILENCE_MAX_MS = 3_000;
+
+/** Every n-th ping is preceded by a probe that checks whether large messages still arrive. */
+const PINGS_PER_PROBE = 2;
+
+/**
+ * The fastest of this many round trips is reported, because the others include waiting for a CPU.
+ */
+const ROUND_TRIPS_KEPT = 8;
+
+/** The close reason for a link on which only the handshake arrived. */
+const TOO_NARROW =
+  "the handshake succeeds, but large messages do not arrive; check the MTU of the network " +
+  "between the nodes";
+
+export interface PeerEvents {
+  /** Called when the handshake is complete and large messages arrive. */
+  up(): void;
+  message(message: GroupMessage): void;
+  /** Called when a connection that was up is lost. */
+  down(): void;
+}
+
+export interface PeerConnectionOptions {
+  readonly address: string;
+  readonly hello: HelloMessage;
+  readonly builds: Builds;
+  /** This node's disk, which pings report. */
+  readonly disk?: { readonly status: DiskStatus };
+  /** How long the peer may be silent before it counts as gone. */
+  readonly silenceMs: number;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly events: PeerEvents;
+}
+
+export class PeerConnection {
+  readonly address: string;
+  readonly #options: PeerConnectionOptions;
+  #link: Link | undefined;
+  /** Whether the peer has sent its `hello` on this link. */
+  #greeted = false;
+  #connected = false;
+  #peer: HelloMessage | undefined;
+  #disk: DiskStatus | undefined;
+  #lastHeardMs = 0;
+  #sentBytes = 0;
+  #confirmedBytes = 0;
+  /** The number of bytes sent up to and including the unanswered ping. */
+  #pingedBytes: number | undefined;
+  #pings = 0;
+  /** When the unanswered ping was sent; undefined if a probe preceded it. */
+  #pingedAtMs: number | undefined;
+  /** The most recent round trips, in ms. */
+  #roundTripsMs: readonly number[] = [];
+  #failures = 0;
+  #lastReason = "";
+  /**
+   * Why the peer was last rejected, kept until it is usable again so that it is logged only once.
+   */
+  #rejection = "";
+  #cancelRetry: Cancel = () => {};
+  #stopped = false;
+
+  constructor(options: PeerConnectionOptions) {
+    this.address = options.address;
+    this.#options = options;
+  }
+
+  /** The `hello` of the node that last replied at this address, if any. */
+  get peer(): HelloMessage | undefined {
+    return this.#peer;
+  }
+
+  /** Whether the connection is open, the handshake is complete, and large messages arrive. */
+  get connected(): boolean {
+    return this.#connected;
+  }
+
+  /** The peer's disk, from its last `pong`. Earlier releases do not report it. */
+  get disk(): DiskStatus | undefined {
+    return this.#disk;
+  }
+
+  /** How many bytes have been sent on this connection. */
+  get sentBytes(): number {
+    return this.#sentBytes;
+  }
+
+  /** How many of those bytes the peer has received. */
+  get confirmedBytes(): number {
+    return this.#confirmedBytes;
+  }
+
+  /** The fastest recent ping round trip in ms; undefined before the first. */
+  get roundTripMs(): number | undefined {
+    return this.#roundTripsMs.length === 0 ? undefined : minOf(this.#roundTripsMs);
+  }
+
+  start(): void {
+    this.#dial();
+  }
+
+  stop(reason: string): void {
+    this.#stopped = true;
+    this.#cancelRetry();
+    this.#link?.close(reason);
+  }
+
+  /** Sends a message, or drops it if the connection is down. */
+  send(message: PeerMessage): void {
+    this.#sentBytes += this.#link?.send(message) ?? 0;
+  }
+
+  /** Records how many bytes the peer has received on this connection, and that it is usable. */
+  confirmed(receivedBytes: number): void {
+    this.#rejection = "";
+    this.#received(receivedBytes);
+  }
+
+  /** Logs why the peer is rejected, unless that reason was just logged. */
+  logRejection(reason: string): void {
+    if (reason !== this.#rejection) {
+      this.#rejection = reason;
+      const fields = { follower: this.#peer?.node, address: this.address, reason };
+      this.#options.logger.error("follower.rejected", fields);
+    }
+  }
+
+  /**
+   * Closes the connection and retries after the longest backoff, in case an operator fixes the
+   * cause.
+   */
+  disconnect(reason: string): void {
+    this.#failures = FAILURES_UNTIL_MAX;
+    this.#link?.close(reason);
+  }
+
+  /** Reconnects because the address now points to another node. */
+  redial(): void {
+    this.#link?.close("its address now points to another node");
+  }
+
+  /**
+   * Called every 500 ms. Reconnects if the peer was silent for too long, and otherwise pings it.
+   */
+  tick(): void {
+    const { silenceMs } = this.#options;
+    // The upgrade marker may have arrived after the handshake.
+    if (this.#connected && this.#peer !== undefined && this.#rejectsOutdated(this.#peer)) {
+      return;
+    }
+    if (this.#link !== undefined && this.#nowMs() - this.#lastHeardMs > silenceMs) {
+      const isNarrow = this.#greeted && !this.#connected;
+      this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);
+    } else if (this.#connected && this.#pingedBytes === undefined) {
+      // Send one ping at a time: a slow peer already has enough queued.
+      this.#ping();
+    }
+  }
+
+  #dial(): void {
+    const { network, address, hello } = this.#options;
+    this.#lastHeardMs = this.#nowMs();
+    this.#sentBytes = 0;
+    this.#confirmedBytes = 0;
+    this.#pingedBytes = undefined;
+    this.#pings = 0;
+    this.#roundTripsMs = [];
+    this.#greeted = false;
+    this.#link = network.connect(address, {
+      opened: () => this.send(hello),
+      message: (message) => {
+        this.#lastHeardMs = this.#nowMs();
+        if (message.type === "hello") {
+          this.#onHello(message);
+        } else if (message.type === "refuse") {
+          this.#link?.close(`refused: ${message.reason}`);
+        } else if (this.#greeted) {
+          this.#onMessage(message);
+        }
+      },
+      closed: (reason) => this.#closed(reason),
+    });
+  }
+
+  #onHello(peer: HelloMessage): void {
+    this.#peer = peer;
+    if (this.#rejectsOutdated(peer)) {
+      return;
+    }
+    this.#options.builds.met(this.address, peer);
+    if (this.#link !== undefined) {
+      this.#link.protocol = protocolOf(peer);
+    }
+    this.#greeted = true;
+    this.#ping();
+  }
+
+  /** Disconnects and returns true if the peer is too old. */
+  #rejectsOutdated(peer: HelloMessage): boolean {
+    const reason = this.#options.builds.rejectionOf(peer);
+    if (reason !== undefined) {
+      this.logRejection(reason);
+      this.disconnect(reason);
+    }
+    return reason !== undefined;
+  }
+
+  /** Requests a `pong`, which proves that all earlier messages have arrived, large or small. */
+  #ping(): void {
+    const probes = this.#pings % PINGS_PER_PROBE === 0;
+    if (probes) {
+      this.send(this.#pings === 0 ? FIRST_PROBE : LATER_PROBE);
+    }
+    this.#pings += 1;
+    this.#pingedAtMs = probes ? undefined : this.#nowMs();
+    this.send({ type: "ping", disk: this.#options.disk?.status });
+    this.#pingedBytes = this.#sentBytes;
+  }
+
+  #up(): void {
+    this.#connected = true;
+    this.#failures = 0;
+    if (this.#rejection === "") {
+      this.#lastReason = "";
+      const { address } = this;
+      this.#options.logger.info("follower.connected", { follower: this.#peer?.node, address });
+    }
+    this.#options.events.up();
+  }
+
+  #onMessage(message: Exclude<PeerMessage, { type: "hello" | "refuse" }>): void {
+    if (message.type === "pong") {
+      this.#answered(message);
+    } else if (message.type !== "ping" && message.type !== "leave" && message.type !== "calls") {
+      this.#options.events.message(message);
+    }
+  }
+
+  /** Anything sent before the ping has either arrived before it or is lost. */
+  #answered({ receivedBytes, disk }: PongMessage): void {
+    this.#disk = disk;
+    const pingedBytes = this.#pingedBytes ?? 0;
+    this.#pingedBytes = undefined;
+    if (receivedBytes < pingedBytes) {
+      this.#link?.close("data was lost in transit");
+      return;
+    }
+    this.#received(receivedBytes);
+    if (this.#pingedAtMs !== undefined) {
+      const roundTripMs = this.#nowMs() - this.#pingedAtMs;
+      this.#roundTripsMs = [...this.#roundTripsMs, roundTripMs].slice(-ROUND_TRIPS_KEPT);
+    }
+    if (!this.#connected) {
+      this.#up();
+    }
+  }
+
+  #received(bytes: number): void {
+    this.#confirmedBytes = Math.min(this.#sentBytes, Math.max(this.#confirmedBytes, bytes));
+  }
+
+  #closed(reason: string): void {
+    const wasUp = this.#connected;
+    this.#link = undefined;
+    this.#connected = false;
+    if (this.#stopped) {
+      return;
+    }
+    if (reason !== this.#lastReason && reason !== this.#rejection) {
+      this.#lastReason = reason;
+      const event = wasUp ? "follower.lost" : "follower.unreachable";
+      this.#options.logger.warn(event, { address: this.address, reason });
+    }
+    const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** this.#failures);
+    this.#failures += 1;
+    const jitter = 0.5 + this.#options.random.next() / 2;
+    this.#cancelRetry = this.#options.clock.after(backoffMs * jitter, () => this.#dial());
+    if (wasUp) {
+      this.#options.events.down();
+    }
+  }
+
+  #nowMs(): number {
+    return this.#options.clock.nowMs();
+  }
+}

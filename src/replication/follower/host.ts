@@ -1,0 +1,14 @@
+/** What the parts of a follower need from the group that hosts them. */
+import type { GroupOptions } from "../options.ts";
+import type { GroupFollower } from "./group-follower.ts";
+
+export interface FollowerHost {
+  readonly options: GroupOptions;
+  /** Replaced when this node steps down or is rolled back. */
+  readonly follower: GroupFollower;
+  /** Set while this node is the leader. */
+  readonly leader: { readonly epoch: number } | undefined;
+  /** The group clock in ms, as known to this node. */
+  readonly clock: { read(): number };
+  schedule(): void;
+}

@@ -1,0 +1,85 @@
+/**
+ * What a replica holds, and how that is loaded from storage. A Node loads it in its constructor,
+ * unless the process has done so in advance, in steps between which it can answer health checks.
+ */
+
+import type { StoredGroup } from "../api/storage.ts";
+import { invariant } from "../base/invariant.ts";
+import type { Entry } from "../entries/entry.ts";
+import { sizeOf } from "../entries/packed-entry.ts";
+import { Replica } from "../entries/replica.ts";
+
+/** A step takes about a millisecond. */
+const STEP = { entries: 256, bytes: 256 * 1024 };
+
+/** The entries and bytes that one step has loaded. */
+export interface LoadStep {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+/** Stored entries that are already in a replica. */
+class LoadedEntries implements Iterable<Entry> {
+  #replica: Replica | undefined;
+
+  constructor(replica: Replica) {
+    this.#replica = replica;
+  }
+
+  /** Works once. A group keeps its options, which must not keep a replaced replica in memory. */
+  take(): Replica {
+    const replica = this.#replica;
+    invariant(replica !== undefined, "stored entries are read once");
+    this.#replica = undefined;
+    return replica;
+  }
+
+  [Symbol.iterator](): Iterator<Entry> {
+    return this.take().all();
+  }
+}
+
+/** Reads the entries in steps, and returns them in a form that `replicaOf` takes at no cost. */
+export function* loadInSteps(stored: Iterable<Entry>): Generator<LoadStep, Iterable<Entry>> {
+  const replica = new Replica();
+  let [entries, bytes] = [0, 0];
+  for (const entry of stored) {
+    replica.apply(entry);
+    entries += 1;
+    bytes += sizeOf(entry);
+    if (entries < STEP.entries && bytes < STEP.bytes) continue;
+    yield { entries, bytes };
+    [entries, bytes] = [0, 0];
+  }
+  yield { entries, bytes };
+  return new LoadedEntries(replica);
+}
+
+/** Returns a replica with these entries of a StoredGroup. */
+function replicaOf(stored: Iterable<Entry>): Replica {
+  if (stored instanceof LoadedEntries) return stored.take();
+  const replica = new Replica();
+  for (const entry of stored) replica.apply(entry);
+  return replica;
+}
+
+/** A replica's entries, their origin and how complete they are. */
+export interface Holding {
+  /** The epoch of the leader that the state comes from; 0 if the replica is empty. */
+  readonly epoch: number;
+  readonly replica: Replica;
+  /** The replica has everything up to this sequence number. */
+  readonly watermark: number;
+  /** Everything up to this sequence number is known to be committed. */
+  readonly commitWatermark: number;
+  /** Set while catch-up is partly applied; see before.ts. */
+  readonly half?: boolean;
+}
+
+export function holdingOf({ record, entries }: StoredGroup): Holding {
+  const replica = replicaOf(entries);
+  const { synced: epoch, watermark, commitWatermark, half = false } = record;
+  replica.mayLack((record.rolledBack ?? record).watermark);
+  replica.raiseHorizon(record.horizon ?? 0);
+  return { epoch, replica, watermark, commitWatermark, half };
+}

@@ -1,0 +1,117 @@
+/** The settings of a node, and what it passes to each of its groups. */
+
+import type { Assignment } from "../api/assignment.ts";
+import type { DiskStatus } from "../api/disk.ts";
+import type { CreateEngine } from "../api/engine.ts";
+import type { HelloMessage } from "../api/messages.ts";
+import type { ReadLevel } from "../api/service.ts";
+import type { CreateFile, Storage, StoredGroup } from "../api/storage.ts";
+import type { Clock } from "../base/clock.ts";
+import type { Logger } from "../base/log.ts";
+import type { Random } from "../base/random.ts";
+import type { Builds } from "../links/builds.ts";
+import type { LinkPool } from "../links/link-pool.ts";
+import type { DiskMonitor } from "./disk-monitor.ts";
+import type { Journal } from "./journal.ts";
+import type { Memory, MemorySettings } from "./memory.ts";
+import type { Pace } from "./pace.ts";
+import type { TombstoneSettings } from "./tombstone-limits.ts";
+
+/** The settings that apply to each group of a node. */
+export interface GroupSettings extends TombstoneSettings {
+  /** The URL at which other nodes reach this one. */
+  readonly address: string;
+  /** How long a write or a linearizable read may wait. */
+  readonly replicationTimeoutMs: number;
+  /**
+   * How long a follower waits without a leader before it campaigns; undefined if automatic failover
+   * is off.
+   */
+  readonly failoverMs?: number | undefined;
+  /** How many bytes may be in flight to one follower before replication to it pauses. */
+  readonly linkQueueBytes: number;
+  /** How many bytes of writes may be pending before new ones are rejected. */
+  readonly pendingBytes: number;
+  /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
+  readonly thriftAfterTurns?: number;
+  /** See RoomOptions. */
+  readonly catchUpBytes?: number | undefined;
+}
+
+export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings {
+  readonly nodeId: string;
+  readonly cluster: string;
+  /**
+   * A `leader` bootstraps the group if it does not exist yet; after that, the group's state
+   * determines who leads. A `worker` hosts the groups that a controller assigns to it.
+   */
+  readonly role: "leader" | "follower" | "worker";
+  /** The followers' URLs. Ignored on a follower. */
+  readonly followers: readonly string[];
+  /** The URLs of all members in slot order, if they have moved. */
+  readonly members?: readonly string[] | undefined;
+  /** The initial write quorum of a new group. */
+  readonly writeQuorum: number;
+  /** Whether `writeQuorum` is the default, which follows the number of voters. */
+  readonly defaultQuorum?: boolean | undefined;
+  /** The level of reads that do not specify one; local by default. */
+  readonly readLevel?: ReadLevel | undefined;
+  /** A worker's total rate limit for catching up learners; unlimited by default. */
+  readonly rebalanceBytesPerSecond?: number;
+}
+
+/** Settings that can be changed at run time. */
+export interface LabSettings {
+  minDelayMs: number;
+  maxDelayMs: number;
+}
+
+export interface GroupOptions extends GroupSettings {
+  readonly group: number;
+  /** This replica's number (see AssignedReplica); 0 without a controller. */
+  readonly copy: number;
+  /** Set if this node bootstraps the group. `members` lists all URLs, this node's first. */
+  readonly bootstrap:
+    | {
+        readonly members: readonly string[];
+        readonly writeQuorum: number;
+        readonly defaultQuorum?: boolean | undefined;
+      }
+    | undefined;
+  readonly stored: StoredGroup | undefined;
+  /** The stored data of this group belongs to an older replica number and must be discarded. */
+  readonly discards?: boolean;
+  /** Whether stored data survives a restart. */
+  readonly durable: boolean;
+  readonly lab: LabSettings;
+  readonly hello: HelloMessage;
+  readonly builds: Builds;
+  readonly pool: LinkPool;
+  /** The rate limit for catching up learners. */
+  readonly pace: Pace;
+  readonly memory: Memory;
+  /** How many replicas share the process. */
+  replicaCount(): number;
+  /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
+  changed(): void;
+  readonly journal: Journal;
+  readonly storage: Pick<Storage, "staged">;
+  readonly disk: DiskMonitor;
+  /** The disk of a node that has opened a link to this one, if it reports it. */
+  dialerDisk(address: string): DiskStatus | undefined;
+  readonly createEngine: CreateEngine;
+  /** See NodeParts. */
+  readonly createFile?: CreateFile | undefined;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** The controller's assignment for a group, as known to one worker. */
+export interface GroupAssignment {
+  readonly assignment: Assignment;
+  /** How many followers must acknowledge a write. */
+  readonly writeQuorum: number;
+  /** See GroupIdentity. */
+  readonly groupId: string;
+}

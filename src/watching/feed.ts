@@ -1,0 +1,302 @@
+/**
+ * Delivers a group's committed writes to watchers on any member. Each write is delivered once,
+ * whole and in order.
+ *
+ * A watcher first *scans*: it receives the entries above its position, one page at a time, oldest
+ * first. Once it has everything that is committed it is *live* and receives each write as it
+ * commits. A watcher that reads too slowly goes back to scanning, so no backlog is kept for it.
+ * All scans of a process share one time slice in each turn, and continue in later turns.
+ *
+ * When the replica switches to another leader's state, every watcher scans from its position.
+ * Committed writes are also in the new state, at the same or a higher sequence number.
+ *
+ * Elections and catch-up keep only the newest entry of each key, so they deliver batches with
+ * entries missing. The feed never reports a position inside such a range. It waits until the whole
+ * range is committed, and watchers scan across it.
+ */
+import { INJECTED_BUG } from "../api/injected-bug.ts";
+import { NOW, type WatchOptions } from "../api/watch.ts";
+import type { SharedSlice } from "../base/time-slice.ts";
+import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
+import { parseMetadata } from "../entries/collections/metadata.ts";
+import type { Entry } from "../entries/entry.ts";
+import { covers, EVERY_DATABASE } from "../entries/internal-keys.ts";
+import type { ReadEntry } from "../entries/reading.ts";
+import { Recent } from "../entries/recent.ts";
+import type { Replica } from "../entries/replica.ts";
+import { isCollection } from "../entries/value.ts";
+import { GroupWatch, type Page, type Scanner, type Feed as WatchedFeed } from "./group-watch.ts";
+import { formatToken, readToken, shorten } from "./token.ts";
+import { Watches } from "./watches.ts";
+
+/** What the feed needs from its group. */
+export interface FeedSource {
+  /** The state that serves reads. The object changes when the state is replaced. */
+  readonly replica: Replica;
+  /** The epoch of the leader that the state comes from; 0 if it must not be shown to watchers. */
+  readonly epoch: number;
+  /** Everything up to this sequence number is present and committed. */
+  readonly committed: number;
+  /** Writes up to this sequence number may have arrived with entries missing. */
+  readonly compactedTo: number;
+  /** Changes when the group may have lost committed writes or is replaced by another group. */
+  readonly historyId: string;
+  read(entries: Iterable<Entry>): ReadEntry[];
+}
+
+/** Approximate size of one page of a scan, in UTF-16 code units. */
+const PAGE_BUDGET = 64 * 1024;
+
+export class Feed implements WatchedFeed {
+  readonly #source: FeedSource;
+  readonly #slice: SharedSlice;
+  readonly #watches = new Watches();
+  #replica: Replica | undefined;
+  #epoch = 0;
+  #compactedTo = 0;
+  #recent = new Recent(0);
+  /** Live watchers have received everything up to this sequence number. */
+  #position = 0;
+  /**
+   * Until this sequence number is committed, the values that earlier writes replaced are unknown.
+   */
+  #knownFrom = 0;
+  #started = false;
+  /** Set if a watcher is ahead of this node and is waiting for it to catch up. */
+  #awaited = false;
+
+  /** All scans of a process share `slice`. */
+  constructor(source: FeedSource, slice: SharedSlice) {
+    this.#source = source;
+    this.#slice = slice;
+  }
+
+  /** Whether there are no watchers. */
+  get idle(): boolean {
+    return this.#watches.size === 0;
+  }
+
+  /** Live watchers have received everything up to this sequence number. */
+  get position(): number {
+    return this.#position;
+  }
+
+  /** Whether the feed knows the committed state, so that watchers may scan. */
+  get started(): boolean {
+    // The replica changes before `turn` is called, which a failing disk can delay.
+    return this.#started && !this.#isOutdated();
+  }
+
+  watch(options: WatchOptions): GroupWatch {
+    const { after, prefix, exact = false, requireLeader = false, watches } = options;
+    const asked = after === undefined || after === NOW ? undefined : readToken(after);
+    const isKnown = asked?.historyId === shorten(this.#source.historyId);
+    const watch = new GroupWatch({
+      prefix,
+      exact,
+      fromNow: after === NOW,
+      requireLeader,
+      watches,
+      position: isKnown ? asked.sequence : 0,
+      whole: isKnown,
+      reset: asked !== undefined && !isKnown,
+      feed: this,
+    });
+    this.#watches.add(watch);
+    this.turn();
+    return watch;
+  }
+
+  /** Closes all watches because this replica is shutting down. */
+  end(): void {
+    this.#watches.end();
+  }
+
+  /** Closes the watches that require a leader. */
+  cutOff(): void {
+    this.#watches.end((watch) => watch.requireLeader);
+  }
+
+  leave(watch: GroupWatch): void {
+    this.#watches.delete(watch);
+    if (this.idle) {
+      this.#replica?.record(undefined);
+      this.#replica = undefined;
+    }
+  }
+
+  get historyId(): string {
+    return this.#source.historyId;
+  }
+
+  token(sequence: number): string {
+    return formatToken({ historyId: this.#source.historyId, sequence });
+  }
+
+  /** Called when something may have been written or committed. */
+  turn(): void {
+    const { epoch, committed, compactedTo } = this.#source;
+    if (this.idle) {
+      return;
+    }
+    if (epoch === 0 || committed < compactedTo) {
+      this.#pause();
+      return;
+    }
+    if (this.#isOutdated()) {
+      this.#begin();
+    }
+    if (!this.#started && committed >= this.#knownFrom) {
+      this.#started = true;
+      this.#moveTo(committed);
+      this.#watches.wake();
+    } else if (this.#started && committed > this.#position) {
+      this.#notifyUpTo(committed);
+    }
+    if (this.#awaited) {
+      this.#awaited = false;
+      this.#watches.wake();
+    }
+  }
+
+  /** Returns the key's committed entry. */
+  committedAt(key: string): Entry | undefined {
+    return this.#recent.at(key, this.#position, this.#source.replica.get(key));
+  }
+
+  /** Returns the next page for a watcher at this position, or undefined if it must wait. */
+  scan(position: number, { prefix, wake: retry, dropped }: Scanner): Page | undefined {
+    const replica = this.#replica;
+    if (replica === undefined || !this.started) {
+      return undefined;
+    }
+    const upTo = this.#position;
+    if (position > upTo) {
+      this.#awaited = true;
+      return undefined;
+    }
+    if (position < upTo && !this.#slice.admits(retry)) {
+      return undefined;
+    }
+    const page = replica.above(position, upTo, PAGE_BUDGET);
+    const last = page[page.length - 1]?.sequence ?? upTo;
+    const live = replica.above(last, upTo, 1).length === 0;
+    const end = live ? upTo : last;
+    // Entries that an uncommitted write has replaced exist only in `#recent`.
+    const hidden = [...this.#recent.changedSince(upTo)];
+    const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
+    const removed = dropped?.take(upTo) ?? (position === 0 ? [] : replica.removed(position, end));
+    const isShown = this.#visibility();
+    const entries = [...page, ...replaced, ...removed]
+      .filter(({ key }) => isShown(prefix, key))
+      .sort((one, other) => one.sequence - other.sequence);
+    return { entries, position: end, live };
+  }
+
+  droppedAfter(position: number): Entry[] | undefined {
+    const replica = this.#source.replica;
+    if (position === 0) return [];
+    if (position < replica.forgottenWithMembers) return undefined;
+    return replica.removedWithMembers(position, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Returns a test of whether a prefix covers a key, which is valid until the next write. A backup
+   * also gets members, unless the removal of their collection is committed.
+   */
+  #visibility(): (prefix: string, key: string) => boolean {
+    let replacedIds: ReadonlySet<string> | undefined;
+    return (prefix, key) => {
+      if (prefix !== EVERY_DATABASE || !isMemberKey(key)) return covers(prefix, key);
+      const id = idOfMember(key);
+      if (this.#source.replica.collections.isOwned(id)) return true;
+      replacedIds ??= new Set(
+        this.#recent
+          .changedSince(this.#position)
+          .filter(({ type }) => isCollection(type))
+          .map(({ value = "" }) => parseMetadata(value).id),
+      );
+      return replacedIds.has(id);
+    };
+  }
+
+  /** Tombstones up to this sequence number may have been dropped. */
+  get forgotten(): number {
+    return this.#replica?.forgotten ?? 0;
+  }
+
+  read(entries: Iterable<Entry>): ReadEntry[] {
+    return this.#source.read(entries);
+  }
+
+  /** Pauses the feed because its state is no longer valid and the next one is not ready. */
+  #pause(): void {
+    if (this.#replica !== undefined) {
+      this.#replica.record(undefined);
+      this.#replica = undefined;
+      this.#started = false;
+      this.#watches.scanAgain();
+    }
+  }
+
+  #isOutdated(): boolean {
+    const { replica, epoch, compactedTo } = this.#source;
+    const isReplaced = replica !== this.#replica || epoch !== this.#epoch;
+    return isReplaced || compactedTo !== this.#compactedTo || this.#recent.incomplete;
+  }
+
+  #begin(): void {
+    const { replica, epoch, compactedTo } = this.#source;
+    this.#compactedTo = compactedTo;
+    this.#replica?.record(undefined);
+    this.#replica = replica;
+    this.#epoch = epoch;
+    this.#knownFrom = newestIn(replica, this.#source.committed);
+    this.#recent = new Recent(this.#knownFrom);
+    this.#recent.onDropped = (tombstone) => {
+      for (const watch of this.#watches.backups) watch.noteDropped(tombstone);
+    };
+    this.#started = false;
+    replica.record(this.#recent);
+    this.#watches.scanAgain();
+  }
+
+  #moveTo(committed: number): void {
+    this.#position = committed;
+    this.#recent.raise(committed);
+  }
+
+  /** Sends each write up to this sequence number to the live watchers. */
+  #notifyUpTo(committed: number): void {
+    const isShown = this.#visibility();
+    for (let sequence = this.#position + 1; sequence <= committed; sequence++) {
+      const write = this.#recent.write(sequence);
+      if (write === undefined) {
+        // No entry has this sequence number, for example after an election. Live watchers scan
+        // across it.
+        this.#begin();
+        this.turn();
+        return;
+      }
+      this.#watches.notify(this.#shown(write), isShown, (entries) => {
+        return { type: "changes", token: this.token(sequence), entries: this.read(entries) };
+      });
+    }
+    this.#moveTo(committed);
+  }
+
+  #shown(write: readonly Entry[]): readonly Entry[] {
+    return INJECTED_BUG === "watch-overtaken"
+      ? write.filter(({ key, sequence }) => this.#replica?.get(key)?.sequence === sequence)
+      : write;
+  }
+}
+
+/**
+ * Returns the highest sequence number in the replica, at least `committed`. The highest number it
+ * has ever seen may belong to a write that an election discarded, which will never commit.
+ */
+function newestIn(replica: Replica, committed: number): number {
+  const above = replica.above(committed, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+  return above.at(-1)?.sequence ?? committed;
+}

@@ -1,0 +1,376 @@
+/**
+ * One watcher of a group: its position and its unread events. The buffer is limited, so a watcher
+ * that reads too slowly later receives only the net changes.
+ */
+import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Watch, WatchEvent } from "../api/watch.ts";
+import type { Entry } from "../entries/entry.ts";
+import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import type { ReadEntry } from "../entries/reading.ts";
+import { DroppedDeletes } from "./dropped-deletes.ts";
+import { BEGUN } from "./token.ts";
+
+/**
+ * Limits on unread live events: the number of entries, and their values' size in UTF-16 code units.
+ */
+const WAITING_MAX = { entries: 1_000, units: 1024 * 1024 };
+/**
+ * Limits on the merged event after a gap. If more has changed, the watcher gets a reset and all
+ * keys.
+ */
+const GATHERED_MAX = { entries: 10_000, units: 8 * 1024 * 1024 };
+
+/** One page of the entries above a position. */
+export interface Page {
+  readonly entries: readonly Entry[];
+  /** Everything committed up to this sequence number has been returned. */
+  readonly position: number;
+  /** Whether this is the last page, after which the watcher receives each write. */
+  readonly live: boolean;
+}
+
+export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped">;
+
+/** What a watcher needs from its feed. */
+export interface Feed {
+  /** Live watchers have received everything up to this sequence number. */
+  readonly position: number;
+  /** Whether the feed knows the committed state, so that watchers may scan. */
+  readonly started: boolean;
+  /** Tombstones up to this sequence number may have been dropped. */
+  readonly forgotten: number;
+  /** When this changes, committed writes may have been lost and their sequence numbers reused. */
+  readonly historyId: string;
+  token(sequence: number): string;
+  read(entries: Iterable<Entry>): ReadEntry[];
+  /** Returns the key's committed entry. */
+  committedAt(key: string): Entry | undefined;
+  /** Returns undefined if the watcher must wait until it is woken. */
+  scan(position: number, scanner: Scanner): Page | undefined;
+  /** The dropped deletes of keys and members after this position; undefined if any is unknown. */
+  droppedAfter(position: number): Entry[] | undefined;
+  leave(watch: GroupWatch): void;
+}
+
+export interface GroupWatchOptions {
+  readonly feed: Feed;
+  readonly prefix: string;
+  /** Watch only the key that equals the prefix. */
+  readonly exact: boolean;
+  /** Skip the existing keys. */
+  readonly fromNow: boolean;
+  /** The client has received everything committed up to this sequence number. */
+  readonly position: number;
+  /**
+   * Whether the client has the complete state at that position, even an empty one. If not, it gets
+   * all keys.
+   */
+  readonly whole: boolean;
+  /** Whether the client's state belongs to another history and must be discarded. */
+  readonly reset: boolean;
+  readonly requireLeader: boolean;
+  /** How many watches share the client's buffer limit; 1 by default. */
+  readonly watches?: number | undefined;
+}
+
+/** The size of a buffer. */
+export interface Size {
+  readonly entries: number;
+  readonly units: number;
+}
+
+const NOTHING: Size = { entries: 0, units: 0 };
+
+export class GroupWatch implements Watch {
+  readonly prefix: string;
+  readonly requireLeader: boolean;
+  /** Set for a backup. */
+  readonly dropped: DroppedDeletes | undefined;
+  /** Called when more events may be available, or when the watch has closed. */
+  onWake: () => void = () => {};
+  readonly #feed: Feed;
+  /** Everything committed up to this sequence number has been read. */
+  #position: number;
+  /** Keys deleted up to this sequence number were already gone when the initial scan started. */
+  #begunAt = 0;
+  /** Whether the client has a complete state, which must not be mixed with part of a later one. */
+  #whole: boolean;
+  #live = false;
+  /** Set if a gap has started and the client has not been notified yet. */
+  #owesGap: boolean;
+  #waiting: WatchEvent[] = [];
+  #waitingSize = NOTHING;
+  /**
+   * The changes that a scan has collected for a client with a complete state, oldest first. A key
+   * that changes again during the scan keeps only its later entry.
+   */
+  readonly #gathered = new Map<string, Entry>();
+  /** The client's own position while a scan collects changes for it. */
+  #gatheredFrom: number | undefined;
+  #gatheredSize = NOTHING;
+  #closed = false;
+  #historyId: string;
+  readonly #waitingMax: Size;
+  readonly #exact: boolean;
+  /** Set to start at the feed's position at the time of the first read. */
+  #fromNow: boolean;
+
+  constructor(options: GroupWatchOptions) {
+    const { feed, prefix, exact, fromNow, position, whole, reset, watches = 1 } = options;
+    this.#exact = exact;
+    this.#fromNow = fromNow || exact;
+    this.#feed = feed;
+    this.#historyId = feed.historyId;
+    this.#waitingMax = {
+      entries: WAITING_MAX.entries / watches,
+      units: WAITING_MAX.units / watches,
+    };
+    this.prefix = prefix;
+    this.dropped = prefix === EVERY_DATABASE ? new DroppedDeletes() : undefined;
+    this.#position = position;
+    this.#whole = whole;
+    this.#owesGap = whole || reset;
+    this.requireLeader = options.requireLeader;
+    if (reset) {
+      this.#waiting.push({ type: "reset", token: feed.token(0) });
+    }
+  }
+
+  async next(): Promise<readonly WatchEvent[]> {
+    for (;;) {
+      if (this.#closed) {
+        return [];
+      }
+      const events = this.take();
+      if (events.length > 0) {
+        return events;
+      }
+      await new Promise<void>((resolve) => {
+        this.onWake = resolve;
+      });
+    }
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  /** Returns the events that are available now. No more arrive until `onWake` is called. */
+  take(): readonly WatchEvent[] {
+    const opensGap = this.#owesGap && INJECTED_BUG !== "gap-unannounced";
+    this.#owesGap = false;
+    const events = this.#takeEvents();
+    return opensGap ? [{ type: "catching-up" }, ...events] : events;
+  }
+
+  #takeEvents(): readonly WatchEvent[] {
+    for (;;) {
+      const from = this.#position;
+      const events = this.#waiting.length > 0 || this.#live ? this.#takeWaiting() : this.#scan();
+      // Keep scanning after a page without matching keys, because nothing would wake the watch for
+      // the next.
+      const continues = !this.#live && this.#position > from;
+      if (events.length > 0 || !continues) {
+        return events;
+      }
+    }
+  }
+
+  close(): void {
+    if (!this.#closed) {
+      this.#closed = true;
+      this.#feed.leave(this);
+      this.onWake();
+    }
+  }
+
+  /** Signals that the feed has advanced, so a scan can continue. */
+  readonly wake = (): void => this.onWake();
+
+  /** Queues a committed write that matches this watch. `size` is that of its entries. */
+  notify(event: WatchEvent, size: Size): void {
+    if (!this.#live || (this.#exact && !concerns(event, this.prefix))) {
+      return;
+    }
+    this.#waiting.push(event);
+    this.#waitingSize = sum(this.#waitingSize, size);
+    if (isAbove(this.#waitingSize, this.#waitingMax) && this.#waiting.length > 1) {
+      this.#leaveLive();
+    }
+    this.onWake();
+  }
+
+  noteDropped(tombstone: Entry): void {
+    if (tombstone.sequence > this.#position) this.dropped?.add(tombstone);
+  }
+
+  /** Switches back to scanning, because the feed was interrupted. */
+  scanAgain(): void {
+    this.dropped?.abandon();
+    this.#leaveLive();
+  }
+
+  /** The scan finds what has changed since the last read. */
+  #leaveLive(): void {
+    if (this.#live) {
+      this.#position = this.#readUpTo();
+      this.#live = false;
+      this.#owesGap = true;
+      this.#waiting = [];
+      this.#waitingSize = NOTHING;
+    }
+    this.#position = this.#gatheredFrom ?? this.#position;
+    this.#gather(undefined);
+    if (this.#historyId !== this.#feed.historyId) {
+      this.#historyId = this.#feed.historyId;
+      // A client that has received nothing yet needs no reset.
+      this.#waiting = this.#position > 0 ? [this.#reset()] : this.#waiting;
+    }
+    this.onWake();
+  }
+
+  /** If no events are queued, the client has read everything that the feed has sent. */
+  #readUpTo(): number {
+    return this.#waiting.length > 0
+      ? this.#position
+      : Math.max(this.#position, this.#feed.position);
+  }
+
+  #takeWaiting(): readonly WatchEvent[] {
+    const events = this.#waiting;
+    this.#waiting = [];
+    this.#waitingSize = NOTHING;
+    if (this.#live) {
+      this.#position = this.#feed.position;
+      this.dropped?.take(this.#position);
+    }
+    return events;
+  }
+
+  #scan(): readonly WatchEvent[] {
+    const feed = this.#feed;
+    if (this.#fromNow) {
+      return feed.started ? this.#begin() : [];
+    }
+    if (feed.started && !this.#knowsDeletes()) {
+      return [this.#reset()];
+    }
+    const isFirst = this.#position === 0;
+    if (isFirst) {
+      this.#begunAt = feed.forgotten;
+    }
+    const page = feed.scan(this.#position, this);
+    if (page === undefined) {
+      return [];
+    }
+    const { position, live } = page;
+    const token = feed.token(position);
+    // A client that starts from nothing does not need deletions.
+    const living = isFirst ? page.entries.filter(({ value }) => value !== undefined) : page.entries;
+    if (this.#whole) {
+      return this.#gatherPage({ ...page, entries: living }, token);
+    }
+    const begin = isFirst ? BEGUN : feed.token(this.#position);
+    this.#position = position;
+    const each = living.map((entry) => [entry]);
+    const events = live ? this.#caughtUp(token, each) : this.#eventsOf(token, each);
+    // A client that disconnects in the middle of the page resumes at its start.
+    return events.map((event, index) =>
+      event.type === "changes" && index < events.length - 1 ? { ...event, token: begin } : event,
+    );
+  }
+
+  /** Whether no delete after the position has been forgotten. */
+  #knowsDeletes(): boolean {
+    const { dropped } = this;
+    if (dropped === undefined) {
+      const knownTo = Math.max(this.#position, this.#begunAt);
+      return this.#position === 0 || knownTo >= this.#feed.forgotten;
+    }
+    const earlier = dropped.isComplete ? undefined : this.#feed.droppedAfter(this.#position);
+    if (earlier !== undefined) dropped.begin(earlier);
+    return dropped.isComplete;
+  }
+
+  #gatherPage({ entries, position, live }: Page, token: string): readonly WatchEvent[] {
+    this.#gather(entries);
+    const isFull = isAbove(this.#gatheredSize, GATHERED_MAX);
+    if (isFull && this.dropped === undefined) {
+      return [this.#reset()];
+    }
+    this.#position = position;
+    if (live) {
+      return this.#caughtUp(token, [[...this.#gathered.values()]]);
+    }
+    if (!isFull) {
+      return [];
+    }
+    // A backup needs a complete state only at its end, so it does not have to start again.
+    const events = this.#eventsOf(token, [[...this.#gathered.values()]]);
+    this.#gather(undefined);
+    return events;
+  }
+
+  /** Collects these changes. With undefined, discards all collected changes. */
+  #gather(entries: readonly Entry[] | undefined): void {
+    if (entries === undefined) {
+      this.#gathered.clear();
+      this.#gatheredFrom = undefined;
+      this.#gatheredSize = NOTHING;
+    } else {
+      this.#gatheredFrom ??= this.#position;
+      for (const entry of entries) {
+        this.#gathered.delete(entry.key);
+        this.#gathered.set(entry.key, entry);
+      }
+      this.#gatheredSize = sum(this.#gatheredSize, sizeOfEntries(entries));
+    }
+  }
+
+  #begin(): readonly WatchEvent[] {
+    const feed = this.#feed;
+    this.#fromNow = false;
+    this.#position = feed.position;
+    const current = this.#exact ? feed.committedAt(this.prefix) : undefined;
+    return this.#caughtUp(feed.token(feed.position), current === undefined ? [] : [[current]]);
+  }
+
+  #caughtUp(token: string, changes: readonly (readonly Entry[])[]): readonly WatchEvent[] {
+    const events = this.#eventsOf(token, changes);
+    this.#gather(undefined);
+    this.#whole = true;
+    this.#live = true;
+    return [...events, { type: "caught-up", token }];
+  }
+
+  #eventsOf(token: string, changes: readonly (readonly Entry[])[]): WatchEvent[] {
+    return changes
+      .filter((entries) => entries.length > 0)
+      .map((entries) => ({ type: "changes", token, entries: this.#feed.read(entries) }));
+  }
+
+  #reset(): WatchEvent {
+    this.#position = 0;
+    this.#whole = false;
+    this.#gather(undefined);
+    return { type: "reset", token: this.#feed.token(0) };
+  }
+}
+
+function concerns(event: WatchEvent, key: string): boolean {
+  return event.type !== "changes" || event.entries.some((entry) => entry.key === key);
+}
+
+/** How much of a watcher's buffer these entries take. */
+export function sizeOfEntries(entries: readonly Entry[]): Size {
+  const units = entries.reduce((total, { value = "" }) => total + value.length, 0);
+  return { entries: entries.length, units };
+}
+
+function sum(one: Size, other: Size): Size {
+  return { entries: one.entries + other.entries, units: one.units + other.units };
+}
+
+function isAbove(size: Size, max: Size): boolean {
+  return size.entries > max.entries || size.units > max.units;
+}

@@ -1,0 +1,96 @@
+/** The watch behind a backup: members, and deletes whose tombstones are dropped during its scan. */
+import { expect, test } from "bun:test";
+import { SharedSlice } from "../../../src/base/time-slice.ts";
+import { walkForBackup } from "../../../src/entries/backup-walk.ts";
+import { memberKey, prefixOf } from "../../../src/entries/collections/member-entry.ts";
+import { collectionId, formatMetadata } from "../../../src/entries/collections/metadata.ts";
+import { toEntry, type Write } from "../../../src/entries/entry.ts";
+import { EVERY_DATABASE } from "../../../src/entries/internal-keys.ts";
+import { Replica } from "../../../src/entries/replica.ts";
+import { Feed } from "../../../src/watching/feed.ts";
+import { TurnClock } from "../../support/turn-clock.ts";
+
+const ID = collectionId("set", 1, 0);
+const METADATA: Write = {
+  key: "set",
+  type: "set",
+  value: formatMetadata({ id: ID, size: 1, bytes: 1, extra: "" }),
+};
+const keyOf = (at: number) => memberKey(prefixOf(ID), String(at));
+
+class Store {
+  readonly replica = new Replica();
+  readonly epoch = 1;
+  readonly compactedTo = 0;
+  readonly historyId = "life";
+  readonly read = <T>(entries: Iterable<T>) => [...entries];
+  readonly feed = new Feed(this, SharedSlice.of(new TurnClock()));
+  /** The keys that the backup has so far. */
+  readonly saved = new Set<string>();
+  committed = 0;
+
+  /** Starts with a set of this many members. */
+  constructor(size: number) {
+    for (let at = 0; at < size; at++) {
+      this.commit({ key: keyOf(at), value: "", type: "bytes" }, METADATA);
+    }
+  }
+
+  commit(...writes: Write[]): void {
+    this.committed += 1;
+    for (const write of writes) this.replica.apply(toEntry(write, 1, this.committed));
+    this.feed.turn();
+  }
+
+  /** Deletes the first members, and drops their tombstones. */
+  remove(count: number): void {
+    for (let at = 0; at < count; at++) this.commit({ key: keyOf(at), value: undefined }, METADATA);
+    while (this.replica.dropTombstones(this.committed).length > 0);
+  }
+
+  save({ key, value }: Write): void {
+    if (value === undefined) this.saved.delete(key);
+    else this.saved.add(key);
+  }
+
+  /** Calls `meanwhile` after the first page. Returns the number of resets. */
+  async backUp(meanwhile: () => void): Promise<number> {
+    const watch = this.feed.watch({ prefix: EVERY_DATABASE, after: undefined });
+    for (let [pages, resets] = [0, 0]; ; pages++) {
+      for (const event of await watch.next()) {
+        if (event.type === "caught-up") return resets;
+        if (event.type === "reset") resets += 1;
+        for (const entry of event.type === "changes" ? event.entries : []) this.save(entry);
+      }
+      if (pages === 0) meanwhile();
+    }
+  }
+}
+
+test("a backup goes on although more members are deleted than a replica remembers", async () => {
+  const store = new Store(15_000);
+  expect(await store.backUp(() => store.remove(14_998))).toBe(0);
+  expect(store.saved).toEqual(new Set(["set", keyOf(14_998), keyOf(14_999)]));
+});
+
+test("a backup has the members of a collection until its removal is committed", async () => {
+  const store = new Store(5_000);
+  const removal = toEntry({ key: "set", value: undefined }, 1, 5_001);
+  await store.backUp(() => store.replica.apply(removal));
+  expect(store.saved.size).toBe(5_001);
+  store.committed += 1;
+  store.feed.turn();
+  store.saved.clear();
+  await store.backUp(() => {});
+  expect(store.saved.size).toBe(0);
+});
+
+test("a backup without a leader ends with what changed while it was read", () => {
+  const store = new Store(100);
+  let seen = 0;
+  for (const entry of walkForBackup(store.replica, () => 0)) {
+    if (entry !== undefined) store.save(entry);
+    if (++seen === 50) store.remove(99);
+  }
+  expect(store.saved).toEqual(new Set(["set", keyOf(99)]));
+});
