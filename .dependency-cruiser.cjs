@@ -43,10 +43,10 @@ const PURE_REPLICATION =
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "clock/reports|membership/(steps|sightings)|" +
   "follower/(follower|before|changes|incoming|own-state|room|snapshot|sorted-staging)|" +
-  "follower/(watermark|holding|uncommitted-tail)|" +
+  "follower/(watermark|uncommitted-tail)|holding|votes|" +
   "tombstone-(dropper|limits)|" +
   "rollback/(positions|history|missing-writes)|" +
-  "election/(preference|vote-count|votes|state-merge))\\.ts$";
+  "election/(preference|vote-count|state-merge))\\.ts$";
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
 
@@ -150,7 +150,7 @@ module.exports = {
       name: "replication-knows-ports-not-parts",
       comment: "src/replication may import only api, entries and base; inject storage and links",
       from: { path: inside("replication") },
-      to: [inside("replication", "api", "entries", "base"), ...OUTSIDE],
+      to: [inside("replication", "links", "watching", "api", "entries", "base"), ...OUTSIDE],
     }),
     ...only({
       name: "storage-implements-a-port",
@@ -163,7 +163,7 @@ module.exports = {
       comment: "src/transport may import only api, entries, base and types from replication",
       from: { path: inside("transport") },
       to: [inside("transport", "api", "entries", "base"), ...OUTSIDE],
-      toTypes: [inside("replication", "engine/types")],
+      toTypes: [inside("links", "engine/types")],
     }),
     ...only({
       name: "controller-knows-no-data",
@@ -175,13 +175,25 @@ module.exports = {
       name: "routing-knows-ports-not-parts",
       comment: "src/routing may import only engine, replication, api, entries and base",
       from: { path: inside("routing") },
-      to: [inside("routing", "engine", "replication", "api", "entries", "base")],
+      to: [inside("routing", "engine", "links", "replication", "api", "entries", "base")],
     }),
     ...only({
       name: "worker-knows-ports-not-parts",
       comment: "src/worker may import only routing, replication, api, entries and base",
       from: { path: inside("worker") },
-      to: [inside("worker", "engine", "routing", "replication", "api", "entries", "base")],
+      to: [
+        inside(
+          "worker",
+          "engine",
+          "links",
+          "watching",
+          "routing",
+          "replication",
+          "api",
+          "entries",
+          "base",
+        ),
+      ],
     }),
     ...only({
       name: "security-is-protocol-independent",

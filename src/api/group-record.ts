@@ -97,14 +97,16 @@ export interface GroupRecord {
    * that an older state considers committed, so no part of an older state is kept.
    */
   readonly forcedEpoch: number;
-  /** The time at which the record was stored. Absent before the upgrade marker or the first TTL. */
+  /** The time at which the record was stored. Absent at feature level 0, and before the first TTL. */
   readonly clock?: ClockReading | undefined;
-  /** Undefined until the group has the upgrade marker. */
+  /** Undefined at feature level 0. */
   readonly positions?: KnownPositions | undefined;
   /** The earlier epochs that its state derives from, oldest first. */
   readonly history?: readonly EndedEpoch[] | undefined;
   /** Set while it counts as empty because it was rolled back. Its entries are still stored. */
   readonly rolledBack?: RolledBackState | undefined;
+  /** Only in the record of LEVEL_GROUP. */
+  readonly featureLevel?: number;
 }
 
 /** Returns the record of an empty node with a new incarnation. */

@@ -60,6 +60,8 @@ export interface Heartbeat {
   readonly build?: number;
   /** The newest protocol of its links. Earlier releases report none. */
   readonly peerProtocol?: number;
+  /** The highest feature level that it supports. Since 0.4. */
+  readonly featureLevelMax?: number | undefined;
   /** The worker's ID and URL. */
   readonly id: string;
   readonly address: string;
@@ -102,8 +104,10 @@ export interface HeartbeatAnswer {
   readonly successors?: boolean;
   /** By ID, the addresses of the running workers that no assignment names, if there are any. */
   readonly spares?: Readonly<Record<string, string>>;
-  /** The upgrade marker: every worker and the controller are upgraded. */
+  /** Set from feature level 1 on. */
   readonly upgraded?: true;
+  /** The cluster's feature level, unless it is 0. Since 0.4. */
+  readonly featureLevel?: number;
 }
 
 /** A worker's client for the controller. Rejects on a timeout or an error response. */

@@ -143,13 +143,19 @@ export interface StateMessage {
   readonly leader: string;
   /** Set by an empty sender that is connected to a node with data; see Sightings.witness. */
   readonly witness?: string | undefined;
-  /** Whether the sender has the upgrade marker. Always false in protocol 3. */
-  readonly upgraded: boolean;
+  /** The sender's feature level. Always 0 in protocol 3. */
+  readonly featureLevel: number;
   /** The present time according to the sender; see clock/DESIGN.md. Absent in protocol 3. */
   readonly clock?: ClockReading | undefined;
 }
 
-/** Passes the upgrade marker from a leader to a follower that lacks it. It has no answer. */
+/** Passes the feature level from a leader to a follower that is below it. It has no answer. */
+export interface LevelMessage extends OfEpoch {
+  readonly type: "level";
+  readonly featureLevel: number;
+}
+
+/** The same for level 1, in the form that release 0.3 knows. */
 export interface UpgradedMessage extends OfEpoch {
   readonly type: "upgraded";
 }
@@ -275,7 +281,7 @@ export interface HeartbeatMessage extends OfEpoch {
   readonly commitWatermark: number;
   /** Tombstones up to this sequence number may be dropped. */
   readonly stableWatermark: number;
-  /** Whether dropping them raises the horizon. Set once the group has the upgrade marker. */
+  /** Whether dropping them raises the horizon. Set from feature level 1 on. */
   readonly raisesHorizon?: boolean;
   readonly round: number;
 }
@@ -328,6 +334,7 @@ export interface PauseMessage extends OfEpoch {
 export type DialerMessage =
   | PreVoteMessage
   | LeadMessage
+  | LevelMessage
   | UpgradedMessage
   | CampaignMessage
   | AnnounceMessage

@@ -18,8 +18,8 @@ export type Topic = (typeof TOPICS)[number];
 export type TopicHandler = (payload: readonly string[]) => readonly string[] | undefined;
 
 export interface Peers {
-  /** The upgrade marker. Until it is set, nothing is sent. */
-  readonly upgraded: boolean;
+  /** At level 0, nothing is sent. */
+  readonly featureLevel: number;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
   broadcast(topic: Topic, payload: readonly string[]): void;
   /**

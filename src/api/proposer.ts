@@ -60,8 +60,8 @@ export interface Proposer {
    * could at some time, so one that is offline does not count.
    */
   checkUpgraded(wereAll: boolean): void;
-  /** The upgrade marker: no member runs an earlier release, and none can be downgraded. */
-  readonly upgraded: boolean;
+  /** A feature of a higher level must be refused with `upgrade_first`. */
+  readonly featureLevel: number;
   /** The disk commit that will store what is proposed now. */
   readonly nextCommit: CommitTimes;
   /** The node's own time, for timings only. */

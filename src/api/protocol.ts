@@ -3,7 +3,16 @@
 /** Adds typed entries, forwarded calls and read barriers. */
 export const PROTOCOL = 4;
 
-/** What earlier releases speak. Every link uses it until `hello` shows that the peer is newer. */
+/** What releases 0.1 and 0.2 speak. Every link uses it until `hello` shows that the peer is newer. */
 export const OLD_PROTOCOL = 3;
 
 export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
+
+/**
+ * The highest feature level that this build supports. A group or cluster uses the entries, frames
+ * and files of a level only when all of its nodes support them; see src/links/DESIGN.md.
+ *
+ *   0  releases 0.1 and 0.2
+ *   1  release 0.3: protocol 4, node file 4, collections, databases and changes of members
+ */
+export const FEATURE_LEVEL_MAX = 1;

@@ -9,7 +9,7 @@ import type { Traffic } from "./overview.ts";
 import type { StallStatus } from "./stalls.ts";
 
 /** The status of a group member. */
-export interface NodeStatus extends ReplicaUpkeep {
+export interface NodeStatus extends ReplicaUpkeep, LevelStatus {
   readonly node: string;
   /** A candidate is requesting votes. A worker belongs to many groups. */
   readonly role: "leader" | "follower" | "candidate" | "worker";
@@ -58,8 +58,6 @@ export interface NodeStatus extends ReplicaUpkeep {
   readonly storageFailed?: boolean;
   /** Absent on earlier releases. */
   readonly disk?: DiskStatus;
-  /** Every member is upgraded, so none can be downgraded. Absent on earlier releases. */
-  readonly upgraded?: boolean;
   /** Absent on earlier releases. */
   readonly memory?: MemoryStatus;
 }
@@ -85,7 +83,7 @@ export interface FollowerStatus {
 }
 
 /** The status of a worker in a partitioned cluster. */
-export interface WorkerStatus extends ReplicaUpkeep {
+export interface WorkerStatus extends ReplicaUpkeep, LevelStatus {
   readonly node: string;
   readonly role: "worker";
   /** The URL of the controller that gets its heartbeats. */
@@ -108,8 +106,6 @@ export interface WorkerStatus extends ReplicaUpkeep {
   /** The worker's replicas, in partition order. */
   readonly partitions: readonly ReplicaStatus[];
   readonly possibleLoss: readonly string[];
-  /** See NodeStatus. */
-  readonly upgraded?: boolean;
   /** The memory of all its replicas together. Absent on earlier releases. */
   readonly memory?: MemoryStatus;
 }
@@ -177,7 +173,7 @@ interface Delays {
 }
 
 /** The controller's view of its cluster, and the response of its `/status`. */
-export interface ControllerStatus {
+export interface ControllerStatus extends LevelStatus {
   readonly node: string;
   readonly role: "controller";
   /** Null before the first worker registers. */
@@ -194,8 +190,6 @@ export interface ControllerStatus {
   readonly problem: string | null;
   /** Which workers to start so that all partitions accept writes. Null if none are needed. */
   readonly advice: string | null;
-  /** See NodeStatus. */
-  readonly upgraded?: boolean;
   /** Until then, the IDs of the workers that run an earlier release or are not up. */
   readonly upgradeWaitsFor?: readonly string[];
   /** Only with CONTROLLER_STORE. */
@@ -310,4 +304,13 @@ export interface RefusalView {
   readonly error: string;
   readonly message: string;
   readonly at: string;
+}
+
+/** How far an upgrade has come. */
+export interface LevelStatus {
+  /** The level is this node's highest, so no node can be downgraded. Since 0.3. */
+  readonly upgraded?: boolean;
+  /** The feature level in use, and the highest that this node supports. Since 0.4. */
+  readonly featureLevel?: number;
+  readonly featureLevelMax?: number;
 }

@@ -29,11 +29,24 @@ export interface GroupChange {
 /** A change to a group's entries. */
 export type Change = Omit<GroupChange, "group" | "record">;
 
-/**
- * The upgrade marker, stored as an empty group whose number no partition can have. A storage keeps
- * the format of earlier releases until it gets this change.
- */
-export const UPGRADE_MARKER = { group: 2 ** 31 - 2, record: blankRecord("") } satisfies GroupChange;
+/** The feature level is stored as an empty group whose number no partition can have. */
+export const LEVEL_GROUP = 2 ** 31 - 2;
+
+/** A storage keeps the format of the previous level until it gets this change. */
+export function levelChange(featureLevel: number) {
+  return { group: LEVEL_GROUP, record: { ...blankRecord(""), featureLevel } } satisfies GroupChange;
+}
+
+/** Throws StorageError if the level is above `levelMax`. */
+export function storedLevelOf(stored: StoredGroup | undefined, levelMax: number): number {
+  // Release 0.3 stores the record without a level.
+  const level = stored === undefined ? 0 : (stored.record.featureLevel ?? 1);
+  if (level <= levelMax) return level;
+  throw new StorageError(
+    `The data in DATA_DIR has feature level ${level}, and this kvnode supports only ${levelMax}; ` +
+      "start the newer kvnode that wrote it.",
+  );
+}
 
 export interface StoredGroup {
   readonly group: number;

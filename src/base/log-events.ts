@@ -30,7 +30,7 @@ const OF_ALL = {
     "the node tries again.",
   "upgrade.complete":
     "Every node of the group or cluster runs this release, also if it is new. From now on the " +
-    "node uses the current file format and rejects earlier releases.",
+    "node uses the current file format and rejects releases that lack its `featureLevel`.",
   "connections.crowded":
     "The number of connections exceeded MAX_CONNECTIONS, so idle ones were closed.",
   "access.open": "The settings leave a security gap. `reason` says how to close it.",

@@ -68,8 +68,8 @@ export interface Worker {
   stopping: boolean;
   /** From its last heartbeat. Earlier releases report none. */
   disk?: DiskStatus | undefined;
-  /** Whether its last heartbeat came from an earlier release. */
-  outdated: boolean;
+  /** The highest feature level that it supports, according to its last heartbeat. */
+  featureLevelMax: number;
   /** The latest map version that it reported having. */
   mapVersion: number;
   /** Whether the controller has a complete set of its reports. */
@@ -145,8 +145,8 @@ export interface ClusterState {
    * and is never cleared.
    */
   behind: string | undefined;
-  /** Whether the upgrade marker is stored. It is never cleared. */
-  upgraded: boolean;
+  /** The stored feature level. It only rises. */
+  featureLevel: number;
   /** Indexed by slot. These are the same objects as in `byId`. */
   readonly workers: Worker[];
   readonly byId: Map<string, Worker>;

@@ -15,6 +15,7 @@ import type { ControllerCounters } from "../api/controller-service.ts";
 import type { ControllerStore, RecordChange } from "../api/controller-store.ts";
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../api/heartbeat.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import { FEATURE_LEVEL_MAX } from "../api/protocol.ts";
 import { StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
@@ -40,13 +41,13 @@ import {
   decisionRecords,
   fromRecords,
   identityRecord,
+  levelRecord,
   type StoredCluster,
-  UPGRADE_RECORD,
 } from "./records.ts";
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
 import { tick } from "./tick.ts";
-import { isUpgradeComplete } from "./upgrade.ts";
+import { reachableLevel } from "./upgrade.ts";
 
 /** A former member that is down for longer than this is forgotten, and comes back empty. */
 const RETAIN_MS = 3_600_000;
@@ -61,6 +62,8 @@ export interface ControllerOptions extends ClusterSettings {
   readonly rebalancePartitions: number;
   /** How long tombstones are kept for a former member that is down. The default is one hour. */
   readonly retainMs?: number;
+  /** Replaces FEATURE_LEVEL_MAX in tests. */
+  readonly featureLevelMax?: number | undefined;
 }
 
 export interface ControllerParts {
@@ -175,6 +178,10 @@ export class Controller implements ControllerPort {
     return this.nowMs - this.#startedMs;
   }
 
+  get featureLevelMax(): number {
+    return this.#parts.settings.featureLevelMax ?? FEATURE_LEVEL_MAX;
+  }
+
   get nowMs(): number {
     return this.#parts.clock.nowMs();
   }
@@ -200,7 +207,11 @@ export class Controller implements ControllerPort {
         assignments: assignmentsSince(state, heartbeat.mapVersion),
         wantsAll,
         ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
-        ...(state.upgraded && { upgraded: true, ...sparesOf(state) }),
+        ...(state.featureLevel >= 1 && {
+          upgraded: true,
+          featureLevel: state.featureLevel,
+          ...sparesOf(state),
+        }),
       };
     } catch (error) {
       if (error instanceof KvError) {
@@ -283,8 +294,8 @@ export class Controller implements ControllerPort {
       firstGeneration: firstEpoch({ timeOfDayMs: clock.timeOfDayMs(), seen: 0 }),
       shared: settings.shared ?? false,
     };
-    const { workers, assignments, upgraded } = this.#stored;
-    const stored = { identity, workers, assignments, upgraded };
+    const { workers, assignments, featureLevel } = this.#stored;
+    const stored = { identity, workers, assignments, featureLevel };
     return createCluster({ ...stored, settings: planSettings, nowMs: this.nowMs });
   }
 
@@ -319,10 +330,11 @@ export class Controller implements ControllerPort {
       this.counters.events[type] = (this.counters.events[type] ?? 0) + 1;
       this.#parts.logger.info(`cluster.${type}`, fields);
     }
-    if (!state.upgraded && isUpgradeComplete(state)) {
-      this.#commit([UPGRADE_RECORD]);
-      state.upgraded = true;
-      this.#parts.logger.info("upgrade.complete");
+    const featureLevel = reachableLevel(state, this.featureLevelMax);
+    if (featureLevel > state.featureLevel) {
+      this.#commit([levelRecord(featureLevel)]);
+      state.featureLevel = featureLevel;
+      this.#parts.logger.info("upgrade.complete", { featureLevel });
     }
   }
 

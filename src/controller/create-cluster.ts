@@ -1,18 +1,17 @@
 /** Builds a cluster's state, and updates the parts of it that are stored. */
 
-import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
-import { replicasOf } from "../api/assignment.ts";
+import { type Assignment, type ClusterIdentity, replicasOf } from "../api/assignment.ts";
 import { invariant } from "../base/invariant.ts";
-import type {
-  ClusterState,
-  Liveness,
-  Partition,
-  PlanSettings,
-  StoredAssignment,
-  Worker,
-  WorkerRecord,
+import {
+  type ClusterState,
+  type Liveness,
+  nameOf,
+  type Partition,
+  type PlanSettings,
+  type StoredAssignment,
+  type Worker,
+  type WorkerRecord,
 } from "./cluster-state.ts";
-import { nameOf } from "./cluster-state.ts";
 import { Ideals } from "./ideals.ts";
 import { MapLog } from "./map-log.ts";
 
@@ -22,7 +21,7 @@ export function createCluster(options: {
   readonly settings: PlanSettings;
   readonly workers: readonly WorkerRecord[];
   readonly assignments: readonly StoredAssignment[];
-  readonly upgraded?: boolean;
+  readonly featureLevel?: number;
   readonly nowMs: number;
 }): ClusterState {
   const { identity, nowMs } = options;
@@ -36,7 +35,7 @@ export function createCluster(options: {
     lastJoinedMs: nowMs,
     mapVersion: 0,
     behind: undefined,
-    upgraded: options.upgraded ?? false,
+    featureLevel: options.featureLevel ?? 0,
     workers: [],
     byId: new Map(),
     partitions: Array.from({ length: identity.partitions }, (_, partition) =>
@@ -100,7 +99,7 @@ export function addWorker(state: ClusterState, record: WorkerRecord, liveness: L
     formerInstances: [],
     formerSender: undefined,
     stopping: false,
-    outdated: false,
+    featureLevelMax: 0,
     mapVersion: 0,
     reported: false,
     reportedMs: state.nowMs,

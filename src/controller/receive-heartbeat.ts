@@ -15,7 +15,7 @@ import {
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
 import { supportsHashTags } from "./identity.ts";
-import { isOutdated } from "./upgrade.ts";
+import { levelMaxOf } from "./upgrade.ts";
 
 export type RefusalCode =
   | "other_protocol"
@@ -57,7 +57,7 @@ export function receiveHeartbeat(
   worker.lastHeartbeatMs = state.nowMs;
   worker.formerSender = undefined;
   worker.mapVersion = heartbeat.mapVersion;
-  worker.outdated = isOutdated(heartbeat);
+  worker.featureLevelMax = levelMaxOf(heartbeat);
   if (worker.stopping !== heartbeat.stopping) {
     worker.stopping = heartbeat.stopping;
     markAll(state, worker);
@@ -150,7 +150,7 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
     }
     return { code: "controller_behind", message };
   }
-  if (state.upgraded && isOutdated(heartbeat)) {
+  if (levelMaxOf(heartbeat) < state.featureLevel) {
     const message =
       `${id} runs an older kvnode, which this cluster no longer accepts because its upgrade is ` +
       `complete; upgrade ${id} to the version that the other workers run.`;

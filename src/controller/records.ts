@@ -11,7 +11,7 @@ export interface StoredCluster {
   readonly workers: readonly WorkerRecord[];
   readonly assignments: readonly StoredAssignment[];
   readonly events: readonly ClusterEvent[];
-  readonly upgraded: boolean;
+  readonly featureLevel: number;
   /** Set in a data directory whose cluster has moved into etcd. */
   readonly moved: Moved | undefined;
 }
@@ -26,13 +26,13 @@ export function movedRecord(value: Moved): RecordChange {
 /** The ID of the only `cluster` record. */
 const IDENTITY = "identity";
 
-/** The upgrade marker. Earlier releases would ignore it, so they must reject its file. */
-export const UPGRADE_RECORD: RecordChange = {
-  kind: "upgrade",
-  id: "marker",
-  value: true,
-  since: 3,
-};
+/**
+ * Releases 0.1 and 0.2 would ignore the level, so they must reject its file. Release 0.3 takes any
+ * level for 1. That is safe, because the workers keep their own level and reject older peers.
+ */
+export function levelRecord(featureLevel: number): RecordChange {
+  return { kind: "upgrade", id: "marker", value: featureLevel, since: 3 };
+}
 
 /** The store's checksums have verified each record, so their shape is not validated again. */
 export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
@@ -44,7 +44,8 @@ export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
     workers: valuesOf<WorkerRecord>("worker").sort((one, other) => one.slot - other.slot),
     assignments: valuesOf<StoredAssignment>("partition"),
     events: valuesOf<ClusterEvent>("event"),
-    upgraded: byKind.has("upgrade"),
+    // Release 0.3 stores `true` for level 1.
+    featureLevel: Number(valuesOf<number | true>("upgrade")[0] ?? 0),
     moved: valuesOf<Moved>("moved")[0],
   };
 }

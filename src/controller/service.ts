@@ -45,9 +45,12 @@ export class ControllerView implements ControllerService {
   }
 
   status(): ControllerStatus {
-    const { state, uptimeMs, refusals, events } = this.#controller;
+    const { state, uptimeMs, refusals, events, featureLevelMax } = this.#controller;
     const [workers, partitions] = [this.workers(), this.partitions()];
-    const awaited = state?.upgraded === false ? state.workers.filter(isAwaited) : [];
+    const featureLevel = state?.featureLevel ?? 0;
+    const upgraded = featureLevel >= featureLevelMax;
+    const awaited =
+      state?.workers.filter((one) => !upgraded && isAwaited(one, featureLevelMax)) ?? [];
     return {
       node: this.nodeId,
       role: "controller",
@@ -61,7 +64,9 @@ export class ControllerView implements ControllerService {
       events,
       problem: this.problem() ?? null,
       advice: adviceOn(partitions, workers) ?? null,
-      upgraded: state?.upgraded ?? false,
+      upgraded,
+      featureLevel,
+      featureLevelMax,
       upgradeWaitsFor: awaited.map(({ record }) => record.id),
     };
   }

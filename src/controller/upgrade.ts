@@ -1,30 +1,35 @@
-/** Decides when every worker of the cluster is upgraded; see docs/operate/upgrade.md. */
+/** Decides when the cluster's feature level rises; see src/links/DESIGN.md. */
 import type { Heartbeat } from "../api/heartbeat.ts";
 import { PROTOCOL } from "../api/protocol.ts";
 import type { ClusterState, Worker } from "./cluster-state.ts";
 
 /**
- * Whether the heartbeat comes from an earlier release. A sender without an instance is not kvnode
- * but a program that uses the compatibility heartbeat, and it opens no links.
+ * The highest level that the sender supports. A sender without an instance is not kvnode but a
+ * program that uses the compatibility heartbeat, and it opens no links.
  */
-export function isOutdated({ peerProtocol = 0, instance }: Heartbeat): boolean {
-  return peerProtocol < PROTOCOL && instance !== "";
+export function levelMaxOf({ featureLevelMax, peerProtocol = 0, instance }: Heartbeat): number {
+  if (instance === "") return Number.POSITIVE_INFINITY;
+  return featureLevelMax ?? (peerProtocol < PROTOCOL ? 0 : 1);
 }
 
 /**
- * Whether the upgrade marker may be set now. A new cluster waits for its first placement, because
- * its workers are not known before that.
+ * The highest level up to `levelMax` that the cluster may have now. A new cluster waits for its
+ * first placement, because its workers are not known before that.
  */
-export function isUpgradeComplete(state: ClusterState): boolean {
-  return state.behind === undefined && state.unplaced.size === 0 && !state.workers.some(isAwaited);
+export function reachableLevel(state: ClusterState, levelMax: number): number {
+  if (state.behind !== undefined || state.unplaced.size > 0) return state.featureLevel;
+  let level = levelMax;
+  while (level > state.featureLevel && state.workers.some((one) => isAwaited(one, level))) level--;
+  return level;
 }
 
 /**
- * Whether the upgrade waits for this worker. One that is stopping or silent may come back with an
+ * Whether this level waits for the worker. One that is stopping or silent may come back with an
  * earlier release. Workers are never forgotten, so one that is down counts only while it has
  * replicas.
  */
-export function isAwaited({ liveness, partitions, outdated, stopping }: Worker): boolean {
+export function isAwaited(worker: Worker, level: number): boolean {
+  const { liveness, partitions, featureLevelMax, stopping } = worker;
   if (liveness === "down") return partitions.size > 0;
-  return liveness === "unheard" || outdated || stopping;
+  return liveness === "unheard" || featureLevelMax < level || stopping;
 }

@@ -2,9 +2,15 @@
 
 import type { Note } from "../api/overview.ts";
 import { quorumRisk, safestQuorum, votingFollowers } from "../api/quorum-risk.ts";
+import type { LevelStatus } from "../api/status.ts";
+import { maxOf } from "../base/arrays.ts";
 import { anyOf, list } from "../base/words.ts";
-import type { TlsFlags } from "./advised-commands.ts";
-import { memberAddCommand, promoteCommand, quorumCommand } from "./advised-commands.ts";
+import {
+  memberAddCommand,
+  promoteCommand,
+  quorumCommand,
+  type TlsFlags,
+} from "./advised-commands.ts";
 import type { Group } from "./group.ts";
 import { note, notReady, reportsOf } from "./note.ts";
 import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
@@ -166,14 +172,19 @@ export function withJoinCommand(report: Note, flags: TlsFlags): Note {
   return note(message, memberAddCommand({ ...flags, node }, url));
 }
 
-/** Names the members that an incomplete upgrade waits for. Earlier releases omit `upgraded`. */
+/** Names the members that an incomplete upgrade waits for. */
 export function upgradeNote({ members }: Group): Note | undefined {
-  const reports = members.map(({ status }) => status?.upgraded);
-  if (reports.includes(true) || !reports.includes(false)) return undefined;
+  // Releases 0.1 and 0.2 report nothing, and 0.3 only `upgraded`.
+  const levelOf = (status: LevelStatus) => status.featureLevel ?? Number(status.upgraded === true);
+  const levelMaxOf = (status: LevelStatus) =>
+    status.featureLevelMax ?? Number(status.upgraded !== undefined);
+  const reports = members.flatMap(({ status }) => status ?? []);
+  const newest = maxOf(reports.map(levelMaxOf), 0);
+  if (newest <= maxOf(reports.map(levelOf), 0)) return undefined;
   const awaited = members.filter(({ status, follower }) =>
     status === undefined
       ? follower?.connected !== true
-      : status.upgraded === undefined || follower?.connected === false,
+      : levelMaxOf(status) < newest || follower?.connected === false,
   );
   return note(incompleteUpgrade(awaited.map(({ address }) => address)));
 }

@@ -201,7 +201,7 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
       : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
-    if (!leader.upgraded) checkOldFeatures(view.writes.items);
+    if (leader.featureLevel < 1) checkOldFeatures(view.writes.items);
     if (!request.isPlain()) {
       leader.checkUpgraded(this.#parts.clock.exists);
       this.#isPlain = false;

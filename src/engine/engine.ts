@@ -82,7 +82,7 @@ class LeaderEngine implements Engine {
   }
 
   block(wait: Wait): Waiting {
-    if (!this.#leader.upgraded) throw needsUpgrade("Blocking commands");
+    if (this.#leader.featureLevel < 1) throw needsUpgrade("Blocking commands");
     return this.#waiters.start(wait);
   }
 

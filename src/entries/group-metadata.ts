@@ -28,7 +28,7 @@ export interface GroupMetadata {
   readonly forgottenMs: number;
   /**
    * The epoch of the leader that wrote this. An election may change the entry's own epoch. Absent
-   * before the upgrade marker.
+   * at feature level 0.
    */
   readonly epoch?: number | undefined;
   /**

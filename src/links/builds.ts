@@ -1,18 +1,27 @@
 /**
- * Tracks what the other nodes' builds support. Earlier releases accept only a `hello` with exactly
+ * Tracks what the other nodes' builds support. Releases 0.1 and 0.2 accept only a `hello` with exactly
  * the fields that they know, so later builds append marks to `instance`, which peers only compare.
  */
 
 import type { HelloMessage } from "../api/messages.ts";
-import { OLD_PROTOCOL, PROTOCOL, type Protocol } from "../api/protocol.ts";
+import { FEATURE_LEVEL_MAX, OLD_PROTOCOL, PROTOCOL, type Protocol } from "../api/protocol.ts";
+import type { LevelStatus } from "../api/status.ts";
 
-/** Marks builds with batches and TTLs. The second release looks for it at the end. */
+/** Marks builds with batches and TTLs. Release 0.2 looks for it at the end. */
 const BATCHES_MARK = "~2";
 const PROTOCOL_MARK = `~${PROTOCOL}${BATCHES_MARK}`;
 
+/** From level 2 on, the build's highest feature level precedes the other marks. */
+const LEVEL_MARK = new RegExp(`~L(\\d+)${PROTOCOL_MARK}$`);
+
 /** Returns this build's `instance` value for a random ID. */
-export function instanceOf(id: string): string {
-  return id + PROTOCOL_MARK;
+export function instanceOf(id: string, levelMax = FEATURE_LEVEL_MAX): string {
+  return `${id}${levelMax > 1 ? `~L${levelMax}` : ""}${PROTOCOL_MARK}`;
+}
+
+/** The highest feature level that the sender of this `hello` supports. */
+export function levelMaxOf(hello: HelloMessage): number {
+  return protocolOf(hello) === PROTOCOL ? Number(LEVEL_MARK.exec(hello.instance)?.[1] ?? 1) : 0;
 }
 
 /** The newest protocol that the sender of this `hello` speaks. */
@@ -20,37 +29,27 @@ export function protocolOf({ instance }: HelloMessage): Protocol {
   return instance.endsWith(PROTOCOL_MARK) ? PROTOCOL : OLD_PROTOCOL;
 }
 
-/** Marks the `hello` of a call link. It is a prefix, because the other marks must stay last. */
-const CALLS_MARK = "calls~";
+/** A call link forwards requests (routing/calls), and a topic link messages (routing/peers). */
+export type LinkPurpose = "calls" | "topics";
 
-/** Returns the `hello` with which this node opens a call link (see routing/calls). */
-export function callHello(hello: HelloMessage): HelloMessage {
-  return { ...hello, instance: CALLS_MARK + hello.instance };
+/** Returns the `hello` that opens such a link. The mark is a prefix, as the others must be last. */
+export function helloFor(purpose: LinkPurpose, hello: HelloMessage): HelloMessage {
+  return { ...hello, instance: `${purpose}~${hello.instance}` };
 }
 
-/** Whether this `hello` opens a call link. */
-export function isCallHello(hello: HelloMessage): boolean {
-  return hello.instance.startsWith(CALLS_MARK) && protocolOf(hello) === PROTOCOL;
+/** Undefined for a replication link. */
+export function purposeOf(hello: HelloMessage): LinkPurpose | undefined {
+  const mark = hello.instance.split("~", 1)[0];
+  const isMarked = (mark === "calls" || mark === "topics") && protocolOf(hello) === PROTOCOL;
+  return isMarked ? mark : undefined;
 }
 
-/** Marks the `hello` of a topic link in the same way. */
-const TOPICS_MARK = "topics~";
-
-/** Returns the `hello` with which this node opens a topic link (see routing/peers). */
-export function topicHello(hello: HelloMessage): HelloMessage {
-  return { ...hello, instance: TOPICS_MARK + hello.instance };
-}
-
-/** Whether this `hello` opens a topic link. */
-export function isTopicHello(hello: HelloMessage): boolean {
-  return hello.instance.startsWith(TOPICS_MARK) && protocolOf(hello) === PROTOCOL;
-}
-
-/** The upgrade marker as a node has stored it. */
-export interface StoredMarker {
-  readonly upgraded: boolean;
-  /** Called once, when a node that lacks the marker gets it. */
-  store(): void;
+export interface LevelOptions {
+  /** The feature level that this node has stored. */
+  readonly featureLevel: number;
+  readonly featureLevelMax: number;
+  /** Stores a higher level. */
+  store(featureLevel: number): void;
 }
 
 export class Builds {
@@ -59,29 +58,38 @@ export class Builds {
   /** By address, the name of the node that was there before. */
   readonly #formerNames = new Map<string, string>();
   #metOld = false;
-  readonly #marker: StoredMarker | undefined;
-  #upgraded: boolean;
+  readonly #options: LevelOptions | undefined;
+  #featureLevel: number;
+  readonly featureLevelMax: number;
 
-  constructor(marker?: StoredMarker) {
-    this.#marker = marker;
-    this.#upgraded = marker?.upgraded ?? false;
+  constructor(options?: LevelOptions) {
+    this.#options = options;
+    this.#featureLevel = options?.featureLevel ?? 0;
+    this.featureLevelMax = options?.featureLevelMax ?? FEATURE_LEVEL_MAX;
   }
 
-  /** The upgrade marker: every member speaks protocol 4, and no other node is accepted. */
-  get upgraded(): boolean {
-    return this.#upgraded;
+  /** Every member supports this level, and no node that lacks it is accepted. It only rises. */
+  get featureLevel(): number {
+    return this.#featureLevel;
   }
 
-  markUpgraded(): void {
-    if (!this.#upgraded) {
-      this.#upgraded = true;
-      this.#marker?.store();
+  /** The level as the status of a node reports it. */
+  get status(): LevelStatus {
+    const { featureLevel, featureLevelMax } = this;
+    return { upgraded: featureLevel === featureLevelMax, featureLevel, featureLevelMax };
+  }
+
+  /** Ignores a level that this build lacks. The nodes that have it reject this one. */
+  raiseLevel(level: number): void {
+    if (level > this.#featureLevel && level <= this.featureLevelMax) {
+      this.#featureLevel = level;
+      this.#options?.store(level);
     }
   }
 
   /** Why the sender of this `hello` is too old for a link, if it is. Both nodes may log it. */
   rejectionOf(hello: HelloMessage): string | undefined {
-    if (!this.#upgraded || protocolOf(hello) === PROTOCOL) {
+    if (levelMaxOf(hello) >= this.#featureLevel) {
       return undefined;
     }
     return (
@@ -115,9 +123,11 @@ export class Builds {
     return hello && protocolOf(hello);
   }
 
-  /** Whether the node is known to support batches and TTLs, from its `hello` or the marker. */
+  /** Whether the node is known to support batches and TTLs, from its `hello` or the level. */
   isNew(address: string): boolean {
-    return this.#upgraded || this.#known.get(address)?.instance.endsWith(BATCHES_MARK) === true;
+    return (
+      this.#featureLevel >= 1 || this.#known.get(address)?.instance.endsWith(BATCHES_MARK) === true
+    );
   }
 
   /** Whether the node is known not to support them. */

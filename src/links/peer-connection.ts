@@ -4,13 +4,15 @@
  * backoff until it is stopped. Messages sent while it is down are dropped; their sender brings the
  * peer up to date after the connection is back.
  */
+
 import type { DiskStatus } from "../api/disk.ts";
 import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../api/messages.ts";
 import { minOf } from "../base/arrays.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { Random } from "../base/random.ts";
-import { type Builds, protocolOf } from "./builds.ts";
+import { type Builds, levelMaxOf } from "./builds.ts";
+import { dial, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
 import type { Link, Network } from "./network.ts";
 
@@ -68,6 +70,7 @@ export class PeerConnection {
   #greeted = false;
   #connected = false;
   #peer: HelloMessage | undefined;
+  #peerLevelMax = 0;
   #disk: DiskStatus | undefined;
   #lastHeardMs = 0;
   #sentBytes = 0;
@@ -103,7 +106,7 @@ export class PeerConnection {
     return this.#connected;
   }
 
-  /** The peer's disk, from its last `pong`. Earlier releases do not report it. */
+  /** The peer's disk, from its last `pong`. Releases 0.1 and 0.2 do not report it. */
   get disk(): DiskStatus | undefined {
     return this.#disk;
   }
@@ -135,7 +138,10 @@ export class PeerConnection {
 
   /** Sends a message, or drops it if the connection is down. */
   send(message: PeerMessage): void {
-    this.#sentBytes += this.#link?.send(message) ?? 0;
+    // The level may have risen since the handshake. The next tick then closes the link.
+    if (this.#peerLevelMax >= this.#options.builds.featureLevel) {
+      this.#sentBytes += this.#link?.send(message) ?? 0;
+    }
   }
 
   /** Records how many bytes the peer has received on this connection, and that it is usable. */
@@ -172,7 +178,6 @@ export class PeerConnection {
    */
   tick(): void {
     const { silenceMs } = this.#options;
-    // The upgrade marker may have arrived after the handshake.
     if (this.#connected && this.#peer !== undefined && this.#rejectsOutdated(this.#peer)) {
       return;
     }
@@ -186,7 +191,6 @@ export class PeerConnection {
   }
 
   #dial(): void {
-    const { network, address, hello } = this.#options;
     this.#lastHeardMs = this.#nowMs();
     this.#sentBytes = 0;
     this.#confirmedBytes = 0;
@@ -194,31 +198,22 @@ export class PeerConnection {
     this.#pings = 0;
     this.#roundTripsMs = [];
     this.#greeted = false;
-    this.#link = network.connect(address, {
-      opened: () => this.send(hello),
-      message: (message) => {
-        this.#lastHeardMs = this.#nowMs();
-        if (message.type === "hello") {
-          this.#onHello(message);
-        } else if (message.type === "refuse") {
-          this.#link?.close(`refused: ${message.reason}`);
-        } else if (this.#greeted) {
-          this.#onMessage(message);
-        }
-      },
+    this.#link = dial(this.address, this.#options, {
+      greeted: (peer, helloBytes) => this.#onHello(peer, helloBytes),
+      message: (message) => this.#onMessage(message),
       closed: (reason) => this.#closed(reason),
     });
   }
 
-  #onHello(peer: HelloMessage): void {
+  #onHello(peer: HelloMessage, helloBytes: number): void {
+    this.#lastHeardMs = this.#nowMs();
+    this.#sentBytes = helloBytes;
     this.#peer = peer;
+    this.#peerLevelMax = levelMaxOf(peer);
     if (this.#rejectsOutdated(peer)) {
       return;
     }
     this.#options.builds.met(this.address, peer);
-    if (this.#link !== undefined) {
-      this.#link.protocol = protocolOf(peer);
-    }
     this.#greeted = true;
     this.#ping();
   }
@@ -256,7 +251,8 @@ export class PeerConnection {
     this.#options.events.up();
   }
 
-  #onMessage(message: Exclude<PeerMessage, { type: "hello" | "refuse" }>): void {
+  #onMessage(message: LinkTraffic): void {
+    this.#lastHeardMs = this.#nowMs();
     if (message.type === "pong") {
       this.#answered(message);
     } else if (message.type !== "ping" && message.type !== "leave" && message.type !== "calls") {

@@ -228,6 +228,7 @@ function expectsAnswer(message: DialerMessage): boolean {
       return message.round > 0;
     case "barrier":
     case "campaign":
+    case "level":
     case "pause":
     case "positions":
     case "upgraded":

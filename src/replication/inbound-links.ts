@@ -9,7 +9,7 @@ import { type HelloMessage, isAnswer, type PeerMessage } from "../api/messages.t
 import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { isSamePlace } from "../base/loopback.ts";
-import { type Builds, isCallHello, isTopicHello, protocolOf } from "../links/builds.ts";
+import { type Builds, type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
 import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../links/network.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
@@ -34,6 +34,11 @@ interface InboundLink {
   callee?: LinkEvents | undefined;
 }
 
+/** Each takes over a call or topic link, or returns undefined to turn it down. */
+export type LinkAcceptors = {
+  [Purpose in LinkPurpose]?: (link: Link, from: HelloMessage) => LinkEvents | undefined;
+};
+
 export interface InboundLinksOptions {
   /** This node's `hello`. */
   readonly hello: HelloMessage;
@@ -47,8 +52,7 @@ export interface InboundLinksOptions {
   readonly logger: Logger;
   /** Called when the link to the leader of one of this node's groups closes. */
   leaderLost(leader: string, reason: string): void;
-  /** Takes over a call or topic link, or returns undefined to turn it down. */
-  takeOver(link: Link, from: HelloMessage): LinkEvents | undefined;
+  readonly acceptors: LinkAcceptors;
 }
 
 export class InboundLinks {
@@ -125,8 +129,9 @@ export class InboundLinks {
       inbound.link.send({ type: "refuse", reason });
       return;
     }
-    if (isCallHello(hello) || isTopicHello(hello)) {
-      this.#handOver(inbound, hello);
+    const purpose = purposeOf(hello);
+    if (purpose !== undefined) {
+      this.#handOver(inbound, hello, purpose);
       return;
     }
     if (this.#rejectsOutdated(inbound.link, hello)) {
@@ -147,9 +152,9 @@ export class InboundLinks {
   }
 
   /** Such links come and go with the load and may be idle, so they are not logged or timed. */
-  #handOver(inbound: InboundLink, hello: HelloMessage): void {
+  #handOver(inbound: InboundLink, hello: HelloMessage, purpose: LinkPurpose): void {
     const { link } = inbound;
-    inbound.callee = this.#options.takeOver(link, hello);
+    inbound.callee = this.#options.acceptors[purpose]?.(link, hello);
     if (inbound.callee === undefined) {
       link.close("this node does not accept such a link now");
       return;

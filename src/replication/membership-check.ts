@@ -12,7 +12,7 @@ import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "../base/loopback.ts";
 import { memberAt } from "../entries/membership.ts";
-import { protocolOf } from "../links/builds.ts";
+import { dial } from "../links/handshake.ts";
 import type { Link, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { addressesIn } from "./election/pre-vote.ts";
@@ -25,7 +25,7 @@ const ASK_EVERY_MS = 500;
  * Delay before the first connection and between attempts. A leader dials its members much sooner.
  */
 const DIAL_AFTER_MS = 2_000;
-/** How long it may take a member to dial this node again, and this node to notice. */
+/** The longest delay before this node sees a member reconnect. */
 const LISTEN_MS = DIAL_AFTER_MS + 2 * ASK_EVERY_MS;
 const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
 
@@ -107,30 +107,32 @@ export class MembershipCheck {
 
   #dial(address: string): void {
     const { node, network, clock } = this.#parts;
-    const link = network.connect(address, {
-      opened: (opened) => opened.send(node.hello),
-      message: (message) => {
-        peer.heardAtMs = clock.nowMs();
-        if (message.type === "refuse") link.close(message.reason);
-        if (message.type === "hello") {
-          link.protocol = protocolOf(message);
+    const link = dial(
+      address,
+      { network, hello: node.hello },
+      {
+        greeted() {
+          peer.heardAtMs = clock.nowMs();
           peer.greeted = true;
           link.send(PRE_VOTE);
-        }
-        if (message.type === "state") {
-          node.group.overheard(message);
-          if (node.group.blank) node.group.sightings.saw(address, message.voteState);
-          announceMove(link, message, node);
-          peer.verdict = whyNotMember(message, this.#parts);
+        },
+        message: (message) => {
+          peer.heardAtMs = clock.nowMs();
+          if (message.type === "state") {
+            node.group.overheard(message);
+            if (node.group.blank) node.group.sightings.saw(address, message.voteState);
+            announceMove(link, message, node);
+            peer.verdict = whyNotMember(message, this.#parts);
+            this.#report();
+          }
+        },
+        closed: () => {
+          this.#peers.delete(address);
+          node.group.sightings.lost(address);
           this.#report();
-        }
+        },
       },
-      closed: () => {
-        this.#peers.delete(address);
-        node.group.sightings.lost(address);
-        this.#report();
-      },
-    });
+    );
     const peer: Peer = { link, greeted: false, heardAtMs: clock.nowMs(), verdict: undefined };
     this.#peers.set(address, peer);
   }
@@ -172,7 +174,8 @@ function announceMove(link: Link, reply: StateMessage, { group, settings }: Node
   const { identity, slot, incarnation } = group.record;
   const { membership } = reply.voteState.quorum;
   const expected = membership ? memberAt(membership, slot)?.address : reply.identity?.members[slot];
-  if (!reply.upgraded || group.blank || identity === undefined || expected === undefined) return;
+  if (reply.featureLevel < 1 || group.blank || identity === undefined || expected === undefined)
+    return;
   if (hasMoved(expected, settings.address)) {
     link.send({ type: "announce", group: 0, groupId: identity.groupId, slot, incarnation });
   }

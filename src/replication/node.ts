@@ -3,30 +3,34 @@
  * worker. The clock, random source, network and storage are injected, so that tests can run the
  * same code on simulated ones.
  */
+
 import { isMuchFaster } from "../api/disk.ts";
 import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { HelloMessage } from "../api/messages.ts";
+import { FEATURE_LEVEL_MAX } from "../api/protocol.ts";
 import {
   type CreateFile,
   type GroupChange,
+  LEVEL_GROUP,
+  levelChange,
   type Storage,
   type StoredGroup,
-  UPGRADE_MARKER,
+  storedLevelOf,
 } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
 import { type Random, randomId } from "../base/random.ts";
-import { Builds, instanceOf, isCallHello } from "../links/builds.ts";
+import { Builds, instanceOf } from "../links/builds.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
 import { Group } from "./group.ts";
-import { InboundLinks } from "./inbound-links.ts";
+import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
 import { Journal, type Participant } from "./journal.ts";
 import { type Follower, Leaderless } from "./leaderless.ts";
 import { type Probed, probe } from "./membership/probe.ts";
@@ -79,10 +83,8 @@ export class Node {
    * Called when this node becomes or stops being a group's leader, or one of its followers syncs.
    */
   groupChanged: (group: number) => void = () => {};
-  /** Takes over the call links that other nodes open; set by Callee. */
-  acceptCalls: (link: Link, from: HelloMessage) => LinkEvents | undefined = () => undefined;
-  /** The same for topic links; set by Mesh. */
-  acceptTopics: Node["acceptCalls"] = () => undefined;
+  /** Filled in by Callee and Mesh. */
+  readonly acceptors: LinkAcceptors = {};
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
   notMember: string | undefined;
   readonly #leaderless = new Leaderless();
@@ -104,13 +106,15 @@ export class Node {
     });
     this.durable = storage.durable;
     this.memory = new Memory(settings, parts.logger, parts.residentBytes);
-    const instance = instanceOf(randomId(parts.random));
+    const { featureLevelMax = FEATURE_LEVEL_MAX } = settings;
+    const instance = instanceOf(randomId(parts.random), featureLevelMax);
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     const builds = new Builds({
-      upgraded: this.#takeStored(UPGRADE_MARKER.group) !== undefined,
-      store: () => {
-        this.journal.schedule(once(UPGRADE_MARKER));
-        parts.logger.info("upgrade.complete");
+      featureLevel: storedLevelOf(this.#takeStored(LEVEL_GROUP), featureLevelMax),
+      featureLevelMax,
+      store: (featureLevel) => {
+        this.journal.schedule(once(levelChange(featureLevel)));
+        parts.logger.info("upgrade.complete", { featureLevel });
       },
     });
     this.builds = builds;
@@ -132,8 +136,7 @@ export class Node {
       groups: this.#groups,
       silenceMs,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
-      takeOver: (link, from) =>
-        isCallHello(from) ? this.acceptCalls(link, from) : this.acceptTopics(link, from),
+      acceptors: this.acceptors,
     });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);
@@ -168,12 +171,9 @@ export class Node {
     return this.#hello;
   }
 
-  /**
-   * The upgrade marker: every node of the group or cluster runs this release, and none can be
-   * downgraded. Features that earlier releases lack must answer `upgrade_first` until then.
-   */
-  get upgraded(): boolean {
-    return this.builds.upgraded;
+  /** See Builds. A feature of a higher level must answer `upgrade_first`. */
+  get featureLevel(): number {
+    return this.builds.featureLevel;
   }
 
   /**

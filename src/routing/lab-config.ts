@@ -8,9 +8,12 @@ const DELAY_MS_MAX = 60_000;
 
 type Delays = Pick<LabConfig, "minDelayMs" | "maxDelayMs">;
 
-/** Throws `upgrade_first` for a temporary change that a node of an earlier release can't revert. */
-export function checkRevertible(node: { readonly upgraded: boolean }, options: ConfigureOptions) {
-  if (options.revertAfterMs === undefined || node.upgraded) return;
+/** Throws `upgrade_first` for a temporary change that release 0.1 or 0.2 can't revert. */
+export function checkRevertible(
+  node: { readonly featureLevel: number },
+  options: ConfigureOptions,
+) {
+  if (options.revertAfterMs === undefined || node.featureLevel >= 1) return;
   throw refusal(
     "upgrade_first",
     "A change can be temporary only after all nodes have run this release at the same time; " +

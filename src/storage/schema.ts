@@ -17,8 +17,8 @@
  *
  * Startup migrates only as far as the first release can read, so that a node can be downgraded.
  * Version 3 has the same tables as version 2, and marks a file with data that the first release
- * would misread (see src/storage/legacy/batch-format.ts). Version 4 comes with the upgrade marker.
- * In a controller's file, version 2 marks a cluster with hash tags, and version 3 the marker.
+ * would misread (see src/storage/legacy/batch-format.ts). Version 4 comes with feature level 1.
+ * In a controller's file, version 2 marks a cluster with hash tags, and version 3 the level.
  */
 import type { Database } from "bun:sqlite";
 import { RECOVERY_ADVICE } from "./disk-error.ts";

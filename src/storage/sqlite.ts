@@ -6,10 +6,10 @@
 import {
   type Compacting,
   type GroupChange,
+  LEVEL_GROUP,
   type Storage,
   StorageError,
   type StoredGroup,
-  UPGRADE_MARKER,
 } from "../api/storage.ts";
 import { runAtOnce } from "../base/time-slice.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -150,7 +150,7 @@ class SqliteStorage implements Storage {
     try {
       const connected = this.#connected();
       const { tables, sides } = connected;
-      if (tables.version < BODY_VERSION && changes.some(isUpgradeMarker)) {
+      if (tables.version < BODY_VERSION && changes.some(({ group }) => group === LEVEL_GROUP)) {
         this.#logged.migrate(BODY_VERSION);
       }
       const raises = tables.version < BATCH_VERSION && needsBatchFormat(changes);
@@ -308,8 +308,4 @@ function apply(change: GroupChange, { sides, tables }: NodeTables): void {
     for (const entry of entries) tables.writer.put(side, entry.key, entry);
   }
   if (record) tables.putRecord(group, recordToJson(record));
-}
-
-function isUpgradeMarker({ group }: GroupChange): boolean {
-  return group === UPGRADE_MARKER.group;
 }

@@ -154,6 +154,9 @@ const PRE_VOTE = { group: UINT32, copy: COUNT, generation: COUNT };
 
 const CLOCK = optional(fields<ClockReading>({ epoch: EPOCH, clockMs: COUNT, timeOfDayMs: COUNT }));
 
+/** In `state`, release 0.3 reads this byte as a flag. */
+const LEVEL: Codec<number> = { write: (to, level) => to.byte(level), read: (from) => from.byte() };
+
 /** The fields of `lead` in both protocols. */
 const LEAD = { identity: IDENTITY, slot: UINT32, copy: COUNT, vouched: COUNT, forcedEpoch: EPOCH };
 
@@ -194,9 +197,13 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     leaderSlot: optional(UINT32),
     membership: MEMBERSHIP,
   }),
-  state: inEpoch("state", { ...STATE, upgraded: FLAG, clock: CLOCK, witness: optional(NAME) }),
+  state: inEpoch("state", { ...STATE, featureLevel: LEVEL, clock: CLOCK, witness: optional(NAME) }),
   requestVote: inEpoch("requestVote", { ...REQUEST_VOTE, ...POSITIONS, membership: MEMBERSHIP }),
-  vote: inEpoch("vote", { number: COUNT, voteState: VOTE_STATE, clock: CLOCK }),
+  vote: inEpoch("vote", {
+    number: COUNT,
+    voteState: VOTE_STATE,
+    clock: CLOCK,
+  }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
   fetched: WITH_ENTRIES.fetched,
@@ -228,6 +235,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   positions: inEpoch("positions", { positions: KNOWN_POSITIONS }),
   campaign: inEpoch("campaign", { successor: UINT32 }),
   announce: plain("announce", { group: UINT32, groupId: NAME, slot: UINT32, incarnation: NAME }),
+  level: inEpoch("level", { featureLevel: LEVEL }),
 };
 
 const KINDS = Object.keys(MESSAGES) as readonly Kind[];
@@ -252,11 +260,15 @@ const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
     ...STATE,
     identity: optional(OLD_IDENTITY),
     voteState: OLD_VOTE_STATE,
-    upgraded: constant(false),
+    featureLevel: constant(0),
     witness: constant(undefined),
     clock: constant(undefined),
   }),
-  vote: inEpoch("vote", { number: COUNT, voteState: OLD_VOTE_STATE, clock: constant(undefined) }),
+  vote: inEpoch("vote", {
+    number: COUNT,
+    voteState: OLD_VOTE_STATE,
+    clock: constant(undefined),
+  }),
   page: inEpoch("page", { page: OLD_PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compared: inEpoch("compared", { ...comparedWith(OLD_ENTRIES), horizon: constant(undefined) }),
   heartbeat: inEpoch("heartbeat", {

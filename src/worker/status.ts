@@ -48,7 +48,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     primaries: partitions.filter(({ role }) => role === "primary").length,
     partitions,
     possibleLoss: groups.flatMap(([, { possibleLoss }]) => possibleLoss),
-    upgraded: node.upgraded,
+    ...node.builds.status,
     memory: node.memory.status,
     ...upkeepOf(node),
   };

@@ -34,6 +34,7 @@ const POLL_INTERVAL_MS = 10;
 const LINGER_MS = 300;
 
 type OfNode =
+  | "featureLevelMax"
   | "rebalanceBytesPerSecond"
   | "nodeId"
   | "address"
@@ -198,6 +199,7 @@ export class Worker {
     return {
       build: WORKER_BUILD,
       peerProtocol: PROTOCOL,
+      featureLevelMax: this.node.builds.featureLevelMax,
       id: nodeId,
       address,
       cluster,
@@ -240,9 +242,7 @@ export class Worker {
         ),
       });
     }
-    if (answer.upgraded === true) {
-      this.node.builds.markUpgraded();
-    }
+    this.node.builds.raiseLevel(answer.featureLevel ?? (answer.upgraded ? 1 : 0));
     this.#hasSuccessors = answer.successors ?? true;
     const updates = this.map.take(answer);
     this.directory.update(answer.spares ?? {}, updates.length > 0);

@@ -35,7 +35,9 @@ function withoutComments(text: string): string {
 
 describe("project conventions", () => {
   test("entries, api and replication use neither Math.random nor dynamic imports", () => {
-    const files = ["src/entries", "src/api", "src/replication"].flatMap((dir) => filesIn(dir));
+    const files = ["entries", "api", "links", "replication", "watching"].flatMap((dir) =>
+      filesIn(`src/${dir}`),
+    );
     expect(files.length).toBeGreaterThan(50);
     expect(linesWhere(files, (line) => IMPURE.test(line), false)).toEqual([]);
   });

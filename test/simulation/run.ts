@@ -133,7 +133,11 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
     sites,
     keyOf: (name) => name,
     running: ({ process }) =>
-      process && { ...process, group: process.node.group, upgraded: process.node.upgraded },
+      process && {
+        ...process,
+        group: process.node.group,
+        upgraded: process.node.featureLevel >= 1,
+      },
     nudge(random) {
       if (parameters.failoverMs === undefined) recovery.promote(pick(random, world.processes));
     },

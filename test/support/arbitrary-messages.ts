@@ -178,7 +178,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     building: fc.option(fc.record({ epoch, watermark: count, pagedTo: count }), { nil: undefined }),
     leader: name,
     witness: fc.option(name, { nil: undefined }),
-    upgraded: fc.boolean(),
+    featureLevel: fc.nat(255),
     clock,
   }),
   memory: fc.record({
@@ -189,7 +189,11 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     replicaBytes: count,
   }),
   pause: fc.record({ type: fc.constant("pause"), ...scope, neededBytes: count }),
-  upgraded: fc.record({ type: fc.constant("upgraded"), ...scope }),
+  level: fc.record({ type: fc.constant("level"), ...scope, featureLevel: fc.nat(255) }),
+  upgraded: fc.record({
+    type: fc.constant("upgraded"),
+    ...scope,
+  }),
   positions: fc.record({ type: fc.constant("positions"), ...scope, positions: knownPositions }),
   requestVote: fc.record({
     type: fc.constant("requestVote"),
@@ -204,7 +208,13 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     incarnation: name,
     blank: fc.boolean(),
   }),
-  vote: fc.record({ type: fc.constant("vote"), ...scope, number: count, voteState, clock }),
+  vote: fc.record({
+    type: fc.constant("vote"),
+    ...scope,
+    number: count,
+    voteState,
+    clock,
+  }),
   fenced: fc.record({ type: fc.constant("fenced"), ...scope, promised: epoch }),
   fetch: fc.record({ type: fc.constant("fetch"), ...scope, above: count }),
   fetched: fc.record({

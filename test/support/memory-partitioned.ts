@@ -175,9 +175,9 @@ export class MemoryPartitioned extends VirtualWorld {
     return this.#controller;
   }
 
-  startController(): void {
+  startController(change: Partial<ControllerOptions> = {}): void {
     this.#controller = new Controller({
-      settings: this.#settings,
+      settings: { ...this.#settings, ...change },
       clock: this.clock,
       random: this.nextRandom(),
       store: this.#store,

@@ -112,7 +112,7 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
 /** The status fields that `--json` includes. They are null for an unreachable node. */
 const JSON_FIELDS = [
   ...(["leader", "epoch", "synced", "ready", "reason", "blank"] as const),
-  ...(["keys", "watermark", "commitWatermark", "upgraded"] as const),
+  ...(["keys", "watermark", "commitWatermark", "upgraded", "featureLevel"] as const),
 ];
 
 function toJson(member: Member, group: Group): unknown {

@@ -186,6 +186,8 @@ const EXAMPLE = {
   storageFailed: false,
   disk: { commitMs: 0.4, slow: false },
   upgraded: true,
+  featureLevel: 1,
+  featureLevelMax: 1,
   memory: MEMORY_EXAMPLE,
   stalls: STALLS_EXAMPLE,
   traffic: TRAFFIC_EXAMPLE,

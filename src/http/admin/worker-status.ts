@@ -89,6 +89,8 @@ const EXAMPLE = {
   partitions: [REPLICA],
   possibleLoss: [],
   upgraded: true,
+  featureLevel: 1,
+  featureLevelMax: 1,
   memory: MEMORY_EXAMPLE,
   stalls: STALLS_EXAMPLE,
   traffic: TRAFFIC_EXAMPLE,

@@ -46,6 +46,7 @@ export function readHeartbeat(text: string): Heartbeat {
     protocol: HEARTBEAT_PROTOCOL,
     build: wholeIn(fields, "build", { max: Number.MAX_SAFE_INTEGER, fallback: 1 }),
     peerProtocol: wholeIn(fields, "peerProtocol", { max: Number.MAX_SAFE_INTEGER, fallback: 0 }),
+    featureLevelMax: wholeIn(fields, "featureLevelMax", { max: 255, fallback: 0 }) || undefined,
     id: nameIn(fields, "id"),
     address: addressIn(fields),
     cluster: fields.cluster == null ? "" : nameIn(fields, "cluster"),

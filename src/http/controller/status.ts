@@ -110,6 +110,8 @@ const STATUS_EXAMPLE = {
   problem: null,
   advice: null,
   upgraded: true,
+  featureLevel: 1,
+  featureLevelMax: 1,
   upgradeWaitsFor: [],
 };
 

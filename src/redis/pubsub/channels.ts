@@ -60,7 +60,7 @@ export class Channels {
 
   /** Throws unless these names may be used now. For a pattern, `token` is left out. */
   check(names: readonly string[], token?: Token): void {
-    if (!this.#options.peers.upgraded) {
+    if (this.#options.peers.featureLevel < 1) {
       throw refusal(
         "upgrade_first",
         "Pub/sub works only after all nodes have run this release at the same time; start the " +

@@ -27,13 +27,13 @@ export class ClockKeeper {
   readonly #clock = new GroupClock();
   /** Set from a restart until a leader has confirmed the time. The clock lacks the downtime. */
   #restart: Restart | undefined;
-  /** A node that started before the upgrade marker has no reading, and keeps the earlier rule. */
+  /** A node that started at feature level 0 has no reading, and keeps the earlier rule. */
   readonly #startedUpgraded: boolean;
 
   /** The host must have its record and its replica. */
   constructor(host: ClockHost) {
     this.#host = host;
-    this.#startedUpgraded = host.options.builds.upgraded;
+    this.#startedUpgraded = host.options.builds.featureLevel >= 1;
     if (!host.blank || host.rolledBack) {
       const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
       this.#restart = { stored: host.record.clock, metadataMs };
@@ -91,7 +91,7 @@ export class ClockKeeper {
   /** The present time according to this node alone. Undefined if it cannot tell. */
   report(): ClockReading | undefined {
     const { clock, builds } = this.#host.options;
-    if (!builds.upgraded) {
+    if (builds.featureLevel < 1) {
       return undefined;
     }
     const { epoch } = this.sync();

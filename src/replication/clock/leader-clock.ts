@@ -41,14 +41,12 @@ export class LeaderClock implements Downtime {
   /** Keeps the report that a vote or a `state` message carries. */
   receive(message: AnswerMessage): void {
     if (message.type !== "vote" && message.type !== "state") return;
-    const { record, options } = this.#host;
+    const { record } = this.#host;
     const { clock: report, voteState } = message;
     const isMember =
       message.type === "vote" || message.identity?.groupId === record.identity?.groupId;
     if (report !== undefined && isMember && voteState.incarnation !== record.incarnation) {
       this.#others.set(voteState.incarnation, { report, atMs: this.#nowMs });
-      // Only a node with the marker reports, and an empty candidate needs it before it leads.
-      options.builds.markUpgraded();
     }
   }
 
@@ -99,7 +97,7 @@ export class LeaderClock implements Downtime {
     const host = this.#host;
     const { clock, builds } = host.options;
     if (this.#inherited !== undefined) this.#giveUp();
-    if (!builds.upgraded) return {};
+    if (builds.featureLevel < 1) return {};
     const times = this.#reports(this.#others.values()).map(({ timeOfDayMs }) => timeOfDayMs);
     const now = { clockMs: host.clock.read(), members: this.#members };
     return { epoch: host.leader?.epoch, originMs: originOf([clock.timeOfDayMs(), ...times], now) };
@@ -135,7 +133,7 @@ export class LeaderClock implements Downtime {
   /** Whether the rules for downtime apply, and there is anything that can expire. */
   get #matters(): boolean {
     const { options, replica } = this.#host;
-    return options.builds.upgraded && replica.hasExpiringKeys;
+    return options.builds.featureLevel >= 1 && replica.hasExpiringKeys;
   }
 
   get #nowMs(): number {

@@ -85,10 +85,13 @@ export class Acceptor {
         // Group.message has put them into the record.
         this.#state.schedule();
         return;
+      case "level":
       case "upgraded":
         // A leader of another group knows nothing about this one's members.
         if (this.#state.follower.leadership?.link === link) {
-          this.#state.options.builds.markUpgraded();
+          this.#state.options.builds.raiseLevel(
+            message.type === "level" ? message.featureLevel : 1,
+          );
         }
         return;
       default:
@@ -147,7 +150,7 @@ export class Acceptor {
     const isReachable = leader
       ? leader.followerView(index).connected
       : follower.leadership !== undefined;
-    if (options.copy === 0 && options.builds.upgraded && !isReachable) {
+    if (options.copy === 0 && options.builds.featureLevel >= 1 && !isReachable) {
       roster.announced(message, address);
     }
   }
@@ -176,7 +179,9 @@ export class Acceptor {
     }
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
-        const { group } = state.options;
+        const { group, builds } = state.options;
+        // A vote shows only level 1, by its clock. The candidate must know any higher one.
+        if (builds.featureLevel > 1) this.#sendState(link, 0);
         const clock = state.clock.report();
         link.send({ type: "vote", group, epoch, number, voteState: state.voteState, clock });
       }
@@ -307,7 +312,7 @@ export class Acceptor {
       building: leads ? undefined : follower.core.summary.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
       witness: this.#state.sightings.witness,
-      upgraded: options.builds.upgraded,
+      featureLevel: options.builds.featureLevel,
       clock: this.#state.clock.report(),
     });
   }
@@ -343,7 +348,7 @@ export class Acceptor {
     }
     const members = membership?.members ?? inPlace(identity.members);
     // A node that has moved finds its address nowhere, and is known only by the slot it has stored.
-    const stored = kept.epoch > 0 && options.builds.upgraded ? record.slot : undefined;
+    const stored = kept.epoch > 0 && options.builds.featureLevel >= 1 ? record.slot : undefined;
     return ownSlot(members, slot, { address: options.address, dialer, stored });
   }
 

@@ -119,7 +119,7 @@ export class CandidateRole {
     }
     const state = this.#state;
     // An older release would lead without adding to the history, which would then be wrong.
-    const history = state.options.builds.upgraded ? won.victory.history : [];
+    const history = state.options.builds.featureLevel >= 1 ? won.victory.history : [];
     if (!stateMerge.keepsOwn && !state.lostWrites.mayDrop({ epoch, history })) {
       this.#won = won;
       return;

@@ -5,6 +5,7 @@
  */
 import type { Assignment, ClusterIdentity } from "../../api/assignment.ts";
 import type { GroupRecord } from "../../api/group-record.ts";
+import type { Change } from "../../api/storage.ts";
 import type { IncarnationRecord } from "../../entries/incarnation-record.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { ClockKeeper } from "../clock/clock-keeper.ts";
@@ -16,7 +17,6 @@ import type { LeaderHost } from "../leader/leadership.ts";
 import type { Roster } from "../membership/roster.ts";
 import type { Sightings } from "../membership/sightings.ts";
 import type { GroupAssignment, GroupOptions } from "../options.ts";
-import type { Change } from "../record-keeper.ts";
 import type { Lineage } from "../rollback/history.ts";
 import type { LostWrites } from "../rollback/lost-writes.ts";
 import type { RollbackHost, RollbackView } from "../rollback/rollback-check.ts";

@@ -6,7 +6,7 @@
 
 import { type Assignment, type ClusterIdentity, isNewer } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { GroupMessage } from "../../api/messages.ts";
+import type { AnswerMessage, GroupMessage } from "../../api/messages.ts";
 import { maxOf } from "../../base/arrays.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
@@ -326,11 +326,23 @@ export class Roles {
         peerUp: (index) => active()?.peerUp(index),
         peerDown: (index) => active()?.peerDown(index),
         peerMessage: (index, message) => {
+          this.#learnLevel(message);
           this.checkForRollback(message);
           active()?.message(index, message);
         },
       },
     });
+  }
+
+  /** A candidate needs the level before it fetches entries, and a leader may have missed it. */
+  #learnLevel(message: AnswerMessage): void {
+    const { options, record } = this.#state;
+    if (message.type === "vote" && message.clock !== undefined) {
+      options.builds.raiseLevel(1);
+    } else if (message.type === "state" && record.identity !== undefined) {
+      const isOurs = message.identity?.groupId === record.identity.groupId;
+      if (isOurs) options.builds.raiseLevel(message.featureLevel);
+    }
   }
 
   #backOff(): void {

@@ -129,8 +129,8 @@ export class Clients implements Proposer {
     }
   }
 
-  get upgraded(): boolean {
-    return this.#parts.links.builds.upgraded;
+  get featureLevel(): number {
+    return this.#parts.links.builds.featureLevel;
   }
 
   get nextCommit(): CommitTimes {

@@ -12,15 +12,15 @@ import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Member, PeerLink } from "../../links/peer-link.ts";
 import { GroupAdmission } from "./group-admission.ts";
+import { LevelCheck } from "./level-check.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { PositionReports } from "./position-reports.ts";
 import { NOTHING } from "./progress.ts";
-import { UpgradeCheck } from "./upgrade-check.ts";
 
 export class Joining {
   readonly #parts: PagingParts;
   readonly #admission: GroupAdmission;
-  readonly #upgrade: UpgradeCheck;
+  readonly #level: LevelCheck;
   readonly #positions: PositionReports;
   /** The learners by index. They come after the members, and indexes are never reused. */
   readonly #learners = new Map<number, AssignedReplica>();
@@ -31,13 +31,13 @@ export class Joining {
     this.#onRemoved = onRemoved;
     this.#parts = parts;
     this.#admission = new GroupAdmission(parts);
-    this.#upgrade = new UpgradeCheck(parts);
+    this.#level = new LevelCheck(parts);
     this.#positions = new PositionReports(parts);
   }
 
   /** In a group of one, no follower joins to trigger the check. */
   start(): void {
-    this.#upgrade.check();
+    this.#level.check();
   }
 
   /** Replaces the set of learners. */
@@ -62,7 +62,7 @@ export class Joining {
   peerDown(index: number): void {
     this.#positions.report();
     this.#admission.peerDown(index);
-    this.#upgrade.left(index);
+    this.#level.left(index);
   }
 
   /** Marks the follower as having a complete replica, so that its votes count from now on. */
@@ -74,7 +74,7 @@ export class Joining {
   resend(): void {
     const { leadership, links, leader } = this.#parts;
     this.#admission.resend();
-    this.#upgrade.check();
+    this.#level.check();
     this.#positions.report();
     if (leadership.copies.size > 0) {
       // A worker may have opened its replica only after the leader announced itself.
@@ -95,7 +95,7 @@ export class Joining {
     if (message.copy !== this.#copyOf(index) || !this.#accepts(index, message)) {
       return;
     }
-    this.#upgrade.joined(index, message.upgraded);
+    this.#level.joined(index, message.featureLevel);
     this.#positions.onState(message);
     const { leader, pages } = this.#parts;
     const { epoch } = leader;
@@ -121,7 +121,7 @@ export class Joining {
   disconnect(index: number): void {
     const { leader, sender, links } = this.#parts;
     this.#learners.delete(index);
-    this.#upgrade.left(index);
+    this.#level.left(index);
     this.#admission.peerDown(index);
     sender.connectionLost(index);
     leader.removeFollower(index);

@@ -56,7 +56,7 @@ export class MemberChanges {
   checkIdle(): void {
     const { links, leader } = this.#parts;
     const { changing } = this;
-    if (!links.builds.upgraded) throw refusals.notUpgraded();
+    if (links.builds.featureLevel < 1) throw refusals.notUpgraded();
     if (changing !== undefined && INJECTED_BUG !== "two-changes") {
       throw refusals.memberIsChanging(changing);
     }
@@ -154,7 +154,7 @@ export class MemberChanges {
 
   #advance(): void {
     const { leader, links } = this.#parts;
-    if (!links.builds.upgraded || !leader.quorumCommitted || !isStable(leader.quorum)) {
+    if (links.builds.featureLevel < 1 || !leader.quorumCommitted || !isStable(leader.quorum)) {
       return;
     }
     if (!this.#linkedCommitted) this.#link();

@@ -4,7 +4,7 @@
  * A tombstone that every member has is dropped at once. One that exceeds a limit is dropped as soon
  * as a write quorum has stored everything up to it. Members that lack it are then *stale* and need
  * a snapshot (../follower/DESIGN.md). Earlier releases cannot receive one, so the limits apply only
- * after the upgrade marker.
+ * from feature level 1 on.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { minOf } from "../../base/arrays.ts";
@@ -34,7 +34,7 @@ export class Purge {
       INJECTED_BUG === "tombstone-at-quorum" ||
       INJECTED_BUG === "tombstones-not-kept" ||
       INJECTED_BUG === "old-copy-kept";
-    return this.#parts.links.builds.upgraded && !isBroken;
+    return this.#parts.links.builds.featureLevel >= 1 && !isBroken;
   }
 
   /** Tombstones up to this sequence number can be dropped. */

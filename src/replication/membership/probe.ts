@@ -1,10 +1,10 @@
 /** Checks that the node at an address can join a group, without changing anything there. */
 
 import type { HelloMessage, StateMessage } from "../../api/messages.ts";
-import { PROTOCOL } from "../../api/protocol.ts";
 import { hasData } from "../../api/replica-state.ts";
 import type { Clock } from "../../base/clock.ts";
-import { protocolOf } from "../../links/builds.ts";
+import { levelMaxOf } from "../../links/builds.ts";
+import { dial } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";
 import { cannotJoin } from "./refusals.ts";
 
@@ -23,10 +23,7 @@ export interface Probed {
 }
 
 /** Asks the node for its state. Rejects with `cannot_join` if it does not report one. */
-export function probe(
-  address: string,
-  { network, clock, hello: own }: ProbeParts,
-): Promise<Probed> {
+export function probe(address: string, parts: ProbeParts): Promise<Probed> {
   const { promise, resolve, reject } = Promise.withResolvers<Probed>();
   let hello: HelloMessage | undefined;
   const fail = (problem: string) => reject(cannotJoin(address, problem));
@@ -34,21 +31,20 @@ export function probe(
     fail(
       `can't be reached from the leader (${reason}); start it, or check the URL and PEER_SECRET`,
     );
-  const link = network.connect(address, {
-    opened: (opened) => opened.send(own),
-    message(message) {
-      if (message.type === "refuse") {
-        fail(`refuses the leader (${message.reason}); check the URL and its settings`);
-      } else if (message.type === "hello") {
-        hello = message;
-        link.send({ type: "preVote", group: 0, copy: 0, generation: 0 });
-      } else if (message.type === "state" && hello !== undefined) {
-        resolve({ hello, state: message });
-      }
+  const link = dial(address, parts, {
+    greeted(peer) {
+      hello = peer;
+      link.send({ type: "preVote", group: 0, copy: 0, generation: 0 });
     },
-    closed: unreachable,
+    message(state) {
+      if (state.type === "state" && hello !== undefined) resolve({ hello, state });
+    },
+    closed(reason, refusal) {
+      if (refusal === undefined) unreachable(reason);
+      else fail(`refuses the leader (${refusal}); check the URL and its settings`);
+    },
   });
-  const cancel = clock.after(TIMEOUT_MS, () => {
+  const cancel = parts.clock.after(TIMEOUT_MS, () => {
     if (hello === undefined) unreachable("no reply");
     else fail("belongs to a partitioned cluster; check the URL");
   });
@@ -61,10 +57,10 @@ export function probe(
 /** Returns why this node can't join the group of the leader of this epoch, if it can't. */
 export function obstacleOf(
   { hello, state }: Probed,
-  group: { readonly groupId: string; readonly epoch: number },
+  group: { readonly groupId: string; readonly epoch: number; readonly featureLevel: number },
 ): string | undefined {
   const isOurs = state.identity?.groupId === group.groupId;
-  if (protocolOf(hello) !== PROTOCOL) {
+  if (levelMaxOf(hello) < group.featureLevel) {
     return "runs an earlier release; upgrade it first";
   }
   if (hasData(state.voteState)) {

@@ -17,7 +17,7 @@ export const HELD_BYTES_MAX = 512 * 1024 * 1024;
 
 export interface CalleeOptions extends Target {
   /** The node whose call links are served. */
-  readonly node: Pick<Node, "acceptCalls">;
+  readonly node: Pick<Node, "acceptors">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly slowLog?: SlowLog;
@@ -31,7 +31,7 @@ export class Callee {
 
   constructor(options: CalleeOptions) {
     this.#options = options;
-    options.node.acceptCalls = (link, from) => this.#accept(link, from);
+    options.node.acceptors.calls = (link, from) => this.#accept(link, from);
   }
 
   /** How many call links are open. */

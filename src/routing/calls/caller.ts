@@ -13,7 +13,7 @@ import type {
 } from "../../api/transaction.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
-import { callHello } from "../../links/builds.ts";
+import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
@@ -99,7 +99,7 @@ export class Caller implements KeyForward {
       network,
       clock,
       timeoutMs,
-      hello: callHello(node.hello),
+      hello: helloFor("calls", node.hello),
       greeted: (peer) => node.builds.met(address, peer),
       fallBack: ({ method, request }) => method.forward(fallback, address, request),
       retired: () => this.#links.delete(address),

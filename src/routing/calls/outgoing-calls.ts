@@ -2,14 +2,15 @@
  * The calling end of one call link. Calls are numbered and sent in order, and answered in any
  * order. A call that ends without a reply is `unsent` only if the peer certainly did not run it.
  */
+
 import type { ForwardedWait, Sent } from "../../api/forward-port.ts";
-import type { HelloMessage, PeerMessage } from "../../api/messages.ts";
+import type { HelloMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
-import { protocolOf } from "../../links/builds.ts";
+import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
 import { BatchStream } from "./batch-stream.ts";
@@ -67,11 +68,11 @@ export class OutgoingCalls {
   #cancelSweep: Cancel;
 
   constructor(options: OutgoingCallsOptions) {
-    const { address, hello, network, clock, timeoutMs } = options;
+    const { address, clock, timeoutMs } = options;
     this.#options = options;
     this.#dialedAtMs = clock.nowMs();
-    this.#link = network.connect(address, {
-      opened: (link) => link.send(hello),
+    this.#link = dial(address, options, {
+      greeted: (peer) => this.#onHello(peer),
       message: (message) => this.#message(message),
       closed: () => this.#closed(),
     });
@@ -108,16 +109,17 @@ export class OutgoingCalls {
     this.#closeIfFinished();
   }
 
-  #message(message: PeerMessage): void {
+  #heard(): void {
     this.#heardAtMs = this.#options.clock.nowMs();
     this.#blocked.heard(this.#heardAtMs);
-    const isGreeted = this.#node !== undefined;
-    if (message.type === "calls" && isGreeted) {
+  }
+
+  #message(message: LinkTraffic): void {
+    this.#heard();
+    if (message.type === "calls") {
       this.#stream.receive(message);
       this.#closeIfFinished();
-    } else if (message.type === "hello" && !isGreeted) {
-      this.#onHello(message);
-    } else if (message.type === "pong" && isGreeted) {
+    } else if (message.type === "pong") {
       this.#resume();
     } else {
       this.#link.close(`unexpected ${message.type} on a call link`);
@@ -125,8 +127,8 @@ export class OutgoingCalls {
   }
 
   #onHello(peer: HelloMessage): void {
+    this.#heard();
     this.#options.greeted(peer);
-    this.#link.protocol = protocolOf(peer);
     if (this.#link.protocol === OLD_PROTOCOL) {
       this.#endAfter(0, this.#options.fallBack);
       this.#blocked.endAll({ kind: "error", error: needsUpgrade("Blocking commands") });

@@ -71,7 +71,12 @@ export class GroupMembers implements MemberService {
         instance;
     const same = this.#members().find(isSame);
     if (same !== undefined) return this.#addedBefore(same, readOnly);
-    const obstacle = obstacleOf(probed, { ...leader.leadership.identity, epoch: leader.epoch });
+    const { featureLevel } = this.#node;
+    const obstacle = obstacleOf(probed, {
+      ...leader.leadership.identity,
+      epoch: leader.epoch,
+      featureLevel,
+    });
     if (obstacle !== undefined) throw refusals.cannotJoin(address, obstacle);
     const role = readOnly ? "read-only" : "joining";
     const sequence = leader.memberChanges.add({ address, name, role });

@@ -10,7 +10,7 @@ import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
 
 /** See KvService.status. */
 export function statusOf(node: Node): NodeStatus {
-  const { settings, lab, durable, group, journal, upgraded } = node;
+  const { settings, lab, durable, group, journal } = node;
   const { leader, record, links } = group;
   const { core } = group.follower;
   const { members } = group.roster;
@@ -53,7 +53,7 @@ export function statusOf(node: Node): NodeStatus {
     automaticFailover: settings.failoverMs !== undefined,
     storageFailed: journal.failure !== undefined,
     disk: node.disk.status,
-    upgraded,
+    ...node.builds.status,
     memory: node.memory.status,
   };
 }

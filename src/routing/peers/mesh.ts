@@ -5,7 +5,7 @@ import type { Peers, Topic, TopicHandler } from "../../api/peers.ts";
 import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
-import { topicHello } from "../../links/builds.ts";
+import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { HELD_BYTES_MAX, LINKS_MAX } from "../calls/callee.ts";
@@ -15,7 +15,7 @@ import { IncomingLink } from "./incoming-link.ts";
 import type { Answer, Message } from "./records.ts";
 
 export interface MeshOptions {
-  readonly node: Pick<Node, "hello" | "upgraded" | "settings" | "acceptTopics">;
+  readonly node: Pick<Node, "hello" | "featureLevel" | "settings" | "acceptors">;
   readonly directory: Directory;
   readonly network: Network;
   readonly clock: Clock;
@@ -39,18 +39,18 @@ export class Mesh implements Peers {
     this.#options = options;
     this.#parts = {
       ...options,
-      hello: topicHello(node.hello),
+      hello: helloFor("topics", node.hello),
       timeoutMs: node.settings.replicationTimeoutMs,
       isReached: (instance) =>
         instance === node.hello.instance ||
         this.#destinations.values().some((other) => other.instance === instance),
       relieved: () => this.#relieved(),
     };
-    node.acceptTopics = (link, from) => this.#accept(link, from);
+    node.acceptors.topics = (link, from) => this.#accept(link, from);
   }
 
-  get upgraded(): boolean {
-    return this.#options.node.upgraded;
+  get featureLevel(): number {
+    return this.#options.node.featureLevel;
   }
 
   /** How many links other nodes have open to this one. */
@@ -106,7 +106,7 @@ export class Mesh implements Peers {
         this.#isCurrent = false;
       });
       // Before the upgrade is complete, an address may belong to a node of an earlier release.
-      const maySend = this.upgraded && directory.identity() !== undefined;
+      const maySend = this.featureLevel >= 1 && directory.identity() !== undefined;
       this.#keepOnly(maySend ? directory.addresses() : []);
     }
     return this.#destinations.values();

@@ -3,11 +3,11 @@
  * and pings only while something that it sent is unconfirmed.
  */
 
-import type { HelloMessage, PeerMessage } from "../../api/messages.ts";
+import type { HelloMessage } from "../../api/messages.ts";
 import { PROTOCOL } from "../../api/protocol.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { ByteReader, ByteWriter } from "../../base/codec.ts";
-import { protocolOf } from "../../links/builds.ts";
+import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
@@ -57,17 +57,20 @@ export class OutgoingLink {
   #waits = true;
 
   constructor(address: string, parts: LinkParts, events: OutgoingEvents) {
-    const { hello, network, clock } = parts;
+    const { clock } = parts;
     this.#parts = parts;
     this.#events = events;
     this.#quietSinceMs = clock.nowMs();
-    this.#link = network.connect(address, {
-      opened: (link) => link.send(hello),
+    this.#link = dial(address, parts, {
+      greeted: (peer) => {
+        this.#greeted = peer;
+        if (this.#link.protocol !== PROTOCOL) this.close("it runs release 0.1 or 0.2");
+      },
       message: (message) => this.#message(message),
-      closed: (reason) => {
+      closed: (reason, refusal) => {
         this.#closed = true;
         this.#cancelCheck();
-        events.closed(reason);
+        events.closed(refusal ?? reason);
       },
     });
     this.#stream = new BatchStream(this.#link, clock, {
@@ -96,19 +99,15 @@ export class OutgoingLink {
     this.#link.close(reason);
   }
 
-  #message(message: PeerMessage): void {
+  #message(message: LinkTraffic): void {
     this.#quietSinceMs = this.#parts.clock.nowMs();
-    const isGreeted = this.#greeted !== undefined;
-    if (message.type === "hello" && !isGreeted && protocolOf(message) === PROTOCOL) {
-      this.#greeted = message;
-      this.#link.protocol = PROTOCOL;
-    } else if (message.type === "calls" && isGreeted) {
+    if (message.type === "calls") {
       this.#stream.receive(message);
       if (this.#stream.heldBytes > BACKLOG_BYTES_MAX) this.close("an answer is too large");
     } else if (message.type === "pong" && this.#identified) {
       this.#waits = false;
     } else {
-      this.close(message.type === "refuse" ? message.reason : `unexpected ${message.type}`);
+      this.close(`unexpected ${message.type}`);
     }
     if (this.#instance !== undefined && !this.#closed) this.#events.responds(true);
   }

@@ -98,7 +98,12 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults
     running({ process }) {
       if (process === undefined) return undefined;
       const { node, service } = process.worker;
-      return { gate: process.gate, service, group: node.groups.get(0), upgraded: node.upgraded };
+      return {
+        gate: process.gate,
+        service,
+        group: node.groups.get(0),
+        upgraded: node.featureLevel >= 1,
+      };
     },
     keyOf: (name) => keyOf(name, 0, parameters.partitions),
     nudge() {},

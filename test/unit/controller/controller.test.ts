@@ -1,4 +1,5 @@
 /** The controller's I/O: storing decisions before announcing them, restarts, and disk failures. */
+
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
@@ -9,11 +10,10 @@ import {
   type RecordChange,
 } from "../../../src/api/controller-store.ts";
 import { type Heartbeat, type HeartbeatAnswer, WORKER_BUILD } from "../../../src/api/heartbeat.ts";
-import { PROTOCOL } from "../../../src/api/protocol.ts";
+import { FEATURE_LEVEL_MAX, PROTOCOL } from "../../../src/api/protocol.ts";
 import { StorageError } from "../../../src/api/storage.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { Controller, type ControllerOptions } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
@@ -485,8 +485,8 @@ describe("events", () => {
   });
 });
 
-describe("the upgrade marker", () => {
-  const NEW = { peerProtocol: PROTOCOL };
+describe("the feature level", () => {
+  const NEW = { peerProtocol: PROTOCOL, featureLevelMax: FEATURE_LEVEL_MAX };
 
   /** Three workers of an earlier release, with placed partitions. */
   async function oldCluster(options: ConstructorParameters<typeof World>[0] = {}) {
@@ -525,7 +525,7 @@ describe("the upgrade marker", () => {
     world.restart();
     await world.sendHeartbeat(w1, { ...NEW, stopping: true });
     await world.sendHeartbeat(w2, NEW);
-    expect([world.controller.state?.upgraded, waitsFor()]).toEqual([false, ["w1", "w3"]]);
+    expect([world.controller.state?.featureLevel, waitsFor()]).toEqual([0, ["w1", "w3"]]);
   });
 
   test("waits for a worker that is down only while it has replicas", async () => {

@@ -228,6 +228,6 @@ test("waiters are refused when the leadership ends, and before the upgrade", asy
   const { reply } = leader.block("BLPOP jobs 0");
   leader.engine.end(() => refusal("recovering", "Handing over."));
   expect(await reply).toBe("refused");
-  leader.upgraded = false;
+  leader.featureLevel = 0;
   expect(() => leader.block("BLPOP jobs 0")).toThrow("need this release on every node");
 });

@@ -1,7 +1,9 @@
 /** The real engine and leader, with a follower whose acknowledgements the test sends. */
+
 import type { Engine } from "../../../src/api/engine.ts";
 import type { MemoryPressure } from "../../../src/api/memory.ts";
 import type { Proposer, Waiter } from "../../../src/api/proposer.ts";
+import { FEATURE_LEVEL_MAX } from "../../../src/api/protocol.ts";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
 import { KvError, refusal } from "../../../src/base/errors.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
@@ -115,7 +117,7 @@ export class ManualLeader implements Proposer {
 
   checkUpgraded(): void {}
 
-  upgraded = true;
+  featureLevel = FEATURE_LEVEL_MAX;
 
   readonly nextCommit = { startedMs: Number.NaN, endedMs: Number.NaN };
 

@@ -78,7 +78,7 @@ test("a write that is saved after a rollback names its database", () => {
 
 test("only database 0 can be written before the upgrade marker", async () => {
   const leader = new ManualLeader();
-  leader.upgraded = false;
+  leader.featureLevel = 0;
   const put = (database: number) =>
     leader.redis({ do: "put", key: storedKey(database, "a"), value: "1" });
   expect(await kvErrorOf(() => put(1))).toMatchObject({
@@ -86,7 +86,7 @@ test("only database 0 can be written before the upgrade marker", async () => {
     outcome: "refused",
   });
   await leader.finish(put(0));
-  leader.upgraded = true;
+  leader.featureLevel = 1;
   await leader.finish(put(1));
   expect(leader.replica.keys).toBe(2);
 });

@@ -15,7 +15,7 @@ const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 /** The subscriptions of a node that has no peers. */
 function alone(pendingBytes = 64 * MIB, upgraded = true) {
   const peers: Peers = {
-    upgraded,
+    featureLevel: upgraded ? 1 : 0,
     broadcast() {},
     serve() {},
     ask: async () => [],

@@ -99,7 +99,7 @@ describe("a temporary change", () => {
     const logger = { debug: () => {}, info: note, warn: note, error: note };
     const group = new Changing({ followers: 2, writeQuorum: 1, logger });
     await group.start();
-    await group.untilHolds(() => group.leader.node.upgraded);
+    await group.untilHolds(() => group.leader.node.featureLevel >= 1);
     await configure(group, { writeQuorum: 2 }, TEN_SECONDS);
     await group.clock.advance(1_000);
     group.stall(0);
@@ -143,7 +143,7 @@ describe("a temporary change", () => {
     const change = () => group.outcome(group.leader.service.configure(SLOW, TEN_SECONDS));
     expect((await kvErrorOf(change)).code).toBe("upgrade_first");
     group.follower(1).start();
-    await group.untilHolds(() => group.leader.node.upgraded);
+    await group.untilHolds(() => group.leader.node.featureLevel >= 1);
     expect(await change()).toMatchObject(SLOW);
   });
 });

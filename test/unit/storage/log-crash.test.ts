@@ -5,7 +5,7 @@ import { expect, spyOn, test } from "bun:test";
 import { copyFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import fc from "fast-check";
-import { StorageError, UPGRADE_MARKER } from "../../../src/api/storage.ts";
+import { levelChange, StorageError } from "../../../src/api/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "../../../src/storage/direct-file.ts";
 import { openSqliteStorageInSteps } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -73,7 +73,7 @@ function leaveLog(commits: number): { readonly directory: string; readonly state
   const states: Kept[] = [];
   for (let commit = 0; commit < commits; commit++) {
     const changes = [changeOf(entriesOf(`k${commit}-`, commit + 1), commit)];
-    if (commit === commits / 2) changes.push(UPGRADE_MARKER);
+    if (commit === commits / 2) changes.push(levelChange(1));
     storage.commit(changes);
     model.commit(changes);
     states.push(model.kept());

@@ -2,7 +2,7 @@
 import { Database } from "bun:sqlite";
 import { expect, test } from "bun:test";
 import { statSync } from "node:fs";
-import { type GroupChange, UPGRADE_MARKER } from "../../../src/api/storage.ts";
+import { type GroupChange, levelChange } from "../../../src/api/storage.ts";
 import { createTextBytes } from "../../../src/base/utf8.ts";
 import { writeBody } from "../../../src/entries/body.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
@@ -60,7 +60,7 @@ test.each([
   const steps: (readonly [GroupChange[], number])[] = [
     [[changeOf(kindsOf("table-"))], 3],
     [[changeOf(kindsOf("log-"))], 3],
-    [[changeOf(kindsOf("with-")), UPGRADE_MARKER], 4],
+    [[changeOf(kindsOf("with-")), levelChange(1)], 4],
     [[{ ...changeOf([...kindsOf("new-"), text]), forgotten: ["table-json", "log-bytes"] }], 4],
     [[changeOf(entriesOf("table-tombstone", 1, 3))], 4],
   ];
@@ -81,7 +81,7 @@ test("the marker rewrites no row and checkpoints no span; rows move when they ar
   before.close();
   const storage = open(directory);
   storage.commit([changeOf(entriesOf("logged", 5_000))]);
-  storage.commit([UPGRADE_MARKER]);
+  storage.commit([levelChange(1)]);
   expect(statSync(walIn(directory)).size).toBeLessThan(40_000);
   storage.commit([changeOf(entriesOf("old", 10, 2))]);
   storage.close();
@@ -96,7 +96,7 @@ test("a snapshot that is staged across the marker keeps the newest entry of each
   const entry = (key: string, sequence: number) => ({ key, value: `${sequence}`, ...at(sequence) });
   storage.commit([changeOf(entriesOf("dropped", 300))]);
   storage.commit(staged([entry("a", 5), entry("b", 6)]));
-  storage.commit([UPGRADE_MARKER, changeOf(entriesOf("dropped-too", 300))]);
+  storage.commit([levelChange(1), changeOf(entriesOf("dropped-too", 300))]);
   storage.commit(staged([entry("a", 4), entry("b", 7)]));
   storage.commit([{ ...changeOf([]), adopt: true }]);
   compact(storage);
@@ -114,7 +114,7 @@ test("a migration that fills the disk leaves the old format in use", () => {
   before.close();
   const [pagesMax] = query(directory, "PRAGMA page_count") as [number];
   const storage = openSqliteStorage({ directory, nodeId: "node", pagesMax });
-  expect(() => storage.commit([UPGRADE_MARKER])).toThrow("full");
+  expect(() => storage.commit([levelChange(1)])).toThrow("full");
   storage.commit([changeOf(entriesOf("k", 6))]);
   storage.close();
   expect(query(directory, "PRAGMA user_version")).toEqual([2]);
@@ -132,7 +132,7 @@ test.each([
   const directory = newDirectory();
   const storage = open(directory);
   storage.commit([changeOf(entriesOf("old", 1))]);
-  storage.commit([UPGRADE_MARKER, changeOf(entriesOf("new", 1))]);
+  storage.commit([levelChange(1), changeOf(entriesOf("new", 1))]);
   storage.close();
   query(directory, sql);
   expect(() => keptIn(directory)).toThrow("failed verification");

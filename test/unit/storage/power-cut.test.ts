@@ -5,7 +5,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { RecordChange } from "../../../src/api/controller-store.ts";
-import { type GroupChange, StorageError, UPGRADE_MARKER } from "../../../src/api/storage.ts";
+import { type GroupChange, levelChange, StorageError } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
@@ -116,7 +116,7 @@ const arbitraryCommits = fc
     ),
     fc.nat(),
   )
-  .map(([commits, place]) => commits.toSpliced(place % commits.length, 0, [UPGRADE_MARKER]));
+  .map(([commits, place]) => commits.toSpliced(place % commits.length, 0, [levelChange(1)]));
 
 const arbitraryRecords = fc.array(
   fc.array(

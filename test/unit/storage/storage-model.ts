@@ -3,7 +3,7 @@
  */
 import fc from "fast-check";
 import { blankRecord, type GroupRecord } from "../../../src/api/group-record.ts";
-import { type GroupChange, type StoredGroup, UPGRADE_MARKER } from "../../../src/api/storage.ts";
+import { type GroupChange, levelChange, type StoredGroup } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 
@@ -170,7 +170,7 @@ const arbitraryChange: fc.Arbitrary<GroupChange> = fc
 export const arbitraryChanges = fc.array(
   fc.oneof(
     { weight: 9, arbitrary: arbitraryChange },
-    { weight: 1, arbitrary: fc.constant<GroupChange>(UPGRADE_MARKER) },
+    { weight: 1, arbitrary: fc.constant<GroupChange>(levelChange(1)) },
   ),
   { minLength: 1, maxLength: 3 },
 );

@@ -246,8 +246,8 @@ test("before the upgrade marker, the clock stops while the group is down", async
   await group.switchOff(DOWN_MS);
   await group.switchOn([group.leader, group.follower(1)]);
   expect(group.shown("short")).toEqual([1, 1]);
-  const { upgraded, group: own } = group.leader.node;
-  expect([upgraded, own.record.clock]).toEqual([false, undefined]);
+  const { featureLevel, group: own } = group.leader.node;
+  expect([featureLevel, own.record.clock]).toEqual([0, undefined]);
   expect(own.replica.get(METADATA_KEY)?.value).toMatch(/^{"clockMs":\d+,"forgottenMs":0}$/);
   storages.closeAll();
 });

@@ -11,7 +11,7 @@ const identity = (groupId: string): GroupIdentity => ({ groupId, members: [SELF]
 function here(remembers: string | undefined, leader = ""): StateMessage {
   return {
     type: "state",
-    upgraded: false,
+    featureLevel: 0,
     group: 0,
     epoch: 0,
     copy: 0,

@@ -5,7 +5,7 @@ import type { CallsMessage } from "../../../../src/api/messages.ts";
 import { PROTOCOL } from "../../../../src/api/protocol.ts";
 import type { TransactionAnswer } from "../../../../src/api/transaction.ts";
 import { ByteWriter } from "../../../../src/base/codec.ts";
-import { callHello } from "../../../../src/links/builds.ts";
+import { helloFor } from "../../../../src/links/builds.ts";
 import { PIECE_BYTES, WINDOW_BYTES } from "../../../../src/routing/calls/batch-stream.ts";
 import { SILENCE_MS } from "../../../../src/routing/calls/incoming-calls.ts";
 import { EXECUTE } from "../../../../src/routing/calls/methods.ts";
@@ -22,7 +22,7 @@ function batchOf(...ids: number[]): Uint8Array {
 function dialByHand(world: CallWorld, cluster = "test") {
   const peer = { closed: undefined as string | undefined, receivedBytes: 0, refused: false, send };
   const link = world.network.connect(TO, {
-    opened: (opened) => opened.send({ ...callHello(world.node.hello), cluster }),
+    opened: (opened) => opened.send({ ...helloFor("calls", world.node.hello), cluster }),
     message(message) {
       if (message.type === "calls") peer.receivedBytes += message.bytes.length;
       peer.refused ||= message.type === "refuse";

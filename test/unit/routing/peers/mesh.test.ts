@@ -43,7 +43,7 @@ async function group(change: Partial<Directory> = {}) {
   const world = new MemoryCluster({ followers: 2, writeQuorum: 1 });
   await world.start();
   const members = [world.leader, ...world.followers];
-  await world.untilHolds(() => members.every(({ node }) => node.upgraded));
+  await world.untilHolds(() => members.every(({ node }) => node.featureLevel >= 1));
   const at = ({ node }: Member, own = {}) => join(world, node, { ...groupDirectory(node), ...own });
   const [leader, first] = [at(world.leader), at(world.follower(0), change)];
   const pass = (ms: number) => world.clock.runUntil(() => false, ms);
@@ -219,7 +219,7 @@ describe("messages in a group", () => {
     const { node } = world.leader;
     const directory = { ...groupDirectory(node), identity: () => ({ id: "group", slot: 0 }) };
     const leader = join(world, node, { ...directory, addresses: () => ["http://follower1"] });
-    expect([node.upgraded, await leader.names(), leader.dials]).toEqual([false, [], 0]);
+    expect([node.featureLevel >= 1, await leader.names(), leader.dials]).toEqual([false, [], 0]);
   });
 });
 
@@ -228,7 +228,9 @@ test("messages in a partitioned cluster also reach the workers without a replica
   await world.start();
   const workers = world.workers.map(({ worker }) => worker);
   await world.untilHolds(() =>
-    workers.every(({ node, directory }) => node.upgraded && directory.addresses().length === 3),
+    workers.every(
+      ({ node, directory }) => node.featureLevel >= 1 && directory.addresses().length === 3,
+    ),
   );
   const meshes = workers.map(({ node, directory }) => join(world, node, directory));
   for (const { names } of meshes) expect((await names()).length).toBe(3);

@@ -1,6 +1,8 @@
-/** When a group sets the upgrade marker, how it spreads, and whom it rejects. */
-import { afterEach, expect, test } from "bun:test";
+/** When the feature level of a group rises, how it spreads, and whom it rejects. */
+
+import { afterEach, describe, expect, test } from "bun:test";
 import type { PeerMessage } from "../../../src/api/messages.ts";
+import { FEATURE_LEVEL_MAX } from "../../../src/api/protocol.ts";
 import { type Logger, silentLogger } from "../../../src/base/log.ts";
 import type { Link } from "../../../src/links/network.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
@@ -12,11 +14,11 @@ const newDirectory = temporaryDirectories(FAST_ROOT);
 let disks: KeptStorages | undefined;
 afterEach(() => disks?.closeAll());
 
-/** A group of three on disk, in which nodes can pass for the second release. */
+/** A group of three on disk, in which nodes can pass for release 0.2. */
 class Mixed extends MemoryCluster {
   /** The addresses whose links negotiate protocol 3. */
   readonly old = new Set<string>();
-  /** The addresses at which `upgraded` messages are lost. */
+  /** The addresses at which messages with the level are lost. */
   readonly deaf = new Set<string>();
   readonly lines: string[];
 
@@ -33,7 +35,9 @@ class Mixed extends MemoryCluster {
       const disguise = (message: PeerMessage): PeerMessage => {
         if (message.type !== "hello") return message;
         isOld ||= this.old.has(message.address);
-        return isOld ? { ...message, instance: message.instance.replace("~4", "") } : message;
+        return isOld
+          ? { ...message, instance: message.instance.replace(/(~L\d+)?~4/, "") }
+          : message;
       };
       const link: Link = connect(to, {
         ...events,
@@ -41,7 +45,9 @@ class Mixed extends MemoryCluster {
       });
       const send = link.send.bind(link);
       link.send = (message) =>
-        message.type === "upgraded" && this.deaf.has(to) ? 0 : send(disguise(message));
+        ["upgraded", "level"].includes(message.type) && this.deaf.has(to)
+          ? 0
+          : send(disguise(message));
       return link;
     };
   }
@@ -63,7 +69,7 @@ class Mixed extends MemoryCluster {
   }
 }
 
-test("a new group gets the marker without using a sequence number, and logs it once", async () => {
+test("a new group gets the level without using a sequence number, and logs it once", async () => {
   const group = new Mixed();
   await group.start();
   await group.untilMarked();
@@ -79,7 +85,7 @@ test("a new group gets the marker without using a sequence number, and logs it o
 test("a group of one gets it at once", async () => {
   const group = new MemoryCluster({ followers: 0, writeQuorum: 0 });
   await group.start();
-  expect(group.leader.node.upgraded).toBe(true);
+  expect(group.leader.node.featureLevel >= 1).toBe(true);
 });
 
 test("a member that has never started holds it back", async () => {
@@ -88,7 +94,7 @@ test("a member that has never started holds it back", async () => {
   group.follower(0).start();
   await group.clock.advance(10_000);
   await group.outcome(group.write("key", "1"));
-  expect(group.leader.node.upgraded).toBe(false);
+  expect(group.leader.node.featureLevel >= 1).toBe(false);
   group.follower(1).start();
   await group.untilMarked();
 });
@@ -117,7 +123,7 @@ test("a leader that missed it learns it from a follower while another member is 
   expect(group.marked).toEqual([true, false, true]);
   group.leader.stop();
   await group.outcome(missed.node.group.promote({ force: false }));
-  await group.untilHolds(() => missed.node.upgraded);
+  await group.untilHolds(() => missed.node.featureLevel >= 1);
 });
 
 test("afterward an old follower is rejected, and gets it back when it is upgraded", async () => {
@@ -153,12 +159,116 @@ test("workers get it from their controller, and keep it without one", async () =
   disks = new KeptStorages(newDirectory());
   const cluster = new MemoryPartitioned({ workers: 3, createStorage: disks.create });
   await cluster.start();
-  await cluster.untilHolds(() => cluster.workers.every(({ worker }) => worker.node.upgraded));
+  await cluster.untilHolds(() =>
+    cluster.workers.every(({ worker }) => worker.node.featureLevel >= 1),
+  );
   await cluster.clock.advance(10);
   for (const place of cluster.workers) {
     place.stop();
     place.cutFromController = true;
     place.start();
-    expect(place.worker.node.upgraded).toBe(true);
+    expect(place.worker.node.featureLevel >= 1).toBe(true);
   }
+});
+
+describe("a level that only the next release supports", () => {
+  const [NOW, NEXT] = [FEATURE_LEVEL_MAX, FEATURE_LEVEL_MAX + 1];
+
+  function restart(member: Member, featureLevelMax: number): void {
+    if (member.running) member.stop();
+    member.start({ featureLevelMax });
+  }
+
+  async function startedGroup() {
+    const group = new Mixed();
+    await group.start();
+    await group.untilMarked();
+    const members = [group.leader, ...group.followers] as [Member, Member, Member];
+    const levels = () => members.map(({ node }) => node.featureLevel);
+    const upgradeAll = async () => {
+      for (const member of members) restart(member, NEXT);
+      await group.clock.advance(5_000);
+    };
+    return { group, members, levels, upgradeAll };
+  }
+
+  test.each(["012", "120", "201"])(
+    "is reached with the last member, in the order %s",
+    async (order) => {
+      const { group, members, levels } = await startedGroup();
+      for (const at of order) {
+        expect(levels()).toEqual([NOW, NOW, NOW]);
+        restart(members[Number(at)]!, NEXT);
+        await group.clock.advance(5_000);
+        await group.outcome(group.write(at, "1"));
+      }
+      expect(levels()).toEqual([NEXT, NEXT, NEXT]);
+      for (const member of members) restart(member, NEXT);
+      expect(levels()).toEqual([NEXT, NEXT, NEXT]);
+    },
+  );
+
+  test("lets a member be downgraded before, and the status says so", async () => {
+    const { group, members, levels } = await startedGroup();
+    for (const member of members.slice(0, 2)) restart(member, NEXT);
+    await group.clock.advance(5_000);
+    const status = { upgraded: false, featureLevel: NOW, featureLevelMax: NEXT };
+    expect(group.leader.service.status()).toMatchObject(status);
+    restart(members[1], NOW);
+    await group.clock.advance(5_000);
+    expect([group.synced, levels()]).toEqual([2, [NOW, NOW, NOW]]);
+  });
+
+  test("afterward keeps this release from the data and from the group", async () => {
+    const { group, members, upgradeAll } = await startedGroup();
+    await upgradeAll();
+    const [, follower] = members;
+    expect(() => restart(follower, NOW)).toThrow(`has feature level ${NEXT}`);
+    disks?.lose(follower.settings.nodeId);
+    restart(follower, NOW);
+    await group.clock.advance(10_000);
+    expect([follower.node.group.blank, follower.node.featureLevel]).toEqual([true, 0]);
+    expect(group.lines).toContainEqual(expect.stringContaining("follower1 runs an older kvnode"));
+  });
+
+  test("reaches a candidate that missed it before it leads", async () => {
+    const { group, members, levels, upgradeAll } = await startedGroup();
+    const [leader, missed] = members;
+    group.deaf.add(missed.settings.address);
+    await upgradeAll();
+    expect(levels()).toEqual([NEXT, NOW, NEXT]);
+    leader.stop();
+    const levelsAsLeader: number[] = [];
+    missed.node.groupChanged = () => levelsAsLeader.push(missed.node.featureLevel);
+    await group.outcome(missed.node.group.promote({ force: false }));
+    expect(levelsAsLeader[0]).toBe(NEXT);
+  });
+
+  test("is reached when the last member that lacks it is removed", async () => {
+    const { group, members } = await startedGroup();
+    for (const member of members.slice(0, 2)) restart(member, NEXT);
+    await group.clock.advance(5_000);
+    await group.outcome(group.leader.service.members!.remove("follower2"));
+    await group.untilHolds(() => members[1].node.featureLevel === NEXT);
+  });
+
+  test.each(["controller", "w3"])("waits in a partitioned cluster for %s", async (last) => {
+    disks = new KeptStorages(newDirectory());
+    const cluster = new MemoryPartitioned({ workers: 3, createStorage: disks.create });
+    await cluster.start();
+    const levels = () => cluster.workers.map(({ worker }) => worker.node.featureLevel);
+    const upgrade = async (id: string) => {
+      const place = cluster.workers.find((each) => each.id === id);
+      (place ?? cluster.controller).stop();
+      if (place === undefined) cluster.startController({ featureLevelMax: NEXT });
+      else place.start({ featureLevelMax: NEXT });
+      await cluster.clock.advance(10_000);
+    };
+    for (const id of ["w1", "controller", "w2", "w3"]) if (id !== last) await upgrade(id);
+    expect(levels()).toEqual([NOW, NOW, NOW]);
+    await upgrade(last);
+    expect(levels()).toEqual([NEXT, NEXT, NEXT]);
+    await upgrade("controller");
+    expect(cluster.controller.state?.featureLevel).toBe(NEXT);
+  });
 });
