@@ -1,5 +1,5 @@
 /** The browser entry point of the console. */
 import { render } from "preact";
-import { Console } from "./shell/console.tsx";
+import { Console } from "./console.tsx";
 
 render(<Console />, document.body);

@@ -1,7 +1,11 @@
 /** Records all stories: the textbook scenarios, and each schedule with and without its bug. */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
-import { pack } from "../../../src/http/ui/stories/packed.ts";
-import type { Classic, Story, StoryRun } from "../../../src/http/ui/stories/story.ts";
+import {
+  type Classic,
+  pack,
+  type Story,
+  type StoryRun,
+} from "../../../src/http/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { outputOf } from "../schedules/play-alone.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";

@@ -1,12 +1,13 @@
 /** Checks that the published stories match what the simulator records from the current code. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { bugStepOf, divergenceOf } from "../../../src/http/ui/stories/divergence.ts";
-import { pack, unpack } from "../../../src/http/ui/stories/packed.ts";
+import { bugStepOf, divergenceOf } from "../../../src/http/ui/stories/position.ts";
 import {
   type Classic,
+  pack,
   rowsOf,
   type Story,
   type StoryRun,
+  unpack,
 } from "../../../src/http/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";

@@ -1,14 +1,16 @@
 /** The latency of recent writes: runs with equal settings, quantiles, and the chart. */
+
 import { describe, expect, test } from "bun:test";
-import { latencyChart, niceMax } from "../../../src/http/ui/lab/quorum/latency-chart.ts";
+import { writesBetween } from "../../../src/http/ui/lab/quorum/experiment.ts";
 import {
   addSample,
+  latencyChart,
   quantile,
   SAMPLES_MAX,
   type Sample,
   toRuns,
-} from "../../../src/http/ui/lab/quorum/samples.ts";
-import { writesBetween } from "../../../src/http/ui/lab/quorum/write-clock.ts";
+} from "../../../src/http/ui/lab/quorum/latency-chart.ts";
+import { axisTop } from "../../../src/http/ui/parts/scale.ts";
 
 const sample = (required: number, ms: number, network = "no delay"): Sample => {
   return { required, ms, network, writes: 1 };
@@ -53,7 +55,7 @@ test.each([
   [7.2, 10],
   [110, 200],
 ])("an axis for %p ms ends at %p ms", (ms, expected) => {
-  expect(niceMax(ms)).toBeCloseTo(expected, 9);
+  expect(axisTop(ms)).toBeCloseTo(expected, 9);
 });
 
 describe("the chart", () => {

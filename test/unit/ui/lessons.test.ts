@@ -1,9 +1,8 @@
 /** How a step of a lesson is paced, and what its picture shows at each moment. */
 import { describe, expect, test } from "bun:test";
 import type { LessonScene, SceneMessage, SceneNode } from "../../../src/api/lessons.ts";
-import { frameAt } from "../../../src/http/ui/lessons/frame.ts";
-import { placeLabels } from "../../../src/http/ui/lessons/labels.ts";
-import { TRAVEL_MS, timelineOf } from "../../../src/http/ui/lessons/timeline.ts";
+import { placeLabels } from "../../../src/http/ui/lessons/message-layout.ts";
+import { frameAt, TRAVEL_MS, timelineOf } from "../../../src/http/ui/lessons/timeline.ts";
 import { layOut } from "../../../src/http/ui/picture/layout.ts";
 
 function node(name: string, value: string, standing: SceneNode["standing"] = "current"): SceneNode {

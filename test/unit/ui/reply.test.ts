@@ -1,6 +1,6 @@
 /** How the page explains a failed request. */
 import { describe, expect, test } from "bun:test";
-import { explain } from "../../../src/http/ui/net/reply.ts";
+import { explain } from "../../../src/http/ui/net/requests.ts";
 
 function reply(status: number, body: Readonly<Record<string, unknown>> = {}) {
   return { status, ok: false, text: "", body, ms: 1 };

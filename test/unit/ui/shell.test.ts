@@ -1,10 +1,12 @@
 /** The console's routes, permissions, traffic rates and layout. */
+
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { axisTop, TrafficHistory } from "../../../src/http/ui/overview/traffic.ts";
+import { axisTop } from "../../../src/http/ui/parts/scale.ts";
 import { layOut } from "../../../src/http/ui/picture/layout.ts";
 import { denialOf } from "../../../src/http/ui/shell/permissions.ts";
 import { hrefOf, routeOf } from "../../../src/http/ui/shell/route.ts";
+import { TrafficHistory } from "../../../src/http/ui/shell/traffic.ts";
 
 describe("a route", () => {
   test("carries any key, and keeps delimiters readable", () => {

@@ -1,12 +1,11 @@
 /** The Activity view: one node's slow requests, clients and events. */
 
 import type { Finding, OverviewNode } from "../../../api/overview.ts";
-import { Denied } from "../parts/button.tsx";
-import { Card } from "../parts/card.tsx";
+import { Denied } from "../parts/controls.tsx";
+import { Card } from "../parts/layout.tsx";
 import { Banner } from "../parts/note.tsx";
-import { useDenial, useOverview, useSession } from "../shell/contexts.ts";
+import { navigate, useDenial, useOverview, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
-import { navigate } from "../shell/use-route.ts";
 import { ClientsCard } from "./clients-card.tsx";
 import { EventsCard } from "./events-card.tsx";
 import { type Selection, selectionOf } from "./selection.ts";

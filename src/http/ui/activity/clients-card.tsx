@@ -2,10 +2,9 @@
 import type { ClientList, Excerpt, OpenWatch, RedisClient } from "../../../api/activity.ts";
 import { ago, count, duration } from "../../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
-import { Denied } from "../parts/button.tsx";
-import { Card } from "../parts/card.tsx";
+import { Denied } from "../parts/controls.tsx";
+import { Card, Table } from "../parts/layout.tsx";
 import { Answer, failureNote } from "../parts/note.tsx";
-import { Table } from "../parts/table.tsx";
 import { useDenial } from "../shell/contexts.ts";
 
 export function ClientsCard({ base }: { readonly base: string }) {

@@ -2,10 +2,8 @@
 import type { RecentEvent } from "../../../api/activity.ts";
 import { clockTime } from "../../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
-import { Card } from "../parts/card.tsx";
-import { Answer, failureNote } from "../parts/note.tsx";
-import { Pill } from "../parts/pill.tsx";
-import { Table } from "../parts/table.tsx";
+import { Card, Table } from "../parts/layout.tsx";
+import { Answer, failureNote, Pill } from "../parts/note.tsx";
 
 /** A controller's events have no level. */
 const CLUSTER_LEVELS: Readonly<Record<string, RecentEvent["level"]>> = {

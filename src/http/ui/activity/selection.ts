@@ -1,7 +1,7 @@
 /** Which node the Activity view shows, and how to reach it. */
 import type { Overview } from "../../../api/overview.ts";
 import type { Session } from "../../../api/session.ts";
-import { viaNode } from "../net/via.ts";
+import { viaNode } from "../net/requests.ts";
 
 export interface Selection {
   /** The nodes that store keys. */

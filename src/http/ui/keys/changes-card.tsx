@@ -1,7 +1,7 @@
 /** The newest changes under the searched prefix. */
 import { useEffect, useMemo } from "preact/hooks";
 import { clockTime } from "../../../base/words.ts";
-import { Card } from "../parts/card.tsx";
+import { Card } from "../parts/layout.tsx";
 import { useLive } from "../shell/contexts.ts";
 import { type ChangeRow, type ChangesState, ROWS_MAX } from "./changes.ts";
 import { usePlace } from "./place.ts";

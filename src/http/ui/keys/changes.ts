@@ -1,6 +1,6 @@
 /** Follows `/watch`: it reports which keys change, and keeps the newest changes for a list. */
 import { elementTexts, memberTexts } from "../../../base/json-text.ts";
-import type { Listen, StreamEvent } from "../net/event-stream.ts";
+import type { Listen, StreamEvent } from "../net/requests.ts";
 import { ttlMsOf } from "./entry.ts";
 import { prefixQuery } from "./paths.ts";
 import { previewOf, valueIn } from "./values.ts";

@@ -1,13 +1,15 @@
-/** One key: its value, version and TTL, and the actions on it. */
+/** The panel for one key, existing or new: its value, version and TTL, and the actions on it. */
 
-import { Button } from "../parts/button.tsx";
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { Button } from "../parts/controls.tsx";
 import { Answer, type Note } from "../parts/note.tsx";
-import { emptyDraft, useDraft } from "./drafts.ts";
+import { navigate } from "../shell/contexts.ts";
 import { Editor } from "./editor.tsx";
 import type { Entry } from "./entry.ts";
 import { Facts } from "./facts.tsx";
 import { MembersView } from "./members-view.tsx";
-import { Panel } from "./panel.tsx";
+import { created, emptyDraft, useDraft, usePlace } from "./place.ts";
 import { ReadSource } from "./read-source.tsx";
 import { typedOf } from "./typed.ts";
 import { useKey } from "./use-key.ts";
@@ -81,5 +83,76 @@ export function KeyPanel({ name }: { readonly name: string }) {
       <Answer note={note} />
       {draft === undefined && read && <ReadSource name={name} read={read} />}
     </Panel>
+  );
+}
+
+/** The form for a key that does not exist yet. Its name begins as `start`. */
+export function NewKeyPanel({ start }: { readonly start: string }) {
+  const { hrefWith, tree } = usePlace();
+  const [kept, setDraft] = useDraft("");
+  const draft = useMemo(() => kept ?? emptyDraft(start), [kept, start]);
+  const leave = (key: string | undefined) => {
+    setDraft(undefined);
+    navigate(hrefWith({ key, new: undefined }), { replace: true });
+  };
+  return (
+    <Panel label="New key" title="New key">
+      <Editor
+        draft={draft}
+        asksForKey
+        onChange={setDraft}
+        onCancel={() => leave(undefined)}
+        onTakeTheirs={() => leave(draft.key)}
+        onSaved={(reply) => {
+          created.set(draft.key, reply);
+          tree.reload(draft.key);
+          leave(draft.key);
+        }}
+      />
+    </Panel>
+  );
+}
+
+interface PanelProps {
+  /** The accessible name. */
+  readonly label: string;
+  readonly title: ComponentChildren;
+  readonly actions?: ComponentChildren;
+  readonly children: ComponentChildren;
+}
+
+/** The frame of the panel for one key. On a phone it replaces the tree. */
+function Panel({ label, title, actions, children }: PanelProps) {
+  const { hrefWith } = usePlace();
+  const element = useRef<HTMLElement>(null);
+  const focused = useRef<Element | null>(null);
+  // Take the focus if its owner has just been hidden or removed, as the tree and the editor are.
+  useLayoutEffect(() => {
+    const active = document.activeElement;
+    const owner = active === document.body ? focused.current : active;
+    if (!owner?.checkVisibility()) element.current?.focus({ preventScroll: true });
+    focused.current = document.activeElement;
+  });
+  return (
+    <section
+      ref={element}
+      class="card keys-panel"
+      aria-label={label}
+      tabIndex={-1}
+      onFocusIn={() => {
+        focused.current = document.activeElement;
+      }}
+    >
+      <div class="keys-panel-head">
+        <h2>{title}</h2>
+        <div class="buttons">
+          {actions}
+          <a class="keys-link" href={hrefWith({ key: undefined, new: undefined })}>
+            Close
+          </a>
+        </div>
+      </div>
+      {children}
+    </section>
   );
 }

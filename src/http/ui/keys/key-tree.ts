@@ -1,5 +1,5 @@
 /** The tree of keys below one prefix. Only the levels that are visible are loaded. */
-import type { Ask, Reply } from "../net/reply.ts";
+import type { Ask, Reply } from "../net/requests.ts";
 import { type Child, Level, type LevelParts, type Usage } from "./level.ts";
 import { ancestorsOf } from "./paths.ts";
 

@@ -1,23 +1,18 @@
 /** `#/keys?db=&prefix=&key=`. `new=` opens New key; `node=` and `level=` control reads. */
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { inDatabase, parseDatabase } from "../../../base/databases.ts";
-import { ask as askNode } from "../net/ask.ts";
-import type { Listen } from "../net/event-stream.ts";
-import { listen } from "../net/listen.ts";
-import type { Ask } from "../net/reply.ts";
-import { viaNode } from "../net/via.ts";
+import { ask as askNode, listen } from "../net/browser.ts";
+import { type Ask, type Listen, viaNode } from "../net/requests.ts";
 import { useLive, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
 import { Changes } from "./changes.ts";
 import { ChangesCard } from "./changes-card.tsx";
-import { KeyPanel } from "./key-panel.tsx";
+import { KeyPanel, NewKeyPanel } from "./key-panel.tsx";
 import { KeyTree } from "./key-tree.ts";
-import { NewKeyPanel } from "./new-key-panel.tsx";
 import { commonPrefix } from "./paths.ts";
 import { type Place, PlaceContext } from "./place.ts";
 import { Toolbar } from "./toolbar.tsx";
-import { TreeCard } from "./tree-card.tsx";
-import { UsagePanel } from "./usage-panel.tsx";
+import { TreeCard, UsagePanel } from "./tree-card.tsx";
 import { useRedraw } from "./use-redraw.ts";
 
 export function KeysView({ parameters }: { readonly parameters: RouteParameters }) {

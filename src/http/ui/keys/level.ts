@@ -3,7 +3,7 @@
  * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
  */
 import type { CollectionKind } from "../../../base/collection-words.ts";
-import type { Ask, Reply } from "../net/reply.ts";
+import type { Ask, Reply } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
 import { Refresher } from "./refresher.ts";

@@ -3,13 +3,11 @@
 import { useState } from "preact/hooks";
 import { inDatabase } from "../../../base/databases.ts";
 import { clockTime, duration } from "../../../base/words.ts";
-import { explain } from "../net/reply.ts";
-import { viaNode } from "../net/via.ts";
-import { Button } from "../parts/button.tsx";
+import { explain, viaNode } from "../net/requests.ts";
+import { Button } from "../parts/controls.tsx";
+import { Table } from "../parts/layout.tsx";
 import { Answer, failureNote, type Note } from "../parts/note.tsx";
-import { Table } from "../parts/table.tsx";
-import { useOverview } from "../shell/contexts.ts";
-import { navigate } from "../shell/use-route.ts";
+import { navigate, useOverview } from "../shell/contexts.ts";
 import { isAbsent, type Read, readKey, verdictOf } from "./entry.ts";
 import { pathOfKey } from "./paths.ts";
 import { usePlace } from "./place.ts";

@@ -1,12 +1,16 @@
-/** The card with the tree, its totals, and its empty and failed states. */
+/** The cards with the tree of keys and with the largest prefixes. */
+
+import { useState } from "preact/hooks";
 import { count, size } from "../../../base/words.ts";
-import { Button, Denied } from "../parts/button.tsx";
-import { Card } from "../parts/card.tsx";
-import { Answer, failureNote } from "../parts/note.tsx";
+import { useConfirm } from "../parts/confirm.tsx";
+import { Button, Denied } from "../parts/controls.tsx";
+import { Card } from "../parts/layout.tsx";
+import { Answer, failureNote, type Note } from "../parts/note.tsx";
 import { useDenial } from "../shell/contexts.ts";
+import type { Usage } from "./level.ts";
+import { prefixQuery } from "./paths.ts";
 import { usePlace } from "./place.ts";
 import { Tree } from "./tree.tsx";
-import { useDeletePrefix } from "./use-delete-prefix.ts";
 import { shorten } from "./wording.ts";
 
 const ADD = "Add one with New key.";
@@ -42,6 +46,85 @@ export function TreeCard({ selected }: { readonly selected: string | undefined }
       )}
       <Answer note={failure ? failureNote(failure) : note} />
       <Denied needs="write" />
+    </Card>
+  );
+}
+
+/** Counting or deleting millions of keys takes longer than other requests may. */
+const TIMEOUT_MS = 600_000;
+
+/** Deletes a prefix after a confirmation that states how many keys it has now. */
+function useDeletePrefix(): [Note | undefined, (prefix: string) => Promise<void>] {
+  const { ask, database, writes, tree } = usePlace();
+  const confirm = useConfirm();
+  const [note, setNote] = useState<Note>();
+
+  async function remove(prefix: string): Promise<Note | undefined> {
+    const named = `“${shorten(prefix, 60)}”`;
+    const query = prefixQuery(prefix);
+    const signal = () => AbortSignal.timeout(TIMEOUT_MS);
+    setNote({ tone: "busy", title: "Counting the keys …", sentence: "" });
+    const counted = await ask({ path: `${writes}/usage?${query}`, signal: signal() });
+    if (!counted.ok) return failureNote(counted);
+    const { keys, bytes } = counted.body as unknown as Usage;
+    if (keys === 0) {
+      return { tone: "ok", title: "Nothing to delete.", sentence: `No key starts with ${named}.` };
+    }
+    setNote(undefined);
+    const where = database === 0 ? "" : ` in database ${database}`;
+    const all = count(keys, "key");
+    const wanted = await confirm({
+      title: `Delete ${all}?`,
+      text:
+        `Every key${where} that starts with ${named} (${size(bytes)}) will be deleted ` +
+        "permanently.",
+      yes: `Delete ${all}`,
+    });
+    if (!wanted) return undefined;
+    setNote({ tone: "busy", title: `Deleting ${all} …`, sentence: "" });
+    const reply = await ask({ method: "DELETE", path: `${writes}/kv?${query}`, signal: signal() });
+    tree.reload(prefix);
+    if (!reply.ok) return failureNote(reply, { isWrite: true });
+    const deleted = count(Number(reply.body.deleted), "key");
+    return { tone: "ok", title: `Deleted ${deleted}`, sentence: `under ${named}.` };
+  }
+
+  return [
+    note,
+    async (prefix) => (note?.tone === "busy" ? undefined : setNote(await remove(prefix))),
+  ];
+}
+
+const SHOWN = 10;
+
+/** Shown while no key is open: which prefixes use the most memory. */
+export function UsagePanel() {
+  const { tree, hrefWith } = usePlace();
+  const { usage, usageFailure, failure } = tree.root;
+  const largest = usage?.prefixes.slice(0, SHOWN) ?? [];
+  const empty = usage ? "Keys that contain / or : are grouped here by prefix." : "Counting …";
+  return (
+    <Card title="Largest prefixes" class="keys-panel keys-usage">
+      {largest.length === 0 && !usageFailure && !failure && <p class="keys-empty">{empty}</p>}
+      <ol>
+        {largest.map(({ prefix, keys, bytes }) => (
+          <li key={prefix}>
+            <a class="keys-name" href={hrefWith({ prefix })} title={prefix}>
+              {prefix}
+            </a>
+            <span class="keys-share">
+              <span style={{ width: `${(100 * bytes) / (usage?.bytes || 1)}%` }} />
+            </span>
+            <span class="keys-figure">{count(keys, "key")}</span>
+            <span class="keys-figure">{size(bytes)}</span>
+          </li>
+        ))}
+      </ol>
+      <Answer note={usageFailure && failureNote(usageFailure)} />
+      <p class="hint keys-foot">
+        Select a key to view or edit it. In the tree, the arrow keys move, Enter opens, and Delete
+        removes a prefix.
+      </p>
     </Card>
   );
 }

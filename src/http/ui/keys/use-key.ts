@@ -1,14 +1,13 @@
 /** The open key, the writes to it, and the note on the last of them. */
-import { useEffect, useState } from "preact/hooks";
-import type { Call, Reply } from "../net/reply.ts";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Call, Reply } from "../net/requests.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { failureNote, type Note } from "../parts/note.tsx";
 import { useSession } from "../shell/contexts.ts";
-import { created } from "./drafts.ts";
+import { confirmedText, type Read, readKey } from "./entry.ts";
 import { pathOfKey } from "./paths.ts";
-import { usePlace } from "./place.ts";
-import { confirmedText } from "./save.ts";
-import { useEntry } from "./use-entry.ts";
+import { created, usePlace } from "./place.ts";
+import { Refresher } from "./refresher.ts";
 import { shorten } from "./wording.ts";
 
 const WAITING: Note = { tone: "busy", title: "Waiting for the response …", sentence: "" };
@@ -58,4 +57,48 @@ export function useKey(key: string) {
 
 function versionOf({ body }: Reply): string | undefined {
   return typeof body.version === "string" ? body.version : undefined;
+}
+
+/**
+ * Returns the last read, whose entry stays while later reads fail, and a function that reads again.
+ * `written` is the version of the user's own write, which a follower must not be behind.
+ */
+function useEntry(
+  key: string,
+  written: string | undefined,
+): [Read | undefined, (written: string | undefined) => Promise<void>] {
+  const { ask, reads, level, changes, isLive } = usePlace();
+  const [read, setRead] = useState<Read>();
+  const atLeast = useRef(written);
+  const refresher = useMemo(() => {
+    async function run(signal: AbortSignal): Promise<void> {
+      const version = level === "local" ? atLeast.current : undefined;
+      const query = version === undefined ? `level=${level}` : `atleast=${version}`;
+      const { reply, entry } = await readKey(ask, reads, key, query);
+      if (signal.aborted) return;
+      atLeast.current = undefined;
+      setRead((last) => ({ reply, entry: entry === undefined ? last?.entry : entry }));
+      if (reply.status === 0 || reply.status >= 500) made.soon();
+    }
+    const restMs = (tookMs: number) => Math.min(3_000, Math.max(300, 3 * tookMs));
+    const made = new Refresher({ run, restMs, isLive });
+    return made;
+  }, [ask, key, reads, level, isLive]);
+
+  useLayoutEffect(() => {
+    void refresher.now();
+    const unsubscribe = changes.subscribe((changed) => {
+      if (changed === undefined || changed === key) refresher.soon();
+    });
+    return () => {
+      unsubscribe();
+      refresher.stop();
+    };
+  }, [refresher, changes, key]);
+
+  const reload = (version: string | undefined) => {
+    atLeast.current = version;
+    return refresher.now();
+  };
+  return [read, reload];
 }

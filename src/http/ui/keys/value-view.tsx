@@ -1,8 +1,8 @@
 /** Shows a value. Only its start is laid out, so that a large one does not freeze the page. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { Button } from "../parts/button.tsx";
-import { useWidth } from "../parts/use-width.ts";
+import { Button } from "../parts/controls.tsx";
+import { useWidth } from "../parts/layout.tsx";
 import { hexDump } from "./hex.ts";
 import { formatJson, splitAtNames, whyNotJson } from "./json-format.ts";
 import { previewOf, type Value } from "./values.ts";

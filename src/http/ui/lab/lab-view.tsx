@@ -1,9 +1,11 @@
 /** The Lab view: faults, the write quorum with its delay, and the lessons. */
+
+import { count } from "../../../base/words.ts";
 import { LessonsView } from "../lessons/lessons-view.tsx";
+import { Card } from "../parts/layout.tsx";
 import { useDenial, useOverview, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
 import { FaultsView } from "./faults/faults-view.tsx";
-import { PartitionedNote } from "./quorum/partitioned-note.tsx";
 import { QuorumView } from "./quorum/quorum-view.tsx";
 
 const PARTS = [
@@ -48,4 +50,22 @@ function QuorumPart() {
   if (overview === undefined) return null;
   if (overview.partitioned) return <PartitionedNote writeQuorum={overview.writeQuorum} />;
   return <QuorumView />;
+}
+
+/** Says what applies in a partitioned cluster. Its `writeQuorum` includes the primary. */
+function PartitionedNote({ writeQuorum }: { readonly writeQuorum: number | null }) {
+  return (
+    <Card title="The quorum of a partitioned cluster is fixed" class="lab-text">
+      <p>
+        {writeQuorum !== null &&
+          `A write waits for ${count(writeQuorum, "replica")}, including the primary. `}
+        That number is set with <code>WRITE_QUORUM</code> when the cluster is created.
+      </p>
+      <p>
+        Each worker has its own simulated delay, which <code>PATCH /config</code> sets there. The
+        latency chart and the write trace need a single leader, as in a local cluster that is
+        started without <code>--partitioned</code>.
+      </p>
+    </Card>
+  );
 }

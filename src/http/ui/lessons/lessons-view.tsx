@@ -1,9 +1,13 @@
 /** The lessons of the local lab: predict a result, then watch it happen on the real nodes. */
-import { useCallback, useState } from "preact/hooks";
+import { useCallback, useEffect, useRef, useState } from "preact/hooks";
+import type { LessonRun, LessonView } from "../../../api/lessons.ts";
+import { Button } from "../parts/controls.tsx";
+import { Card } from "../parts/layout.tsx";
 import { Answer } from "../parts/note.tsx";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
-import { Lesson } from "./lesson.tsx";
-import { type Attempt, useLessons } from "./use-lessons.ts";
+import { Player } from "./player.tsx";
+import { type Attempt, isUnderWay, type Lessons, useLessons } from "./use-lessons.ts";
+import { usePlayback } from "./use-playback.ts";
 
 export function LessonsView({ parameters }: { readonly parameters: RouteParameters }) {
   const all = useLessons();
@@ -46,5 +50,115 @@ export function LessonsView({ parameters }: { readonly parameters: RouteParamete
       </nav>
       {open && <Lesson key={open.id} lesson={open} all={all} onAnswer={mark} />}
     </div>
+  );
+}
+
+interface LessonProps {
+  readonly lesson: LessonView;
+  readonly all: Lessons;
+  /** Called when the answer is shown. */
+  readonly onAnswer: (attempt: Attempt) => void;
+}
+
+/** One lesson: its question, the experiment, and at the end the answer. */
+function Lesson({ lesson, all, onAnswer }: LessonProps) {
+  const { id, title, chapter, scene, question, choices } = lesson;
+  const attempt = all.attempts[id];
+  const run = attempt?.run;
+  const steps = run?.steps ?? [];
+  const isComplete = run !== undefined && run.state !== "running";
+  const playback = usePlayback(steps, isComplete);
+  const answer = playback.isAtEnd ? (run?.answer ?? null) : null;
+  useEffect(() => {
+    if (attempt !== undefined && answer !== null) onAnswer(attempt);
+  }, [attempt, answer, onAnswer]);
+  const current = all.known?.run;
+  const other = isUnderWay(current) && current?.lesson !== id ? current?.lesson : undefined;
+  const predict = (choice: number) => {
+    playback.playFrom(0);
+    return all.predict(id, choice);
+  };
+  const fieldset = useRef<HTMLFieldSetElement>(null);
+  const again = () => {
+    all.forget(id);
+    fieldset.current?.querySelector("button")?.focus();
+  };
+  return (
+    <>
+      <Card title={title} class="lesson-question">
+        <p>{scene}</p>
+        <fieldset class="lesson-choices" ref={fieldset}>
+          <legend>{question}</legend>
+          {choices.map((text, choice) => (
+            <Button
+              key={choice}
+              onClick={() => predict(choice)}
+              pressed={attempt?.prediction === choice}
+              disabled={run !== undefined || other !== undefined}
+            >
+              {text}
+              {answer === choice && (
+                <strong class="lesson-came-true">
+                  {" "}
+                  ✓<span class="unseen"> observed</span>
+                </strong>
+              )}
+            </Button>
+          ))}
+        </fieldset>
+        {other !== undefined && (
+          <p class="hint">
+            Wait for{" "}
+            <a href={hrefOf("lab", { part: "lessons", lesson: other })}>the running lesson</a> to
+            end, or stop it.
+          </p>
+        )}
+        <p class="hint">{chapter}</p>
+        <Answer note={all.note} />
+      </Card>
+      <Player
+        {...{ steps, playback, isComplete }}
+        placeholder={placeholderOf(run)}
+        actions={run && <RunControls state={run.state} stop={all.stop} again={again} />}
+      >
+        <div class="answer" role="status">
+          {attempt && answer !== null && <Verdict {...attempt} choice={choices[answer] ?? ""} />}
+          {run?.problem && <p class="note note-failed">{run.problem}</p>}
+        </div>
+      </Player>
+    </>
+  );
+}
+
+function placeholderOf(run: LessonRun | undefined): string {
+  if (run === undefined) return "Predict the result. The experiment then runs on these nodes.";
+  return isUnderWay(run) ? "The experiment is starting …" : "The experiment did not run.";
+}
+
+function RunControls(props: { state: LessonRun["state"]; stop(): unknown; again(): void }) {
+  const { state, stop, again } = props;
+  const isRunning = state === "running";
+  return (
+    <>
+      {state === "tidying" && <span class="hint">Restoring the cluster …</span>}
+      {state === "stopped" && <span class="hint">Stopped before the end.</span>}
+      <Button onClick={isRunning ? stop : again} disabled={state === "tidying"}>
+        {isRunning ? "Stop" : "Run again"}
+      </Button>
+    </>
+  );
+}
+
+/** An anomaly is a warning even if the user predicted it. */
+function Verdict({ run, prediction, choice }: Attempt & { choice: string }) {
+  const index = run.steps.findIndex((step) => step.anomaly !== null);
+  const anomaly = run.steps[index]?.anomaly;
+  const isRight = prediction === run.answer;
+  const correction = `${prediction === undefined ? "" : "Not quite. "}The answer is: ${choice}.`;
+  return (
+    <p class={`note${anomaly || !isRight ? " note-uncertain" : ""}`}>
+      <strong>{isRight ? "Correct." : correction}</strong> {run.explanation}
+      {anomaly && <strong>{` Anomaly in step ${index + 1}: ${anomaly.toLowerCase()}.`}</strong>}
+    </p>
   );
 }

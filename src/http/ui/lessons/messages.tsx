@@ -1,9 +1,8 @@
 /** The messages of a step, drawn over the picture: moving labels, or arrows with their times. */
 import { duration } from "../../../base/words.ts";
 import type { Curve, Layout, Point } from "../picture/layout.ts";
-import type { Frame, SentMessage } from "./frame.ts";
-import { placeLabels } from "./labels.ts";
-import { type Lane, laneOf } from "./lane.ts";
+import { type Lane, laneOf, placeLabels } from "./message-layout.ts";
+import type { Frame, SentMessage } from "./timeline.ts";
 
 /** A lost message stops at the cut, which is drawn in the middle of the link. */
 const CUT_SHARE = 0.46;

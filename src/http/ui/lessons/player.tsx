@@ -3,10 +3,10 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { LessonStep } from "../../../api/lessons.ts";
 import type { Overview } from "../../../api/overview.ts";
-import { Button } from "../parts/button.tsx";
+import { Button } from "../parts/controls.tsx";
 import { useOverview } from "../shell/contexts.ts";
-import type { Frame } from "./frame.ts";
 import { ScenePicture } from "./scene-picture.tsx";
+import type { Frame } from "./timeline.ts";
 import type { Playback } from "./use-playback.ts";
 
 interface PlayerProps {

@@ -1,10 +1,10 @@
 /** One moment of a lesson on the picture of the nodes. The client is one more box. */
 import type { LessonStep, SceneNode } from "../../../api/lessons.ts";
 import { count, duration } from "../../../base/words.ts";
-import { useWidth } from "../parts/use-width.ts";
+import { useWidth } from "../parts/layout.tsx";
 import { Picture, type PictureLink, type PictureNode } from "../picture/picture.tsx";
-import type { Frame } from "./frame.ts";
 import { Messages } from "./messages.tsx";
+import type { Frame } from "./timeline.ts";
 
 const BOX_HEIGHT = 68;
 const HEIGHT = 396;

@@ -2,7 +2,13 @@
  * Stretches a step to a pace that a person can follow. Real times range from microseconds to
  * seconds, so only the order of events is kept, and longer waits stay visibly longer.
  */
-import type { LessonStep, SceneMessage } from "../../../api/lessons.ts";
+import type {
+  LessonScene,
+  LessonStep,
+  SceneLink,
+  SceneMessage,
+  SceneNode,
+} from "../../../api/lessons.ts";
 
 /** The shortest time in which a message crosses a link. */
 export const TRAVEL_MS = 800;
@@ -14,13 +20,13 @@ const WAIT_MAX_MS = 1_200;
 const READING_MS = { base: 1_200, perCharacter: 20 };
 
 /** A message with the times at which it is shown leaving and arriving, or stopping at a cut. */
-export interface Flight {
+interface Flight {
   readonly message: SceneMessage;
   readonly startMs: number;
   readonly endMs: number;
 }
 
-export interface Timeline {
+interface Timeline {
   readonly flights: readonly Flight[];
   /** From then on, the step is a still picture. */
   readonly stillMs: number;
@@ -50,4 +56,49 @@ export function timelineOf({ scene, caption }: Pick<LessonStep, "scene" | "capti
   const stillMs = flights.reduce((last, { endMs }) => Math.max(last, endMs), LEAD_IN_MS);
   const readingMs = READING_MS.base + READING_MS.perCharacter * caption.length;
   return { flights, stillMs, endMs: stillMs + readingMs };
+}
+
+export interface Frame {
+  readonly nodes: readonly SceneNode[];
+  readonly links: readonly SceneLink[];
+  /** The messages that have left so far. */
+  readonly messages: readonly SentMessage[];
+  /** True once everything has arrived. */
+  readonly isStill: boolean;
+}
+
+export interface SentMessage extends SceneMessage {
+  /** From 0 when it leaves to 1 when it arrives, or stops at a cut. */
+  readonly progress: number;
+}
+
+/** What the picture shows at one moment of a step. */
+export function frameAt(scene: LessonScene, timeline: Timeline, atMs: number): Frame {
+  const { before, after } = scene;
+  const { flights, stillMs } = timeline;
+  const messages = flights
+    .filter(({ startMs }) => startMs <= atMs)
+    .map(({ message, startMs, endMs }) => {
+      return { ...message, progress: Math.min(1, (atMs - startMs) / (endMs - startMs)) };
+    });
+  if (atMs >= stillMs) return { ...after, messages, isStill: true };
+
+  const hasReplied = messages.some(({ kind }) => kind === "reply");
+  const nodes = after.nodes.map((node, index): SceneNode => {
+    const old = before.nodes[index] ?? node;
+    const causes = flights.filter(({ message: { to, kind, fate } }) => {
+      return to === node.name && kind !== "ack" && fate !== "lost";
+    });
+    if (causes.length > 0 && causes.every(({ endMs }) => endMs <= atMs)) return node;
+    // A restarted node runs before anything reaches it.
+    if (old.state !== node.state) return { ...node, value: null, version: null };
+    // A value becomes stale when the client is told that a newer one was written.
+    if (!hasReplied) return old;
+    return { ...old, standing: old.value === node.value ? node.standing : "stale" };
+  });
+  // A cut link was restored by the time that a message crossed it.
+  const isRestored = messages.some(({ from, to, fate }) => {
+    return fate !== "lost" && before.links.some((l) => l.cut && l.from === from && l.to === to);
+  });
+  return { nodes, links: (isRestored ? after : before).links, messages, isStill: false };
 }

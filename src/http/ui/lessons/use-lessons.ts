@@ -1,8 +1,8 @@
 /** The lessons, their runs on the cluster, and the user's predictions. */
 import { useCallback, useEffect, useState } from "preact/hooks";
 import type { LessonRun, LessonsAnswer } from "../../../api/lessons.ts";
-import { ask } from "../net/ask.ts";
-import type { Reply } from "../net/reply.ts";
+import { ask } from "../net/browser.ts";
+import type { Reply } from "../net/requests.ts";
 import { failureNote, type Note } from "../parts/note.tsx";
 
 const RETRY_MS = 1_000;

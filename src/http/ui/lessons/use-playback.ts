@@ -1,8 +1,7 @@
 /** Plays the steps of a run in order, however fast or slowly they arrive. */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { LessonStep } from "../../../api/lessons.ts";
-import { type Frame, frameAt } from "./frame.ts";
-import { timelineOf } from "./timeline.ts";
+import { type Frame, frameAt, timelineOf } from "./timeline.ts";
 
 /** A hidden tab gets no animation frames, and must not skip ahead when it is shown again. */
 const FRAME_MAX_MS = 250;

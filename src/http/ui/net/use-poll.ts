@@ -1,8 +1,8 @@
 /** Keeps a component's copy of a JSON resource up to date. */
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { useLive } from "../shell/contexts.ts";
-import { ask } from "./ask.ts";
-import type { Reply } from "./reply.ts";
+import { ask } from "./browser.ts";
+import type { Reply } from "./requests.ts";
 
 export interface Polled<Body> {
   /** The last successful response for this path. It stays while later requests fail. */

@@ -2,15 +2,12 @@
 import { useState } from "preact/hooks";
 import type { Overview, OverviewNode } from "../../../api/overview.ts";
 import { size } from "../../../base/words.ts";
-import { Button, Denied } from "../parts/button.tsx";
-import { Card } from "../parts/card.tsx";
-import { Field, Form } from "../parts/form.tsx";
-import { Answer } from "../parts/note.tsx";
-import { Pill } from "../parts/pill.tsx";
-import { Table } from "../parts/table.tsx";
-import { adding, promoting, removing } from "./member-actions.ts";
+import { viaNode } from "../net/requests.ts";
+import { Button, Denied, Field, Form } from "../parts/controls.tsx";
+import { Card, Table } from "../parts/layout.tsx";
+import { Answer, Pill } from "../parts/note.tsx";
 import { STATE_TONES } from "./nodes-card.tsx";
-import { useAdmin } from "./use-admin.ts";
+import { type AdminAction, useAdmin } from "./use-admin.ts";
 
 const HEADINGS = ["Name", "Address", "Role", "State", "Epoch", "Keys", "Lag", "Memory", "Actions"];
 
@@ -99,4 +96,49 @@ function Facts({ node }: { readonly node: OverviewNode }) {
       <td>{memory ? `${size(memory.usedBytes)} of ${size(memory.limitBytes)}` : "–"}</td>
     </>
   );
+}
+
+function adding(address: string, readOnly: boolean): AdminAction {
+  const text = readOnly
+    ? "It gets a copy of all data and serves reads, but never votes or leads."
+    : "It gets a copy of all data, and votes once it has caught up. A default write quorum " +
+      "follows the new size of the group.";
+  return {
+    question: { title: `Add ${address}?`, text, yes: "Add" },
+    call: { method: "POST", path: "/members", body: JSON.stringify({ address, readOnly }) },
+    busy: `Adding ${address} …`,
+    done: `Added ${address}.`,
+  };
+}
+
+function removing({ name, address, role }: OverviewNode): AdminAction {
+  const first = role === "leader" ? "It first hands over to another voter. " : "";
+  const text = `${first}It stops serving keys, and can join again only with an empty DATA_DIR.`;
+  return {
+    question: { title: `Remove ${name}?`, text, yes: `Remove ${name}` },
+    call: { method: "DELETE", path: `/members/${encodeURIComponent(address)}` },
+    busy: `Removing ${name} …`,
+    done: `Removed ${name}.`,
+  };
+}
+
+function promoting({ name }: OverviewNode, force: boolean): AdminAction {
+  const question = force
+    ? {
+        title: `Force the promotion of ${name}?`,
+        text: "Acknowledged writes that only the missing nodes have will be lost permanently.",
+        yes: "Promote and accept the loss",
+      }
+    : {
+        title: `Promote ${name}?`,
+        text: "It becomes the leader. The current leader, if it is running, becomes a follower.",
+        yes: `Promote ${name}`,
+      };
+  const path = `${viaNode(name)}/admin/promote`;
+  return {
+    question,
+    call: { method: "POST", path, body: JSON.stringify({ force }) },
+    busy: `Promoting ${name} …`,
+    done: `${name} is the leader.`,
+  };
 }

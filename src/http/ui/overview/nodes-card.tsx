@@ -1,8 +1,8 @@
 /** The live picture of the nodes. */
 import type { Overview, OverviewNode } from "../../../api/overview.ts";
 import { count, size } from "../../../base/words.ts";
-import { Card } from "../parts/card.tsx";
-import type { Tone } from "../parts/pill.tsx";
+import { Card } from "../parts/layout.tsx";
+import type { Tone } from "../parts/note.tsx";
 import { Picture, type PictureLink } from "../picture/picture.tsx";
 
 export const STATE_TONES: Readonly<Record<OverviewNode["state"], Tone>> = {

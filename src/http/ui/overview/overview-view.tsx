@@ -1,9 +1,10 @@
 /** The Overview: what needs attention, the nodes, their traffic, and the members or partitions. */
 import type { Note } from "../../../api/overview.ts";
-import { Card } from "../parts/card.tsx";
+import { usePoll } from "../net/use-poll.ts";
+import { Card } from "../parts/layout.tsx";
 import { Banner } from "../parts/note.tsx";
-import { useDenial, useOverview } from "../shell/contexts.ts";
-import { FirstKeysCard } from "./first-keys-card.tsx";
+import { useDenial, useOverview, useSession } from "../shell/contexts.ts";
+import { hrefOf } from "../shell/route.ts";
 import { MembersCard } from "./members-card.tsx";
 import { NodesCard } from "./nodes-card.tsx";
 import { PartitionsCard } from "./partitions-card.tsx";
@@ -47,6 +48,27 @@ function Warnings({ warnings }: { readonly warnings: readonly Note[] }) {
           <li key={message}>
             {message}
             {commands.length > 0 && <pre>{commands.join("\n")}</pre>}
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+const SHOWN = 8;
+const INTERVAL_MS = 5_000;
+
+/** The first few keys, as a way into the Keys view. */
+function FirstKeysCard() {
+  const path = `${useSession().reads}/kv?limit=${SHOWN}&values=false`;
+  const { data } = usePoll<{ items: readonly { key: string }[] }>(path, INTERVAL_MS);
+  return (
+    <Card title="First keys" actions={<a href={hrefOf("keys")}>Browse all</a>}>
+      {data?.items.length === 0 && <p class="quiet">There are no keys yet.</p>}
+      <ul class="first-keys">
+        {data?.items.map(({ key }) => (
+          <li key={key}>
+            <a href={hrefOf("keys", { key })}>{key}</a>
           </li>
         ))}
       </ul>

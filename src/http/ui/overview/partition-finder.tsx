@@ -1,10 +1,9 @@
 /** Selects a partition by number or key, and shows its replicas. */
 import type { MemberView, PartitionView } from "../../../api/status.ts";
 import { anyOf, count } from "../../../base/words.ts";
-import { ask } from "../net/ask.ts";
-import { Button } from "../parts/button.tsx";
-import { Field, Form } from "../parts/form.tsx";
-import { Pill } from "../parts/pill.tsx";
+import { ask } from "../net/browser.ts";
+import { Button, Field, Form } from "../parts/controls.tsx";
+import { Pill } from "../parts/note.tsx";
 
 export interface Selection {
   readonly partition: number;

@@ -8,6 +8,7 @@
 
 import type { ControllerStatus, MemberView, PartitionView } from "../../../api/status.ts";
 import { count } from "../../../base/words.ts";
+import { tenth } from "../parts/scale.ts";
 
 /** The kinds of replicas that the map distinguishes, in the order of the legend. */
 export const REPLICA_KINDS = ["primary", "opening", "replica", "learner", "gone"] as const;
@@ -134,8 +135,4 @@ export function ringOf({ columns, cell }: StripLayout, partition: number) {
   const x = tenth((partition % columns) * cell - 1);
   const y = tenth(Math.floor(partition / columns) * cell - 1);
   return { x, y, width: cell + 2, height: cell + 2 };
-}
-
-function tenth(number: number): number {
-  return Math.round(number * 10) / 10;
 }

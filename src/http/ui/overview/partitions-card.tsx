@@ -2,18 +2,27 @@
 import { useMemo, useState } from "preact/hooks";
 import type { ControllerStatus, MoveView, WorkerView } from "../../../api/status.ts";
 import { ago, count, duration } from "../../../base/words.ts";
+import { viaNode } from "../net/requests.ts";
 import { usePoll } from "../net/use-poll.ts";
-import { viaNode } from "../net/via.ts";
-import { Button, Denied } from "../parts/button.tsx";
-import { Card } from "../parts/card.tsx";
-import { Answer } from "../parts/note.tsx";
-import { Pill } from "../parts/pill.tsx";
-import { useWidth } from "../parts/use-width.ts";
+import { Button, Denied } from "../parts/controls.tsx";
+import { Card, useWidth } from "../parts/layout.tsx";
+import { Answer, Pill } from "../parts/note.tsx";
 import { useSession } from "../shell/contexts.ts";
 import { STATE_TONES } from "./nodes-card.tsx";
 import { PartitionFinder, type Selection } from "./partition-finder.tsx";
-import { indexReplicas, layoutStrip } from "./partition-map.ts";
-import { Legend, Strip } from "./strip.tsx";
+import {
+  describeReplicas,
+  indexReplicas,
+  KIND_NAMES,
+  layoutStrip,
+  partitionAt,
+  REPLICA_KINDS,
+  type ReplicaIndex,
+  type ReplicaKind,
+  ringOf,
+  type StripLayout,
+  squares,
+} from "./partition-map.ts";
 import { type AdminAction, useAdmin } from "./use-admin.ts";
 
 const MOVES_SHOWN = 8;
@@ -117,6 +126,58 @@ function Moves({ moves }: { readonly moves: readonly MoveView[] }) {
         </li>
       ))}
       {moves.length > MOVES_SHOWN && <li class="quiet">and {moves.length - MOVES_SHOWN} more</li>}
+    </ul>
+  );
+}
+
+interface StripProps {
+  readonly worker: string;
+  readonly layout: StripLayout;
+  readonly replicas: ReplicaIndex;
+  readonly selected: number | undefined;
+  onPoint(partition: number): void;
+}
+
+function Strip({ worker, layout, replicas, selected, onPoint }: StripProps) {
+  const kinds = replicas.get(worker) ?? new Map<ReplicaKind, readonly number[]>();
+  const { width, height, cell } = layout;
+  const point = ({ clientX, clientY, currentTarget }: PointerEvent) => {
+    const { left, top } = (currentTarget as Element).getBoundingClientRect();
+    const partition = partitionAt(layout, clientX - left, clientY - top);
+    if (partition !== undefined && partition !== selected) onPoint(partition);
+  };
+  return (
+    <svg
+      class="strip"
+      role="img"
+      aria-label={`${worker}: ${describeReplicas(kinds)}`}
+      width={width}
+      height={height}
+      onPointerMove={point}
+      onPointerDown={point}
+    >
+      <rect class="strip-track" width={width} height={height} rx={Math.min(3, cell / 3)} />
+      {REPLICA_KINDS.map((kind) => (
+        <path key={kind} class={`copy-${kind}`} d={squares(layout, kind, kinds.get(kind) ?? [])} />
+      ))}
+      {selected !== undefined && <rect class="strip-ring" rx={2} {...ringOf(layout, selected)} />}
+    </svg>
+  );
+}
+
+const SWATCH: StripLayout = { partitions: 1, columns: 1, cell: 12, width: 12, height: 12 };
+
+function Legend() {
+  return (
+    <ul class="map-legend" aria-label="Map legend">
+      {REPLICA_KINDS.map((kind) => (
+        <li key={kind}>
+          <svg width={12} height={12} aria-hidden="true">
+            <path class={`copy-${kind}`} d={squares(SWATCH, kind, [0])} />
+          </svg>
+          {KIND_NAMES[kind]}
+        </li>
+      ))}
     </ul>
   );
 }

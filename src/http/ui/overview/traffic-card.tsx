@@ -1,9 +1,10 @@
 /** Throughput and latency of all nodes together. */
+
 import { maxOf } from "../../../base/arrays.ts";
 import { duration } from "../../../base/words.ts";
-import { Card } from "../parts/card.tsx";
-import { useWidth } from "../parts/use-width.ts";
-import { axisTop, type Rate, spanOf } from "./traffic.ts";
+import { Card, useWidth } from "../parts/layout.tsx";
+import { axisTop } from "../parts/scale.ts";
+import { type Rate, spanOf } from "../shell/traffic.ts";
 
 interface Series {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** Runs an administrative request after a confirmation, and keeps its result for display. */
 import { useState } from "preact/hooks";
-import { ask } from "../net/ask.ts";
-import type { Call, Reply } from "../net/reply.ts";
+import { ask } from "../net/browser.ts";
+import type { Call, Reply } from "../net/requests.ts";
 import { type Question, useConfirm } from "../parts/confirm.tsx";
 import { failureNote, type Note } from "../parts/note.tsx";
 import { useOverview } from "../shell/contexts.ts";

@@ -1,6 +1,8 @@
 /** Feedback on an action, and statements about health. */
+
+import type { ComponentChildren } from "preact";
 import type { Finding } from "../../../api/overview.ts";
-import { explain, type Failure, type Reply } from "../net/reply.ts";
+import { explain, type Failure, type Reply } from "../net/requests.ts";
 
 export interface Note {
   readonly tone: "ok" | "busy" | Failure["kind"];
@@ -33,4 +35,11 @@ export function Banner({ finding: { tone, title, sentence } }: { readonly findin
       <strong>{title}</strong> {sentence}
     </p>
   );
+}
+
+export type Tone = "ok" | "warn" | "bad" | "quiet";
+
+/** A colored status badge. The text must be clear without the color. */
+export function Pill({ tone, children }: { tone: Tone; children: ComponentChildren }) {
+  return <span class={`pill pill-${tone}`}>{children}</span>;
 }

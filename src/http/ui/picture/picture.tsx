@@ -1,7 +1,7 @@
 /** The picture of the nodes and their links, which the overview, the faults and lessons share. */
 import type { ComponentChildren } from "preact";
-import type { Tone } from "../parts/pill.tsx";
-import { useWidth } from "../parts/use-width.ts";
+import { useWidth } from "../parts/layout.tsx";
+import type { Tone } from "../parts/note.tsx";
 import { type Curve, curveOf, type Layout, layOut } from "./layout.ts";
 
 export interface PictureNode {

@@ -1,10 +1,11 @@
 /** What the shell provides to all views. */
 import { createContext } from "preact";
-import { useContext } from "preact/hooks";
+import { useContext, useEffect, useMemo, useState } from "preact/hooks";
 import type { Overview } from "../../../api/overview.ts";
 import type { Session } from "../../../api/session.ts";
-import type { Rate } from "../overview/traffic.ts";
 import { denialOf, type Permission } from "./permissions.ts";
+import { type Route, routeOf, type ViewName } from "./route.ts";
+import type { Rate } from "./traffic.ts";
 
 export const SessionContext = createContext<Session | undefined>(undefined);
 
@@ -21,7 +22,7 @@ export function useDenial(needs: Permission | undefined): string | undefined {
   return needs && denialOf(token, needs);
 }
 
-export interface Live {
+interface Live {
   /** False while the user has paused updates, the tab is hidden, or the token is invalid. */
   readonly running: boolean;
   /** Reports a 401. Updates then stop, because each request would prompt for a password. */
@@ -35,7 +36,7 @@ export function useLive(): Live {
   return useContext(LiveContext);
 }
 
-export interface OverviewState {
+interface OverviewState {
   /** Undefined before the first response, and for a token with a prefix. */
   readonly overview: Overview | undefined;
   /** The server has stopped responding, so this is the last known state. */
@@ -56,4 +57,22 @@ export const OverviewContext = createContext<OverviewState>({
 /** The nodes and their health, updated every second. */
 export function useOverview(): OverviewState {
   return useContext(OverviewContext);
+}
+
+/** Follows the URL. `home` is the view for a URL that names none. */
+export function useRoute(home: ViewName): Route {
+  const [fragment, setFragment] = useState(location.hash);
+  useEffect(() => {
+    const follow = () => setFragment(location.hash);
+    addEventListener("hashchange", follow);
+    follow();
+    return () => removeEventListener("hashchange", follow);
+  }, []);
+  return useMemo(() => routeOf(fragment, home), [fragment, home]);
+}
+
+/** Goes to a link from `hrefOf`. With `replace`, the Back button skips the current URL. */
+export function navigate(href: string, { replace = false } = {}): void {
+  if (replace) location.replace(href);
+  else location.assign(href);
 }

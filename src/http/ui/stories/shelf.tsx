@@ -1,11 +1,10 @@
 /** The list of stories. A narrow window shows a drop-down instead. */
 import { Fragment } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { Field } from "../parts/form.tsx";
+import { Field } from "../parts/controls.tsx";
 import { startOf } from "./position.ts";
-import { reveal } from "./reveal.ts";
 import type { Classic, Story } from "./story.ts";
-import type { Player } from "./use-player.ts";
+import { type Player, reveal } from "./use-player.ts";
 
 interface ShelfProps {
   readonly stories: readonly (Story | Classic)[];

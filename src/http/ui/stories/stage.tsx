@@ -2,8 +2,8 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Diagram, rowHeightFor } from "./diagram.tsx";
 import { type Position, runOf, slipOf, statesOf } from "./position.ts";
-import { reveal } from "./reveal.ts";
 import { type NodeState, rowsOf } from "./story.ts";
+import { reveal } from "./use-player.ts";
 
 export function Stage({ position }: { readonly position: Position }) {
   const { story, step } = position;

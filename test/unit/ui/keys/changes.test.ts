@@ -1,7 +1,7 @@
 /** How the Keys view follows a watch through gaps, pauses and floods. */
 import { afterEach, beforeEach, expect, jest, test } from "bun:test";
 import { BUDGET, Changes, ROWS_MAX } from "../../../../src/http/ui/keys/changes.ts";
-import type { StreamHandlers } from "../../../../src/http/ui/net/event-stream.ts";
+import type { StreamHandlers } from "../../../../src/http/ui/net/requests.ts";
 
 beforeEach(() => void jest.useFakeTimers());
 afterEach(() => void jest.useRealTimers());

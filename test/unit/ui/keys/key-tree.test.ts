@@ -1,7 +1,7 @@
 /** The tree of the Keys view, against a real node. */
 import { afterAll, afterEach, beforeAll, expect, test } from "bun:test";
 import { KeyTree } from "../../../../src/http/ui/keys/key-tree.ts";
-import type { Ask } from "../../../../src/http/ui/net/reply.ts";
+import type { Ask } from "../../../../src/http/ui/net/requests.ts";
 import { call } from "../../../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../../../support/http-group.ts";
 import { waitUntil } from "../../../support/wait-until.ts";

@@ -1,9 +1,14 @@
 /** The link matrix: one button for each direction between two nodes. */
 import { useState } from "preact/hooks";
-import { Card } from "../../parts/card.tsx";
-import { Table } from "../../parts/table.tsx";
-import { delayText, shortName } from "./lab-picture.ts";
-import { carriesWrites, faultOf, type LabState, type NodeView } from "./lab-state.ts";
+import { Card, Table } from "../../parts/layout.tsx";
+import {
+  carriesWrites,
+  delayText,
+  faultOf,
+  type LabState,
+  type NodeView,
+  shortName,
+} from "./lab-state.ts";
 import type { Inject } from "./node-controls.tsx";
 
 const NO_FAULT = { cut: false, delayMs: 0 };

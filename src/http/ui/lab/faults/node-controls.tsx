@@ -1,6 +1,6 @@
 /** The contents of a node's box: its value of the watched key, and what can be done to it. */
 import { useState } from "preact/hooks";
-import { Button } from "../../parts/button.tsx";
+import { Button } from "../../parts/controls.tsx";
 import { canPromote, heldText, isStale, type LabState, type NodeView } from "./lab-state.ts";
 
 /** Sends these requests to the lab, and resolves when their effect is shown. */

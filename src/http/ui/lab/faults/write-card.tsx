@@ -1,11 +1,10 @@
 /** Writes a key at a node. It also selects the key whose value each node shows. */
 import { useState } from "preact/hooks";
 import { count } from "../../../../base/words.ts";
-import { ask } from "../../net/ask.ts";
-import type { Reply } from "../../net/reply.ts";
-import { Button } from "../../parts/button.tsx";
-import { Card } from "../../parts/card.tsx";
-import { Field, Form } from "../../parts/form.tsx";
+import { ask } from "../../net/browser.ts";
+import type { Reply } from "../../net/requests.ts";
+import { Button, Field, Form } from "../../parts/controls.tsx";
+import { Card } from "../../parts/layout.tsx";
 import { Answer, failureNote, type Note } from "../../parts/note.tsx";
 import { type LabState, writableNodes } from "./lab-state.ts";
 

@@ -1,10 +1,8 @@
 /** Sends writes to the leader, at one quorum or at each in turn, and records their latency. */
 import type { ConfigAnswer } from "../../../../api/config.ts";
-import type { Ask, Reply } from "../../net/reply.ts";
-import { LEADER, network } from "./leader.ts";
-import type { LeaderSettings } from "./leader-settings.ts";
-import { addSample, type Sample } from "./samples.ts";
-import { readWriteClock, type WriteClock, writesBetween } from "./write-clock.ts";
+import type { Ask, Reply } from "../../net/requests.ts";
+import { addSample, type Sample } from "./latency-chart.ts";
+import { LEADER, type LeaderSettings, network } from "./leader-settings.ts";
 
 /** Enough writes for a median, but few enough to finish quickly. */
 export const WRITES_PER_RUN = 40;
@@ -112,4 +110,35 @@ export class Experiment {
     this.running = undefined;
     this.onChange();
   }
+}
+
+/** Totals over all acknowledged and indeterminate writes since the node started. */
+interface WriteClock {
+  readonly writes: number;
+  readonly totalMs: number;
+}
+
+/** Reads the leader's metrics, because timing in the browser would add its own overhead. */
+async function readWriteClock(ask: Ask): Promise<WriteClock | undefined> {
+  const reply = await ask({ path: `${LEADER}/metrics` });
+  const seconds = metricIn(reply.text, "kvnode_write_duration_seconds_sum");
+  const writes = metricIn(reply.text, "kvnode_write_duration_seconds_count");
+  if (seconds === undefined || writes === undefined) return undefined;
+  return { writes, totalMs: seconds * 1_000 };
+}
+
+/** The writes between two readings. Undefined if there were none or the node restarted. */
+export function writesBetween(
+  before: WriteClock | undefined,
+  after: WriteClock | undefined,
+): { readonly writes: number; readonly meanMs: number } | undefined {
+  if (before === undefined || after === undefined) return undefined;
+  const writes = after.writes - before.writes;
+  if (writes <= 0) return undefined;
+  return { writes, meanMs: Math.max(0, after.totalMs - before.totalMs) / writes };
+}
+
+function metricIn(metrics: string, name: string): number | undefined {
+  const text = new RegExp(`^${name} (\\S+)$`, "m").exec(metrics)?.[1];
+  return text === undefined ? undefined : Number(text);
 }

@@ -4,8 +4,7 @@ import { votingFollowers } from "../../../../api/quorum-risk.ts";
 import { count, list } from "../../../../base/words.ts";
 import { type NodeStatus, riskOf } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
-import { network } from "./leader.ts";
-import { type Change, REVERT_AFTER_SECONDS } from "./leader-settings.ts";
+import { type Change, network, REVERT_AFTER_SECONDS } from "./leader-settings.ts";
 import { TRACE_KEY } from "./write-trace.ts";
 
 export type Action = Change | "burst" | "sweep" | "trace" | "keep" | "restore";

@@ -1,17 +1,14 @@
 /** The latency of recent writes, and the buttons that send some. */
 import { votingFollowers } from "../../../../api/quorum-risk.ts";
 import { duration } from "../../../../base/words.ts";
-import { Button } from "../../parts/button.tsx";
-import { Card } from "../../parts/card.tsx";
+import { Button } from "../../parts/controls.tsx";
+import { Card, Table, useWidth } from "../../parts/layout.tsx";
 import { Answer, failureNote } from "../../parts/note.tsx";
-import { Table } from "../../parts/table.tsx";
-import { useWidth } from "../../parts/use-width.ts";
 import type { NodeStatus } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
 import type { Action } from "./lab-questions.ts";
-import { latencyChart } from "./latency-chart.ts";
+import { latencyChart, quantile, type Sample, toRuns } from "./latency-chart.ts";
 import { experiment } from "./page-experiment.ts";
-import { quantile, type Sample, toRuns } from "./samples.ts";
 
 const RUNS_LISTED = 8;
 

@@ -1,6 +1,61 @@
 /** Lays out the latency of recent writes: a dot for each write and a line at each run's median. */
+
 import { duration } from "../../../../base/words.ts";
-import { quantile, type Run, SAMPLES_MAX, type Sample, toRuns } from "./samples.ts";
+import { axisTop, tenth } from "../../parts/scale.ts";
+
+/** The settings that were in effect during a write. */
+interface Conditions {
+  /** The write quorum, in followers. */
+  readonly required: number;
+  /** The simulated delay, such as `0.1ms–1ms`. */
+  readonly network: string;
+}
+
+export interface Sample extends Conditions {
+  /** The time from request to response at the leader. For several writes, it is their mean. */
+  readonly ms: number;
+  /** The number of writes that the sample represents. */
+  readonly writes: number;
+}
+
+/** Consecutive samples with the same settings. */
+interface Run extends Conditions {
+  /** The index of the run's first sample. */
+  readonly from: number;
+  readonly ms: readonly number[];
+  /** The number of writes that the samples represent. */
+  readonly writes: number;
+}
+
+/** How many samples are kept. */
+export const SAMPLES_MAX = 240;
+
+/** Appends a sample, and drops the oldest if there are too many. */
+export function addSample(samples: readonly Sample[], sample: Sample): readonly Sample[] {
+  return [...samples, sample].slice(-SAMPLES_MAX);
+}
+
+/** Splits the samples wherever the settings change. */
+export function toRuns(samples: readonly Sample[]): Run[] {
+  const runs: (Conditions & { from: number; ms: number[]; writes: number })[] = [];
+  for (const [index, { required, network, ms, writes }] of samples.entries()) {
+    const last = runs.at(-1);
+    if (last?.required === required && last.network === network) {
+      last.ms.push(ms);
+      last.writes += writes;
+    } else {
+      runs.push({ required, network, from: index, ms: [ms], writes });
+    }
+  }
+  return runs;
+}
+
+/** Returns the quantile for `share` (0 to 1), or 0 if there are no numbers. */
+export function quantile(numbers: readonly number[], share: number): number {
+  const sorted = numbers.toSorted((one, other) => one - other);
+  const index = Math.min(sorted.length - 1, Math.floor(share * sorted.length));
+  return sorted[Math.max(0, index)] ?? 0;
+}
 
 const HEIGHT = 200;
 const LEFT = 52;
@@ -16,11 +71,11 @@ const LABEL_WIDTH_MIN = 26;
 export function latencyChart(samples: readonly Sample[], width: number) {
   const runs = toRuns(samples);
   const times = samples.map(({ ms }) => ms);
-  const topMs = niceMax(quantile(times, 0.98) * 1.15);
+  const topMs = axisTop(quantile(times, 0.98) * 1.15);
   const room = Math.min(SAMPLES_MAX, Math.max(ROOM_MIN, samples.length));
-  const x = (index: number) => round(LEFT + (index / room) * (width - LEFT - RIGHT));
+  const x = (index: number) => tenth(LEFT + (index / room) * (width - LEFT - RIGHT));
   const y = (ms: number) =>
-    round(HEIGHT - BOTTOM - Math.min(1, ms / topMs) * (HEIGHT - TOP - BOTTOM));
+    tenth(HEIGHT - BOTTOM - Math.min(1, ms / topMs) * (HEIGHT - TOP - BOTTOM));
   return {
     height: HEIGHT,
     left: LEFT,
@@ -55,16 +110,4 @@ function describe(runs: readonly Run[]): string {
     return `quorum ${required}: median ${duration(quantile(ms, 0.5))}`;
   });
   return `Latency of recent writes. ${parts.join("; ")}.`;
-}
-
-/** Rounds up to 1, 2 or 5 times a power of ten. */
-export function niceMax(ms: number): number {
-  if (ms <= 0) return 1;
-  const power = 10 ** Math.floor(Math.log10(ms));
-  const step = [1, 2, 5, 10].find((each) => each * power >= ms) ?? 10;
-  return step * power;
-}
-
-function round(number: number): number {
-  return Math.round(number * 10) / 10;
 }

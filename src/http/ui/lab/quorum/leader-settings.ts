@@ -1,7 +1,22 @@
-/** Changes the leader's quorum and delay, and renews this page's temporary changes. */
+/** Formats and changes the leader's quorum and delay, and renews this page's temporary changes. */
 import type { ConfigAnswer } from "../../../../api/config.ts";
-import type { Ask, Reply } from "../../net/reply.ts";
-import { LEADER } from "./leader.ts";
+import { durationMs, readDuration } from "../../../../base/duration.ts";
+import type { Ask, Reply } from "../../net/requests.ts";
+
+/** The base path of the current leader, on any member and on the lab's server. */
+export const LEADER = "/via/leader";
+
+/** Formats a delay range: `no delay`, `5ms` or `0.1ms–1ms`. */
+export function network(minDelay: string, maxDelay: string): string {
+  if (minDelay === maxDelay) return minDelay === "0ms" ? "no delay" : minDelay;
+  return `${minDelay}–${maxDelay}`;
+}
+
+/** Parses a duration that the leader has formatted. */
+export function toMs(text: string): number {
+  const { amount = 0, unit } = readDuration(text) ?? {};
+  return durationMs(amount, unit ?? "ms");
+}
 
 export type Change = Partial<Omit<ConfigAnswer, "revert">>;
 

@@ -1,5 +1,5 @@
 /** The page's one experiment. It goes on while the user looks at other views. */
-import { ask } from "../../net/ask.ts";
+import { ask } from "../../net/browser.ts";
 import { Experiment } from "./experiment.ts";
 import { LeaderSettings } from "./leader-settings.ts";
 

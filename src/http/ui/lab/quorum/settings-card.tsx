@@ -2,12 +2,10 @@
 import type { ComponentChildren } from "preact";
 import type { ConfigAnswer } from "../../../../api/config.ts";
 import { votingFollowers } from "../../../../api/quorum-risk.ts";
-import { Button, Denied } from "../../parts/button.tsx";
-import { Field, Form } from "../../parts/form.tsx";
+import { Button, Denied, Field, Form } from "../../parts/controls.tsx";
 import { Answer, type Note } from "../../parts/note.tsx";
 import { type NodeStatus, riskOf } from "../node-status.ts";
-import { network } from "./leader.ts";
-import type { Change } from "./leader-settings.ts";
+import { type Change, network } from "./leader-settings.ts";
 import { experiment } from "./page-experiment.ts";
 
 const NETWORKS = [

@@ -1,16 +1,14 @@
 /** The trace of one write, as a summary and a waterfall. */
 import { useEffect, useState } from "preact/hooks";
 import type { SeenWrite } from "../../../../api/write-trace.ts";
-import { ask } from "../../net/ask.ts";
+import { ask } from "../../net/browser.ts";
 import { usePoll } from "../../net/use-poll.ts";
-import { Button } from "../../parts/button.tsx";
-import { Card } from "../../parts/card.tsx";
+import { Button } from "../../parts/controls.tsx";
+import { Card, useWidth } from "../../parts/layout.tsx";
 import { Answer, failureNote, type Note } from "../../parts/note.tsx";
-import { useWidth } from "../../parts/use-width.ts";
 import type { Action } from "./lab-questions.ts";
-import { delayedCount } from "./ranked-replicas.ts";
 import { type WaterfallRow, waterfall } from "./waterfall.ts";
-import { summaryOf, TRACE_PATH, traceWrite } from "./write-trace.ts";
+import { delayedCount, summaryOf, TRACE_PATH, traceWrite } from "./write-trace.ts";
 
 const TOP = 22;
 const ROW = 34;

@@ -1,9 +1,10 @@
 /** Lays out the waterfall of one write: a bar for the leader's storage and one per follower. */
+
 import type { SeenWrite } from "../../../../api/write-trace.ts";
 import { maxOf } from "../../../../base/arrays.ts";
 import { duration } from "../../../../base/words.ts";
-import { niceMax } from "./latency-chart.ts";
-import { type RankedReplica, rankedReplicas, wasDisconnected } from "./ranked-replicas.ts";
+import { axisTop, tenth } from "../../parts/scale.ts";
+import { type RankedReplica, rankedReplicas, wasDisconnected } from "./write-trace.ts";
 
 /** Room for half of the last axis label. */
 const RIGHT = 22;
@@ -31,8 +32,8 @@ export function waterfall(write: SeenWrite, given: number) {
   const copies = rankedReplicas(write);
   const { answeredMs, storedMs } = write;
   const endMs = endOf(write, copies);
-  const x = (ms: number) => round((Math.min(ms, endMs) / endMs) * (width - RIGHT));
-  const stepMs = niceMax(endMs / (width < 480 ? 5 : 8));
+  const x = (ms: number) => tenth((Math.min(ms, endMs) / endMs) * (width - RIGHT));
+  const stepMs = axisTop(endMs / (width < 480 ? 5 : 8));
   const steps = Array.from({ length: Math.floor(endMs / stepMs) + 1 }, (_, step) => step * stepMs);
   const own: WaterfallRow = {
     name: "leader's storage",
@@ -84,7 +85,7 @@ function rowOf(copy: RankedReplica, { answeredMs, releasedBy }: SeenWrite, x: Sc
 
 function part(kind: string, [fromMs, toMs]: readonly [number, number], x: Scale) {
   if (toMs <= fromMs) return [];
-  return [{ kind, x: x(fromMs), width: Math.max(PART_WIDTH_MIN, round(x(toMs) - x(fromMs))) }];
+  return [{ kind, x: x(fromMs), width: Math.max(PART_WIDTH_MIN, tenth(x(toMs) - x(fromMs))) }];
 }
 
 function timeOf(ms: number | null, what: string): string {
@@ -96,8 +97,4 @@ function describe(copies: readonly RankedReplica[]): string {
     ({ node, confirmedMs }) => `${node} ${timeOf(confirmedMs, "confirmed")}`,
   );
   return `The write at each follower: ${label.join("; ")}.`;
-}
-
-function round(number: number): number {
-  return Math.round(number * 10) / 10;
 }

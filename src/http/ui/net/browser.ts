@@ -1,5 +1,5 @@
-/** Sends requests to the node that served the page. */
-import type { Ask } from "./reply.ts";
+/** Sends requests to the node that served the page, and receives its server-sent events. */
+import type { Ask, Listen } from "./requests.ts";
 
 /** The request timeout. It is long because a write may first run into the node's own timeout. */
 const TIMEOUT_MS = 15_000;
@@ -39,3 +39,29 @@ function toObject(text: string): Record<string, unknown> {
     return {};
   }
 }
+
+/** The retry delay for a rejected stream. The browser itself only reconnects a broken one. */
+const RETRY_MS = 3_000;
+
+export const listen: Listen = (path, types, { onEvent, onState }) => {
+  let source: EventSource;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const begin = () => {
+    source = new EventSource(path);
+    source.addEventListener("open", () => onState(true));
+    source.addEventListener("error", () => {
+      onState(false);
+      if (source.readyState === EventSource.CLOSED) timer = setTimeout(begin, RETRY_MS);
+    });
+    for (const type of types) {
+      source.addEventListener(type, ({ data, lastEventId }: MessageEvent<string>) =>
+        onEvent({ type, id: lastEventId, data }),
+      );
+    }
+  };
+  begin();
+  return () => {
+    clearTimeout(timer);
+    source.close();
+  };
+};

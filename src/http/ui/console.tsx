@@ -1,20 +1,26 @@
 /** The shell of the console: the session, the periodic updates, and the view that the URL names. */
 import type { FunctionComponent } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
-import type { Finding, Overview } from "../../../api/overview.ts";
-import type { Session } from "../../../api/session.ts";
-import { ActivityView } from "../activity/activity-view.tsx";
-import { KeysView } from "../keys/keys-view.tsx";
-import { LabView } from "../lab/lab-view.tsx";
-import { usePoll } from "../net/use-poll.ts";
-import { OverviewView } from "../overview/overview-view.tsx";
-import { TrafficHistory } from "../overview/traffic.ts";
-import { ConfirmProvider } from "../parts/confirm.tsx";
-import { Banner, failureNote } from "../parts/note.tsx";
-import { LiveContext, OverviewContext, SessionContext, useDenial, useSession } from "./contexts.ts";
-import { Header, VIEW_TITLES } from "./header.tsx";
-import type { RouteParameters, ViewName } from "./route.ts";
-import { useRoute } from "./use-route.ts";
+import type { Finding, Overview } from "../../api/overview.ts";
+import type { Session } from "../../api/session.ts";
+import { ActivityView } from "./activity/activity-view.tsx";
+import { KeysView } from "./keys/keys-view.tsx";
+import { LabView } from "./lab/lab-view.tsx";
+import { usePoll } from "./net/use-poll.ts";
+import { OverviewView } from "./overview/overview-view.tsx";
+import { ConfirmProvider } from "./parts/confirm.tsx";
+import { Button } from "./parts/controls.tsx";
+import { Banner, failureNote, Pill } from "./parts/note.tsx";
+import {
+  LiveContext,
+  OverviewContext,
+  SessionContext,
+  useDenial,
+  useRoute,
+  useSession,
+} from "./shell/contexts.ts";
+import { hrefOf, type RouteParameters, VIEWS, type ViewName } from "./shell/route.ts";
+import { TrafficHistory } from "./shell/traffic.ts";
 
 const COMPONENTS: Readonly<Record<ViewName, FunctionComponent<{ parameters: RouteParameters }>>> = {
   overview: OverviewView,
@@ -105,4 +111,59 @@ function useIsVisible(): boolean {
     return () => document.removeEventListener("visibilitychange", follow);
   }, []);
   return visible;
+}
+
+const VIEW_TITLES: Readonly<Record<ViewName, string>> = {
+  overview: "Overview",
+  keys: "Keys",
+  activity: "Activity",
+  lab: "Lab",
+};
+
+const HEALTH = { ok: "healthy", warn: "needs attention", bad: "failing" } as const;
+
+interface HeaderProps {
+  readonly view: ViewName;
+  readonly health: Finding | undefined;
+  readonly paused: boolean;
+  onPause(paused: boolean): void;
+}
+
+/** The bar at the top of every view. */
+function Header({ view, health, paused, onPause }: HeaderProps) {
+  const { node, token } = useSession();
+  return (
+    <header class="bar">
+      <p class="brand">
+        <img src="/ui/icon.svg" alt="" width={22} height={22} />
+        <strong>kvnode</strong> <span class="quiet">{node}</span>
+      </p>
+      <nav class="tabs" aria-label="Views">
+        {VIEWS.map((name) => (
+          <a key={name} href={hrefOf(name)} aria-current={name === view ? "page" : undefined}>
+            {VIEW_TITLES[name]}
+          </a>
+        ))}
+      </nav>
+      <nav class="elsewhere" aria-label="Reference">
+        <a href="/stories">Stories</a>
+        <a href="/swagger">API</a>
+      </nav>
+      <div class="bar-status">
+        {token && (
+          <span class="quiet">
+            {token.name} ({token.role})
+          </span>
+        )}
+        {health && (
+          <a href={hrefOf("overview")} title={health.title}>
+            <Pill tone={health.tone}>{HEALTH[health.tone]}</Pill>
+          </a>
+        )}
+        <Button small onClick={() => onPause(!paused)}>
+          {paused ? "Resume" : "Pause"}
+        </Button>
+      </div>
+    </header>
+  );
 }

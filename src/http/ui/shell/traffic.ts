@@ -53,9 +53,3 @@ export function spanOf(rates: readonly Rate[]): number {
   const seenMs = (rates.at(-1)?.atMs ?? 0) - (rates[0]?.atMs ?? 0);
   return [WINDOW_MS / 4, WINDOW_MS / 2].find((spanMs) => seenMs <= spanMs) ?? WINDOW_MS;
 }
-
-/** The top of a chart's axis: the next of 1, 2, 5, 10, 20 … that is at least `value`. */
-export function axisTop(value: number): number {
-  const power = 10 ** Math.floor(Math.log10(value));
-  return ([1, 2, 5].find((step) => step * power >= value) ?? 10) * power;
-}

@@ -1,9 +1,9 @@
-/** Buttons that know what the user's token allows. */
+/** Forms, and buttons that know what the user's token allows. */
 import type { ComponentChildren } from "preact";
 import { useDenial } from "../shell/contexts.ts";
 import type { Permission } from "../shell/permissions.ts";
 
-export interface ButtonProps {
+interface ButtonProps {
   readonly children: ComponentChildren;
   /** Without it, the button submits its form. */
   readonly onClick?: (() => unknown) | undefined;
@@ -41,4 +41,36 @@ export function Button(props: ButtonProps) {
 export function Denied({ needs }: { readonly needs: Permission }) {
   const denial = useDenial(needs);
   return denial === undefined ? null : <p class="hint denied">{denial}</p>;
+}
+
+interface FormProps {
+  /** Receives the values of the named controls. */
+  readonly onSubmit: (fields: Readonly<Record<string, string | undefined>>) => unknown;
+  readonly class?: string;
+  readonly children: ComponentChildren;
+}
+
+/** A form that is handled in the page. */
+export function Form({ onSubmit, class: name, children }: FormProps) {
+  const submit = (event: Event) => {
+    event.preventDefault();
+    const data = new FormData(event.currentTarget as HTMLFormElement);
+    onSubmit(Object.fromEntries([...data].map(([field, value]) => [field, String(value)])));
+  };
+  return (
+    <form class={name} onSubmit={submit}>
+      {children}
+    </form>
+  );
+}
+
+/** Labels the control inside it. */
+export function Field({ label, children }: { label: string; children: ComponentChildren }) {
+  return (
+    // biome-ignore lint/a11y/noLabelWithoutControl: the control is among the children
+    <label class="field">
+      <span>{label}</span>
+      {children}
+    </label>
+  );
 }

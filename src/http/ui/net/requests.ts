@@ -1,4 +1,4 @@
-/** The result of a request to the page's node, and how to explain a failure to the user. */
+/** Requests, replies and event streams as plain data, and how to explain a failure to the user. */
 
 /** The result of a request. Status 0 means that there was no response. */
 export interface Reply {
@@ -59,3 +59,31 @@ export function explain(reply: Reply, { isWrite }: { readonly isWrite: boolean }
 function uncertain(sentence: string): Failure {
   return { kind: "uncertain", title: "Outcome unknown", sentence };
 }
+
+/**
+ * What to put before a path to reach the node with this name. The first node of `kvnode cluster` is
+ * named `leader`, which alone would mean whichever node leads now.
+ */
+export function viaNode(name: string): string {
+  return `/via/${name === "leader" ? "id:leader" : encodeURIComponent(name)}`;
+}
+
+export interface StreamEvent {
+  readonly type: string;
+  readonly id: string;
+  readonly data: string;
+}
+
+/** The callbacks for one event stream. */
+export interface StreamHandlers {
+  readonly onEvent: (event: StreamEvent) => void;
+  /** Reports that the stream is open, or that it broke and will resume at its last position. */
+  readonly onState: (connected: boolean) => void;
+}
+
+/** Subscribes to events of the given types. Returns a function that unsubscribes. */
+export type Listen = (
+  path: string,
+  types: readonly string[],
+  handlers: StreamHandlers,
+) => () => void;
