@@ -31,7 +31,6 @@ export const FIRST_BACKUP_FORMAT = 1;
 /** Tells the format in the response to a HEAD request too. */
 export const FORMAT_HEADER = "x-kvnode-backup-format";
 
-/** Whether a line of a backup is an entry. */
 export function isEntryLine(line: string): boolean {
   return line.startsWith('{"key":') || line.startsWith('{"db":');
 }

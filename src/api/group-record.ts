@@ -97,7 +97,7 @@ export interface GroupRecord {
    * that an older state considers committed, so no part of an older state is kept.
    */
   readonly forcedEpoch: number;
-  /** The time at which the record was stored. Absent at feature level 0, and before the first TTL. */
+  /** When the record was stored. Absent at feature level 0, and before the first TTL. */
   readonly clock?: ClockReading | undefined;
   /** Undefined at feature level 0. */
   readonly positions?: KnownPositions | undefined;

@@ -13,7 +13,6 @@ export interface LinkFaultRule {
 
 /** The faults from this node to another local node. */
 export interface LinkRule extends LinkFaultRule {
-  /** The other node's port. */
   readonly port: number;
   /** The faults in the opposite direction. */
   readonly back: LinkFaultRule;

@@ -31,7 +31,6 @@ export interface MemoryPressure {
   readonly eviction: Eviction;
   /** Counts a refused request and returns its `out_of_memory` error. */
   refuse(): KvError;
-  /** Counts evicted keys. */
   evicted(keys: number): void;
   /** The other partitions that this node leads, which may have keys to evict. */
   otherEvictors(): Iterable<Evictor>;

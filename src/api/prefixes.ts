@@ -23,7 +23,6 @@ export function commonPrefixOf(key: string, { prefix, delimiters }: Grouping): s
   return end > key.length ? undefined : key.slice(0, end);
 }
 
-/** An item of a listing. */
 export interface ListedEntry extends ReadEntry {
   /** Set if `key` is a common prefix, which stands for all keys that start with it. */
   readonly isPrefix?: true;

@@ -66,7 +66,6 @@ export interface Proposer {
   readonly nextCommit: CommitTimes;
   /** The node's own time, for timings only. */
   monotonicMs(): number;
-  /** The group clock in ms. */
   clockMs(): number;
   readonly downtime: Downtime;
   /** The deadline for a request that starts to wait now. `Engine.expire` will be called for it. */

@@ -3,7 +3,7 @@
 /** Adds typed entries, forwarded calls and read barriers. */
 export const PROTOCOL = 4;
 
-/** What releases 0.1 and 0.2 speak. Every link uses it until `hello` shows that the peer is newer. */
+/** What releases 0.1 and 0.2 speak. A link uses it until `hello` shows a newer peer. */
 export const OLD_PROTOCOL = 3;
 
 export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;

@@ -33,7 +33,6 @@ import type { WriteTrace } from "./write-trace.ts";
 
 export type ReadLevel = "local" | "linearizable";
 
-/** The result of a read. */
 export interface FoundEntry extends ReadEntry {
   /** The node that handled the request, if it was forwarded. */
   readonly node?: string;
@@ -230,7 +229,6 @@ export type Writes = Pick<KvService, "execute">;
 
 /** Records the outcome of writes from every listener. */
 export interface WriteMeter {
-  /** Records an acknowledged write. */
   writeAcknowledged(elapsedMs: number, acks: number): void;
   /** Records a failed write. The error determines the outcome. */
   writeFailed(elapsedMs: number, error: unknown): void;

@@ -93,7 +93,6 @@ export function timedKeys(timing: Timing | undefined): string[] | undefined {
   return transaction && keysIn(transaction);
 }
 
-/** Rounds to microseconds. */
 function rounded(ms: number): number {
   return Math.max(0, Math.round(ms * 1_000) / 1_000);
 }

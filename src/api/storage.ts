@@ -26,7 +26,6 @@ export interface GroupChange {
   readonly record?: GroupRecord;
 }
 
-/** A change to a group's entries. */
 export type Change = Omit<GroupChange, "group" | "record">;
 
 /** The feature level is stored as an empty group whose number no partition can have. */

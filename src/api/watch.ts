@@ -40,7 +40,6 @@ export interface WatchOptions {
   readonly watches?: number;
 }
 
-/** An open watch. */
 export interface Watch {
   /** Resolves with at least one event, or with an empty array when the watch has ended. */
   next(): Promise<readonly WatchEvent[]>;

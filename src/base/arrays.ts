@@ -3,7 +3,6 @@
  * or `push(...a)`, passes every item on the stack and throws a RangeError near 700,000 items.
  */
 
-/** Appends all items to `target`. */
 export function pushAll<T>(target: T[], items: Iterable<T>): void {
   for (const item of items) target.push(item);
 }

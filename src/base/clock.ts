@@ -109,7 +109,6 @@ export function sharpenSleeps(): void {
   }
 }
 
-/** The real clock. */
 export const systemClock: Clock = {
   nowMs: () => performance.now(),
   timeOfDayMs: () => Date.now(),

@@ -203,7 +203,6 @@ const OF_CONTROLLERS = {
   "heartbeat.refused": "The controller rejected a worker. `reason` says what to do.",
 } as const;
 
-/** The name of an event in the log. */
 export type LogEvent =
   | keyof typeof OF_ALL
   | keyof typeof OF_NODES_AND_WORKERS

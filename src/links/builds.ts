@@ -1,6 +1,6 @@
 /**
- * Tracks what the other nodes' builds support. Releases 0.1 and 0.2 accept only a `hello` with exactly
- * the fields that they know, so later builds append marks to `instance`, which peers only compare.
+ * Tracks what the other nodes' builds support. A node accepts only a `hello` with exactly the
+ * fields that it knows, so later builds append marks to `instance`, which peers only compare.
  */
 
 import type { HelloMessage } from "../api/messages.ts";
@@ -45,10 +45,8 @@ export function purposeOf(hello: HelloMessage): LinkPurpose | undefined {
 }
 
 export interface LevelOptions {
-  /** The feature level that this node has stored. */
   readonly featureLevel: number;
   readonly featureLevelMax: number;
-  /** Stores a higher level. */
   store(featureLevel: number): void;
 }
 
@@ -73,7 +71,6 @@ export class Builds {
     return this.#featureLevel;
   }
 
-  /** The level as the status of a node reports it. */
   get status(): LevelStatus {
     const { featureLevel, featureLevelMax } = this;
     return { upgraded: featureLevel === featureLevelMax, featureLevel, featureLevelMax };

@@ -48,7 +48,6 @@ export interface Subscriber {
   down(): void;
 }
 
-/** A connection and its subscribers. */
 export class PooledConnection implements PeerEvents {
   readonly connection: PeerConnection;
   /** Indexed by group, to route replies quickly. A group almost always has one subscriber. */
@@ -150,7 +149,6 @@ export class LinkPool {
     return this.#options.random;
   }
 
-  /** This node's `hello`. */
   get hello(): HelloMessage {
     return this.#options.hello;
   }
@@ -160,7 +158,6 @@ export class LinkPool {
     return this.#kept.size;
   }
 
-  /** Subscribes to the connection to this address and returns it. */
   subscribe(address: string, subscriber: Subscriber): PooledConnection {
     const { pooled } = this.#kept.get(address) ?? this.#open(address);
     pooled.add(subscriber);

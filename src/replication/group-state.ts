@@ -205,7 +205,6 @@ export class GroupState {
     return this.leader?.quorum ?? quorumOf(this.replica.get(QUORUM_KEY), identity.firstQuorum);
   }
 
-  /** The state that this node reports with a vote. */
   get voteState(): VoteState {
     const { epoch, replica, watermark, commitWatermark } = this.holding;
     const { incarnation, before, led, incarnationRecords, forcedEpoch } = this.record;

@@ -40,7 +40,6 @@ export type LinkAcceptors = {
 };
 
 export interface InboundLinksOptions {
-  /** This node's `hello`. */
   readonly hello: HelloMessage;
   readonly builds: Builds;
   readonly disk: Pick<DiskMonitor, "status">;

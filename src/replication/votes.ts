@@ -14,7 +14,6 @@
 import type { GroupRecord, IncarnationRecord } from "../api/group-record.ts";
 import { compareVersions } from "../entries/version.ts";
 
-/** A candidate's request for a vote. */
 export interface VoteRequest {
   readonly epoch: number;
   /** Set if the candidate is empty: its slot and its new incarnation. */

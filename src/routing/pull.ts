@@ -78,7 +78,6 @@ export async function pull(
   }
 }
 
-/** A version of a key that the source has. */
 type Wanted = Version & { readonly key: string };
 
 function copyFor({ node, map }: PullOptions, key: string) {

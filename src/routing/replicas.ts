@@ -15,7 +15,6 @@ export function sumOver({ groups }: Node, count: (group: Group) => number): numb
   return groups.values().reduce((sum, group) => sum + count(group), 0);
 }
 
-/** The counters that every node has. */
 export function countersOf(node: Node): NodeCounters {
   return {
     elections: sumOver(node, ({ elections }) => elections),

@@ -19,7 +19,6 @@ export class Router {
   readonly parts: RouterParts;
   /** How many requests have been forwarded. */
   sentOn = 0;
-  /** Called by `wake`. */
   onWake: (partition: number) => void = () => {};
   /** Leaders learned from refusals that are newer than the topology's, by partition. */
   readonly #hints = new Map<number, Route>();

@@ -44,7 +44,6 @@ export const DRAIN_MS = 1_500;
 /** How long it then waits for other nodes to receive the replies to their calls. */
 const LAST_REPLIES_MS = 500;
 
-/** The node that a process serves. */
 export interface Served {
   readonly node: Node;
   readonly directory: Directory;

@@ -21,7 +21,6 @@ export function createDetour(faults: LinkFaults): Detour {
   };
 }
 
-/** The relay to one node. */
 class Relay {
   readonly #address: string;
   readonly #faults: LinkFaults;

@@ -6,7 +6,6 @@ import { type HttpRequest, requestTo } from "../base/http-connection.ts";
 import { HttpPool } from "../base/http-pool.ts";
 
 export interface HttpSenderOptions {
-  /** The ID of the forwarding node. */
   readonly nodeId: string;
   /** How long the other node may take to respond. */
   readonly timeoutMs: number;

@@ -10,7 +10,6 @@ import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 
 const NO_FAULT: LinkFaultRule = { cut: false, delayMs: 0 };
 
-/** One direction of a route. */
 class Direction {
   rule = NO_FAULT;
   /** The sockets that have queued data. */

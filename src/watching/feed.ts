@@ -159,7 +159,6 @@ export class Feed implements WatchedFeed {
     }
   }
 
-  /** Returns the key's committed entry. */
   committedAt(key: string): Entry | undefined {
     return this.#recent.at(key, this.#position, this.#source.replica.get(key));
   }

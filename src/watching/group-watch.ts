@@ -43,7 +43,6 @@ export interface Feed {
   readonly historyId: string;
   token(sequence: number): string;
   read(entries: Iterable<Entry>): ReadEntry[];
-  /** Returns the key's committed entry. */
   committedAt(key: string): Entry | undefined;
   /** Returns undefined if the watcher must wait until it is woken. */
   scan(position: number, scanner: Scanner): Page | undefined;
@@ -73,7 +72,6 @@ export interface GroupWatchOptions {
   readonly watches?: number | undefined;
 }
 
-/** The size of a buffer. */
 export interface Size {
   readonly entries: number;
   readonly units: number;

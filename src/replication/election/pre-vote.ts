@@ -301,7 +301,6 @@ export class PreVote {
   }
 }
 
-/** Creates an empty vote count for this campaign. */
 export function newVoteCount({ campaign, state }: Omit<PreVoteOptions, "links">): VoteCount {
   const { slot, electorates, assigned, automatic: quorate = false } = campaign;
   const inMemory = !state.options.durable;

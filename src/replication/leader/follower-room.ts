@@ -35,7 +35,6 @@ export interface PauseInput {
   readonly needed: boolean;
   /** Whether the leader refuses writes that add data. */
   readonly refuses: boolean;
-  /** Whether it is paused now. */
   readonly paused: boolean;
 }
 

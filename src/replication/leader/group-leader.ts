@@ -35,7 +35,6 @@ import { Sender } from "./sender.ts";
 /** Approximate size of one catch-up page, in UTF-16 code units. */
 const PAGE_BUDGET = 256 * 1024;
 
-/** The leader's view of one follower. */
 export interface FollowerView {
   readonly connected: boolean;
   readonly synced: boolean;

@@ -40,7 +40,6 @@ export class Joining {
     this.#level.check();
   }
 
-  /** Replaces the set of learners. */
   setLearners(learners: readonly AssignedReplica[]): void {
     for (const [index, known] of this.#learners) {
       if (!learners.some((learner) => isSameCopy(learner, known))) {

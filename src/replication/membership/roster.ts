@@ -91,7 +91,6 @@ export class Roster {
     return this.members.filter(isVoter).map(({ address }) => address);
   }
 
-  /** This node, if it knows that it is a member. */
   get own(): GroupMember | undefined {
     return this.members.find(({ slot }) => slot === this.#state.record.slot);
   }

@@ -35,7 +35,6 @@ export interface LostWritesHost {
     readonly clock: Clock;
     readonly logger: Logger;
   };
-  /** The group clock. */
   readonly clock: { read(): number };
   schedule(): void;
   possibleLoss(sentence: string): void;

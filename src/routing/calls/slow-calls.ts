@@ -10,7 +10,6 @@ export interface EndedCall {
   readonly outcome: string;
 }
 
-/** The node that makes the calls. */
 export interface CallingNode {
   readonly node: string;
   readonly address: string;

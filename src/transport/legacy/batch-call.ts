@@ -8,7 +8,6 @@ import type { Operation } from "../../engine/types/operations.ts";
 import { toJson, valueIn } from "../../entries/value.ts";
 import { readVersion } from "../read-entry.ts";
 
-/** Returns the request body for this transaction. */
 export function batchBody({ conditions, operations }: Transaction): string {
   return `{"if":[${conditions.map(conditionText)}],"do":[${operations.map(operationText)}]}`;
 }
