@@ -12,7 +12,7 @@ export interface DiskStatus {
   readonly slow: boolean;
 }
 
-/** Whether `disk` is much faster than `than`. Earlier releases report none, and never are. */
+/** Whether `disk` is much faster than `than`. Releases before 0.3 report none. */
 export function isMuchFaster(disk: DiskStatus | null | undefined, than: DiskStatus): boolean {
   return (
     disk != null && than.commitMs >= SLOW_COMMIT_MS && disk.commitMs * FASTER_BY <= than.commitMs

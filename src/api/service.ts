@@ -11,7 +11,6 @@ import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import type { Usage } from "./answers.ts";
-import type { BarrierReader, Freshness } from "./freshness.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { MemberService } from "./members.ts";
 import type {
@@ -304,3 +303,13 @@ export interface RedisCounts {
   /** Subscribers that were disconnected because they did not keep up. */
   readonly droppedSubscribers: number;
 }
+
+/**
+ * - `fresh`: a local read sees everything that a read at the leader would have seen.
+ * - `behind`: this node has a leader but lags behind it, so the read must go to the leader.
+ * - `unknown`: this node has no leader, or its leader is too old to answer read barriers.
+ */
+export type Freshness = "fresh" | "behind" | "unknown";
+
+/** Receives the result of a read barrier. It should read before it returns, and must not throw. */
+export type BarrierReader = (freshness: Freshness) => void;

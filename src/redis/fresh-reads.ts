@@ -6,8 +6,7 @@
  * answers barriers, reads only reflect what the connection itself has written or watched.
  */
 
-import type { Freshness } from "../api/freshness.ts";
-import type { KvService } from "../api/service.ts";
+import type { Freshness, KvService } from "../api/service.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { Version } from "../entries/version.ts";
 

@@ -55,8 +55,10 @@ export class WebSocketClient implements Socket {
       this.#end(wasAnswered ? "the connection was closed" : undefined);
     });
     const headers = [
-      ...["Connection: Upgrade", "Upgrade: websocket"],
-      ...["Sec-WebSocket-Version: 13", `Sec-WebSocket-Key: ${this.#key}`],
+      "Connection: Upgrade",
+      "Upgrade: websocket",
+      "Sec-WebSocket-Version: 13",
+      `Sec-WebSocket-Key: ${this.#key}`,
     ];
     writeRequest(socket, requestTo(address, { method: "GET", path: PEER_PATH, headers }));
   }

@@ -5,7 +5,7 @@
  * A fresh read is compared with the leader that its node followed. A later leader's writes are
  * exempt, because a replaced leader that is cut off cannot know them.
  */
-import type { Freshness } from "../../src/api/freshness.ts";
+import type { Freshness } from "../../src/api/service.ts";
 import type { Random } from "../../src/base/random.ts";
 import type { Entry } from "../../src/entries/entry.ts";
 import { compareVersions, formatVersion } from "../../src/entries/version.ts";

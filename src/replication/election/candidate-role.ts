@@ -118,7 +118,7 @@ export class CandidateRole {
       return;
     }
     const state = this.#state;
-    // An older release would lead without adding to the history, which would then be wrong.
+    // Release 0.1 or 0.2 would lead without adding to the history, which would then be wrong.
     const history = state.options.builds.featureLevel >= 1 ? won.victory.history : [];
     if (!stateMerge.keepsOwn && !state.lostWrites.mayDrop({ epoch, history })) {
       this.#won = won;

@@ -16,7 +16,7 @@ export const LAG_MAX = 16;
 /** What a member's suitability depends on. */
 export interface Contender {
   readonly voteState: VoteState;
-  /** Undefined for earlier releases. */
+  /** Undefined for releases 0.1 and 0.2. */
   readonly disk: DiskStatus | undefined;
 }
 

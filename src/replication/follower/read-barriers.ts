@@ -8,10 +8,10 @@
  * several barriers may be in flight.
  */
 
-import type { BarrierReader, Freshness } from "../../api/freshness.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { BarrierMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
+import type { BarrierReader, Freshness } from "../../api/service.ts";
 import type { Link } from "../../links/network.ts";
 import type { Leadership } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";

@@ -3,7 +3,7 @@
  *
  * A tombstone that every member has is dropped at once. One that exceeds a limit is dropped as soon
  * as a write quorum has stored everything up to it. Members that lack it are then *stale* and need
- * a snapshot (../follower/DESIGN.md). Earlier releases cannot receive one, so the limits apply only
+ * a snapshot (../follower/DESIGN.md). Releases 0.1 and 0.2 cannot receive one, so the limits apply
  * from feature level 1 on.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";

@@ -55,7 +55,7 @@ export function createForwardingService(
       const local = () => here.configure(change, options);
       // A leader fails immediately instead of retrying, because no other node could succeed.
       if (node.group.leader !== undefined) return local();
-      // A leader of an earlier release would only call the field unknown.
+      // A leader of release 0.1 or 0.2 would only call the field unknown.
       checkRevertible(node, options);
       const there = (_port: unknown, to: string) => forward.configure(to, change, options);
       return routed({ writes: true, here: local, there }, undefined);

@@ -105,7 +105,7 @@ export class Mesh implements Peers {
       clock.endOfTurn(() => {
         this.#isCurrent = false;
       });
-      // Before the upgrade is complete, an address may belong to a node of an earlier release.
+      // At level 0, an address may belong to a node of release 0.1 or 0.2.
       const maySend = this.featureLevel >= 1 && directory.identity() !== undefined;
       this.#keepOnly(maySend ? directory.addresses() : []);
     }

@@ -43,7 +43,7 @@ export function createHttpCalls(http: HttpSender): KeyForward {
 }
 
 /**
- * Sends a plain put or delete as `PUT` or `DELETE`, the only writes that the first release knows.
+ * Sends a plain put or delete as `PUT` or `DELETE`, the only writes that release 0.1 knows.
  * Returns undefined for any other transaction.
  */
 function sendPlain(

@@ -1,4 +1,4 @@
-/** Entries in frames of protocol 3, which both earlier releases speak. */
+/** Entries in frames of protocol 3, which releases 0.1 and 0.2 speak. */
 import { type Codec, FrameError } from "../../base/codec.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { fromSealed, sealedValueOf } from "../../entries/legacy/sealed-value.ts";

@@ -1,6 +1,6 @@
 /** What fresh reads, watches, backups and statistics see when the group clock jumps ahead. */
 import { expect, test } from "bun:test";
-import type { Freshness } from "../../../../src/api/freshness.ts";
+import type { Freshness } from "../../../../src/api/service.ts";
 import type { ReadScope } from "../../../../src/entries/reading.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
 import { MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";

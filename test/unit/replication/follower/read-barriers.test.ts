@@ -1,7 +1,7 @@
 /** Read barriers in whole groups, on a virtual clock. */
 import { expect, test } from "bun:test";
-import type { Freshness } from "../../../../src/api/freshness.ts";
 import { OLD_PROTOCOL } from "../../../../src/api/protocol.ts";
+import type { Freshness } from "../../../../src/api/service.ts";
 import type { Link } from "../../../../src/links/network.ts";
 import { BARRIER_WAIT_MS } from "../../../../src/replication/follower/read-barriers.ts";
 import { THRIFT_AFTER_TURNS } from "../../../../src/replication/leader/thrift.ts";
