@@ -126,8 +126,7 @@ module.exports = {
       from: { path: inside("api") },
       // The slow log formats its times.
       to: [inside("api", "entries"), PURE_BASE, "^src/base/words\\.ts$"],
-      // Each data type defines its own operations.
-      toTypes: ["^src/engine/types/operations\\.ts$", "^src/base/clock\\.ts$"],
+      toTypes: ["^src/base/clock\\.ts$"],
     }),
     ...only({
       name: "engine-knows-no-replication",
@@ -163,7 +162,7 @@ module.exports = {
       comment: "src/transport may import only api, entries, base and types from replication",
       from: { path: inside("transport") },
       to: [inside("transport", "api", "entries", "base"), ...OUTSIDE],
-      toTypes: [inside("links", "engine/types")],
+      toTypes: [inside("links")],
     }),
     ...only({
       name: "controller-knows-no-data",
@@ -212,8 +211,7 @@ module.exports = {
       comment: "src/redis must use the services of src/api, not their implementations",
       from: { path: inside("redis") },
       to: [
-        inside("redis", "engine/types", "engine/collections", "security", "api", "entries", "base"),
-
+        inside("redis", "engine/operations", "engine/types", "security", "api", "entries", "base"),
         // Scripts and the commands on collections are functions over the view.
         "^src/engine/view\\.ts$",
         ...OUTSIDE,
@@ -224,7 +222,7 @@ module.exports = {
       comment: "src/http must use the services of src/api, not their implementations",
       from: { path: inside("http") },
       to: [
-        inside("http", "diagnosis", "engine/types", "security", "api", "entries", "base"),
+        inside("http", "diagnosis", "engine/operations", "security", "api", "entries", "base"),
         // The address of a new member is parsed like those in MEMBERS.
         "^src/config/(address|setting)\\.ts$",
         ...OUTSIDE,

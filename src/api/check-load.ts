@@ -1,11 +1,9 @@
 /** The checks of a `load` operation, whether a client or another node has sent it. */
 import { refusal } from "../base/errors.ts";
-import type { Operation } from "../engine/types/operations.ts";
 import { isStreamName, isWellFormed, partsOf } from "../entries/collections/member-transfer.ts";
 import { fits } from "../entries/value.ts";
+import type { Load } from "./operations.ts";
 import { valueTooLarge } from "./transaction.ts";
-
-type Load = Extract<Operation, { readonly do: "load" }>;
 
 /** Throws `too_large` or `invalid_request` for what the Redis port would not store either. */
 export function checkLoad(load: Load, maxValueBytes: number): Load {

@@ -1,13 +1,12 @@
 /**
  * Every write is a transaction, which applies atomically under one version. HTTP, Redis, the CLI
- * and the client library all use this model. The operations are defined in src/engine/types.
+ * and the client library all use this model.
  */
 
 import { type KvError, refusal } from "../base/errors.ts";
-import type { Operation } from "../engine/types/operations.ts";
 import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
-import type { Result } from "./result.ts";
+import type { Operation, Result } from "./operations.ts";
 
 /** Ten years. A longer TTL is almost certainly a mistake. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
@@ -15,7 +14,20 @@ export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 /** The maximum size of a batch's body. */
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The error for exceeding MAX_VALUE_BYTES. */
+/**
+ * Limits the values that a Redis command or MULTI reads and writes. It is above the largest value
+ * and below the frame limit.
+ */
+export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
+
+/** The same limit for every other transaction, which blocks the node while it is evaluated. */
+export const BATCH_TOUCHED_BYTES_MAX = 128 * 1024 * 1024;
+
+export function touchesTooMuch(bytesMax = TOUCHED_BYTES_MAX): KvError {
+  const limit = `${bytesMax / 1024 ** 2} MiB`;
+  return refusal("too_large", `These values exceed ${limit} in total; request fewer at once.`);
+}
+
 export function valueTooLarge(maxValueBytes: number): KvError {
   return refusal(
     "too_large",
@@ -65,7 +77,6 @@ export interface Transaction {
 
 const NO_CONDITIONS: readonly Condition[] = [];
 
-/** Returns the transaction of one unconditional operation. */
 export function transactionOf(operation: Operation): Transaction {
   return { conditions: NO_CONDITIONS, operations: [operation] };
 }
@@ -81,7 +92,6 @@ export function keysIn({ conditions, operations }: Pick<Transaction, "conditions
   return keys;
 }
 
-/** Whether a script is among the operations. */
 export function runsScript(operations: readonly Operation[]): boolean {
   return operations.some((operation) => operation.do === "call" && operation.script !== undefined);
 }

@@ -1,12 +1,12 @@
 /** A blocking command: a call that waits at the leader until it has something to reply. */
 import { refusal } from "../base/errors.ts";
 import type { CollectionType } from "../entries/value.ts";
-import type { Call } from "./call.ts";
+import type { RedisCall } from "./operations.ts";
 import type { TransactionAnswer } from "./transaction.ts";
 
 export interface Wait {
   /** One try. Its reply is nil if it must wait. */
-  readonly call: Call;
+  readonly call: RedisCall;
   /** It is tried again when one of these keys of the call is written, and has this type. */
   readonly awaited: readonly string[];
   readonly type: CollectionType;

@@ -18,7 +18,7 @@ import { PendingMembers } from "./collections/pending-members.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { checkOldFeatures } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
-import { type KeyTest, type Outcome, type Request, rejectOrThrow } from "./request.ts";
+import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
@@ -31,7 +31,7 @@ const SORTED_ABOVE = 512;
 
 const UNWRITTEN: Outcome = { version: null, acks: 0, required: 0 };
 
-interface Member {
+interface Participant {
   readonly request: Request;
   readonly wrote: boolean;
   /** The error that its evaluation ended with, if any. */
@@ -48,16 +48,16 @@ export interface BatchParts {
   readonly waiters: Waiters;
 }
 
-export class Batch implements Waiter, KeyTest, OpenBatch {
+export class Batch implements Waiter, KeyFilter, OpenBatch {
   readonly #parts: BatchParts;
   readonly #leader: Proposer;
-  readonly #members: Member[] = [];
+  readonly #participants: Participant[] = [];
   /** Undefined until a request has written something. */
   #writes: ByKey<Write> | undefined;
   /** Undefined until a request has used a collection. */
   #pending: PendingMembers | undefined;
   #needsClock = false;
-  /** Whether all of its writers are plain, so that nothing has checked the members' releases. */
+  /** Whether all of its writers are plain, so that nothing has checked the nodes' releases. */
   #isPlain = true;
   /** The work done so far. It is infinite once a request has learned the batch's version. */
   #bytes = 0;
@@ -124,7 +124,7 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
     const wrote = error === undefined && view.writes.items.length > 0;
     if (INJECTED_BUG === "round-split" && wrote) {
       const earlier = new Batch(this.#parts);
-      for (const member of this.#members.splice(0)) earlier.#members.push(member);
+      for (const one of this.#participants.splice(0)) earlier.#participants.push(one);
       [earlier.#writes, earlier.#needsClock] = [this.#writes, this.#needsClock];
       earlier.propose();
       this.#writes = undefined;
@@ -136,7 +136,7 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
       return true;
     }
     request.timing?.startQuorum(this.#leader);
-    this.#members.push({ request, wrote, error });
+    this.#participants.push({ request, wrote, error });
     const bytes = view.touchedBytes + view.readWork + KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
     this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
@@ -165,14 +165,14 @@ export class Batch implements Waiter, KeyTest, OpenBatch {
   committed(acks: number, required: number): void {
     const version = { epoch: this.#leader.epoch, sequence: this.#sequence };
     const outcome = { version, acks, required };
-    for (const { request, error } of this.#members) {
+    for (const { request, error } of this.#participants) {
       if (error === undefined) request.resolve(outcome);
       else request.reject(error);
     }
   }
 
   indeterminate(error: KvError): void {
-    for (const { request, wrote } of this.#members) {
+    for (const { request, wrote } of this.#participants) {
       request.reject(wrote ? error : asRefusal(error));
     }
   }

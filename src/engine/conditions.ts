@@ -7,8 +7,7 @@ import { isSameJson } from "../base/same-json.ts";
 import type { Replica } from "../entries/replica.ts";
 import { isCollection, summaryOf, toJson } from "../entries/value.ts";
 import { formatVersion } from "../entries/version.ts";
-import { wrongType } from "./collections/collection.ts";
-import type { Item, View } from "./view.ts";
+import { type Item, type View, wrongType } from "./view.ts";
 
 /** Throws `condition_failed` unless all hold. The view must contain no uncommitted writes. */
 export function checkConditions(

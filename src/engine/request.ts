@@ -24,7 +24,7 @@ export interface Request {
   /** Adds keys that its scripts used without declaring them to those that it reads. */
   readsAlso?(keys: readonly string[]): void;
   /** Whether every key that it reads passes the test. */
-  readsOnly(test: KeyTest): boolean;
+  readsOnly(test: KeyFilter): boolean;
   /** Whether it may be evaluated against the uncommitted writes of its own batch. */
   readonly mayJoin: boolean;
   /** Whether its client learns versions, so that no later request may share its batch. */
@@ -39,7 +39,7 @@ export interface Request {
   reject(error: unknown): void;
 }
 
-export interface KeyTest {
+export interface KeyFilter {
   passes(key: string): boolean;
 }
 

@@ -1,5 +1,6 @@
 /** Builds results. They all have the same shape, which keeps property access fast. */
-import type { Failure, Result } from "../api/result.ts";
+
+import type { Failure, Result } from "../api/operations.ts";
 import type { Version } from "../entries/version.ts";
 import type { Item, View } from "./view.ts";
 

@@ -8,7 +8,7 @@ import type { Timing } from "../api/timing.ts";
 import type { InDoubtRequest, Settled } from "../api/transaction.ts";
 import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
 import { findRecord, putRecord, recordKeysOf } from "./idempotency.ts";
-import type { KeyTest, Request } from "./request.ts";
+import type { KeyFilter, Request } from "./request.ts";
 import { REMEMBERED_MS, requestClockMs } from "./request-record.ts";
 import type { View } from "./view.ts";
 
@@ -35,7 +35,7 @@ export class SettleRequest implements Request {
     return recordKeysOf(this.#request);
   }
 
-  readsOnly(test: KeyTest): boolean {
+  readsOnly(test: KeyFilter): boolean {
     return this.keys().every((key) => test.passes(key));
   }
 

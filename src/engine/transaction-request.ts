@@ -11,13 +11,12 @@ import {
   type TransactionAnswer,
 } from "../api/transaction.ts";
 import { isCollection, isText } from "../entries/value.ts";
-import { wrongType } from "./collections/collection.ts";
 import { checkConditions } from "./conditions.ts";
 import { type Earlier, findEarlier, recordKeysOf, remember } from "./idempotency.ts";
-import type { KeyTest, Outcome, Request } from "./request.ts";
+import { readsKey, runOperations } from "./operations/table.ts";
+import type { KeyFilter, Outcome, Request } from "./request.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
-import { readsKey, runOperations } from "./types/operations.ts";
-import type { View } from "./view.ts";
+import { type View, wrongType } from "./view.ts";
 
 const NO_RESULTS: readonly DraftResult[] = [];
 const NO_KEYS: readonly string[] = [];
@@ -72,7 +71,7 @@ export class TransactionRequest implements Request {
     this.#discovered = [...new Set([...this.#discovered, ...keys])];
   }
 
-  readsOnly(test: KeyTest): boolean {
+  readsOnly(test: KeyFilter): boolean {
     const { conditions, operations, once } = this.#transaction;
     if (once !== undefined && !recordKeysOf(once).every((key) => test.passes(key))) return false;
     if (INJECTED_BUG === "decided-on-uncommitted") return true;

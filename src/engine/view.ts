@@ -3,12 +3,12 @@
  * batch, over the replica. Commands are synchronous functions over this view. Nothing that they
  * write takes effect until the whole request has succeeded.
  */
-import type { Call } from "../api/call.ts";
+import type { RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
-import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/touched-bytes.ts";
-import { refusal } from "../base/errors.ts";
+import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
+import { type KvError, refusal } from "../base/errors.ts";
 import { utf8Length } from "../base/utf8.ts";
-import type { Member } from "../entries/collections/member-entry.ts";
+import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import { type Entry, versionOf, type Write } from "../entries/entry.ts";
 import { covers } from "../entries/internal-keys.ts";
 import { compareKeys } from "../entries/key-order.ts";
@@ -16,9 +16,12 @@ import type { KeyRange } from "../entries/key-walk.ts";
 import type { PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
-import { MEMBERS_READ_MAX, MEMBERS_WRITTEN_MAX, tooManyMembers } from "./collections/limits.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
+
+/** A request is atomic and can't yield, so these limits bound how long it blocks the node. */
+export const MEMBERS_READ_MAX = 250_000;
+export const MEMBERS_WRITTEN_MAX = 50_000;
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
 const MEASURED_ABOVE = 24;
@@ -49,7 +52,7 @@ export const NO_INTERPRETER: Interpreter = {
 /** Runs the Redis commands of `call` operations. */
 export interface Interpreter {
   /** Throws a refusal to abort the whole transaction. */
-  run(call: Call, view: View): Interpreted;
+  run(call: RedisCall, view: View): Interpreted;
   /** Whether a script may start now. If not, `retry` is called once when it may. */
   admitsScript(retry: () => void): boolean;
 }
@@ -199,7 +202,7 @@ export class View {
     this.writtenBytes += ENTRY_BYTES + key.length;
   }
 
-  // The following methods are for collections/collection.ts.
+  // The following methods are for types/collection.ts.
 
   get pending(): PendingMembers {
     return this.#batch.pending;
@@ -234,7 +237,7 @@ export class View {
   }
 
   /** Counts a lookup. Throws `too_large` after too many. */
-  countRead(member: Member | undefined): void {
+  countRead(member: CollectionMember | undefined): void {
     this.checkReads(1);
     this.#membersRead += 1;
     if (member !== undefined) this.touchedBytes += member.name.length + member.value.length;
@@ -281,4 +284,18 @@ export class View {
 /** An entry that was injected into one replica of a partition is not part of the cluster's data. */
 export function isHidden({ epoch }: Entry, { partition }: ReadSource): boolean {
   return partition !== undefined && epoch === 0;
+}
+
+export function wrongType(key: string): KvError {
+  const message = "The key holds another type of value; delete it first, or use another key.";
+  return refusal("wrong_type", message, { key });
+}
+
+export function tooManyMembers(does: "reads" | "writes"): KvError {
+  const [limit, advice] =
+    does === "reads"
+      ? [MEMBERS_READ_MAX, "read ranges, or use HSCAN, SSCAN or ZSCAN"]
+      : [MEMBERS_WRITTEN_MAX, "change them in parts"];
+  const count = limit.toLocaleString("en-US");
+  return refusal("too_large", `The request ${does} more than ${count} members; ${advice}.`);
 }

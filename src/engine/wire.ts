@@ -1,5 +1,6 @@
 /** Encodes transactions and their answers for forwarding. Decoding validates everything. */
-import { FAILURES, type Result } from "../api/result.ts";
+
+import { FAILURES, type Operation, type Result } from "../api/operations.ts";
 import type { Condition, Once, Span, Transaction, TransactionAnswer } from "../api/transaction.ts";
 import type { Attempt, Wait } from "../api/wait.ts";
 import {
@@ -19,10 +20,10 @@ import {
 } from "../base/codec.ts";
 import { COLLECTION_TYPES } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
-import { KEY, VALUE } from "./command.ts";
+import { CALL_HANDLERS, KEYS } from "./operations/calls.ts";
+import { KEY, VALUE } from "./operations/handler.ts";
+import { handlerOf, OPERATION_NAMES } from "./operations/table.ts";
 import { absent } from "./results.ts";
-import { CALL_COMMANDS, KEYS } from "./types/calls.ts";
-import { commandOf, OPERATION_NAMES, type Operation } from "./types/operations.ts";
 
 const OPERATION_NAME = oneOf(OPERATION_NAMES);
 
@@ -30,9 +31,9 @@ const OPERATIONS = list<Operation>(
   {
     write(to, operation) {
       OPERATION_NAME.write(to, operation.do);
-      commandOf(operation.do).codec.write(to, operation);
+      handlerOf(operation.do).codec.write(to, operation);
     },
-    read: (from) => commandOf(OPERATION_NAME.read(from)).codec.read(from),
+    read: (from) => handlerOf(OPERATION_NAME.read(from)).codec.read(from),
   },
   6,
 );
@@ -184,14 +185,14 @@ const TIMEOUT = optional(NUMBER);
 
 export const WAIT: Codec<Wait> = {
   write(to, { call, awaited, type, timeoutMs, attempt }) {
-    CALL_COMMANDS.call.codec.write(to, call);
+    CALL_HANDLERS.call.codec.write(to, call);
     KEYS.write(to, awaited);
     COLLECTION_TYPE.write(to, type);
     TIMEOUT.write(to, Number.isFinite(timeoutMs) ? timeoutMs : undefined);
     ATTEMPT.write(to, attempt);
   },
   read(from) {
-    const call = CALL_COMMANDS.call.codec.read(from);
+    const call = CALL_HANDLERS.call.codec.read(from);
     const awaited = KEYS.read(from);
     const keys = new Set(call.keys);
     if (call.script || awaited.length === 0 || !awaited.every((key) => keys.has(key))) {

@@ -3,7 +3,6 @@
  * them, and listings, counts and digests exclude them.
  */
 import { DATABASE_PREFIX, databaseOf, storedKey } from "./databases.ts";
-import { QUORUM_KEY } from "./quorum-entry.ts";
 
 /**
  * The prefix of every internal key except the quorum's, which is empty. Clients can't use it. The
@@ -17,7 +16,7 @@ export const LAST_INTERNAL_KEY = `${INTERNAL_PREFIX}\u{10ffff}`;
 export function isInternal(key: string): boolean {
   // An ordinary key costs one comparison. For the empty key, `charCodeAt` returns NaN.
   if (key.charCodeAt(0) > 0) return false;
-  return key === QUORUM_KEY || (key.startsWith(INTERNAL_PREFIX) && databaseOf(key) === 0);
+  return key === "" || (key.startsWith(INTERNAL_PREFIX) && databaseOf(key) === 0);
 }
 
 /** Whether a client's key or prefix starts with the prefix that clients can't use. */

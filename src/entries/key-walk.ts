@@ -1,9 +1,10 @@
 /** Iterates over a replica's entries in key order. The replica may change between the steps. */
-import type { CollectionIndex } from "./collections/collection-index.ts";
+
 import { databaseOf } from "./databases.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
 import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
+import type { CollectionIndex } from "./store/collection-index.ts";
 import type { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
 import type { VersionIndex } from "./version-index.ts";

@@ -10,7 +10,6 @@
  */
 
 import { type BodyBytes, isCollectionAt, readBody, valueStartAt } from "./body.ts";
-import { CollectionIndex } from "./collections/collection-index.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
 import type { DatabaseStats } from "./database-counts.ts";
 import type { Digest } from "./digest.ts";
@@ -23,6 +22,7 @@ import { LiveKeys } from "./live-keys.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
+import { CollectionIndex } from "./store/collection-index.ts";
 import { EntryStore, type RunStart } from "./store/entry-store.ts";
 import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";

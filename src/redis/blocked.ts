@@ -1,5 +1,5 @@
 /** Runs a blocking command outside MULTI and scripts, where it waits. */
-import type { Call } from "../api/call.ts";
+import type { RedisCall } from "../api/operations.ts";
 import type { Wait } from "../api/wait.ts";
 import { KvError } from "../base/errors.ts";
 import { type Client, type Command, notAdmitted } from "./client.ts";
@@ -9,7 +9,7 @@ import { fromBytes, nil, type Reply } from "./reply.ts";
 
 /** Sets `client.unblock` until the reply is known. A `timeoutMs` of 0 means none. */
 export function block(command: Command, args: Args, timeoutMs: number, client: Client) {
-  const call = command.plan?.(args, client).operations[0] as Call;
+  const call = command.plan?.(args, client).operations[0] as RedisCall;
   if (client.ended) return hangUp(client);
   const { type, keys = call.keys.length } = awaitedBy(args);
   const awaited = call.keys.slice(0, keys);

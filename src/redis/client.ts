@@ -1,7 +1,7 @@
 /** The state of a client connection, and the interface that commands implement. */
 
+import type { Operation } from "../api/operations.ts";
 import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
-import type { Operation } from "../engine/types/operations.ts";
 import type { View } from "../engine/view.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";

@@ -4,21 +4,21 @@
  */
 
 import { databaseService } from "../api/database-service.ts";
-import type { Result } from "../api/result.ts";
+import type { Operation, Result } from "../api/operations.ts";
 import type { KeyService, ListPage } from "../api/service.ts";
 import { Timing } from "../api/timing.ts";
-import { TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/touched-bytes.ts";
 import {
   type Condition,
   keysIn,
   runsScript,
+  TOUCHED_BYTES_MAX,
   type Transaction,
   type TransactionAnswer,
+  touchesTooMuch,
 } from "../api/transaction.ts";
 import { minOf } from "../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";
-import type { Operation } from "../engine/types/operations.ts";
-import { mayWrite } from "../engine/types/operations.ts";
+import { mayWrite } from "../engine/operations/table.ts";
 import { View } from "../engine/view.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { ListOptions } from "../entries/replica.ts";

@@ -2,9 +2,10 @@
  * Merges consecutive pipelined commands on the same partition into one transaction, which saves a
  * replication round trip for each.
  */
-import { TOUCHED_BYTES_MAX } from "../api/touched-bytes.ts";
+
+import type { Operation } from "../api/operations.ts";
+import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
 import { KvError } from "../base/errors.ts";
-import type { Operation } from "../engine/types/operations.ts";
 import type { Client, Plan } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";

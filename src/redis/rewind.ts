@@ -4,9 +4,9 @@
  * possible, the transaction tests the keys of each later command before and after it runs.
  */
 
+import type { Operation } from "../api/operations.ts";
 import { keysIn } from "../api/transaction.ts";
-import type { Operation } from "../engine/types/operations.ts";
-import { mayWrite } from "../engine/types/operations.ts";
+import { mayWrite } from "../engine/operations/table.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { Found } from "./keyspace.ts";

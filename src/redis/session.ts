@@ -1,5 +1,5 @@
 /** What a command on keys may know about its caller, which is a connection or a script. */
-import type { Grant } from "../api/call.ts";
+import type { Grant } from "../api/operations.ts";
 import type { Channels } from "./pubsub/channels.ts";
 import type { Protocol } from "./reply.ts";
 import type { Scripts } from "./scripts/scripts.ts";

@@ -5,8 +5,8 @@
  */
 
 import { hash } from "node:crypto";
-import type { Grant } from "../api/call.ts";
 import type { RequestId } from "../api/idempotency-key.ts";
+import type { Grant } from "../api/operations.ts";
 import { commonPrefixOf, type Grouping, prefixEntry } from "../api/prefixes.ts";
 import type { KeyService, Writes } from "../api/service.ts";
 import { keysIn } from "../api/transaction.ts";

@@ -3,8 +3,9 @@
  * keys with a TTL and removes the TTL from some. Leaders then refuse writes, evict keys and pause
  * followers. No guarantee may suffer, and a key without a TTL must never be evicted.
  */
+
+import type { Operation } from "../../src/api/operations.ts";
 import type { Random } from "../../src/base/random.ts";
-import type { Operation } from "../../src/engine/types/operations.ts";
 import { type Memory, marginOf } from "../../src/replication/memory.ts";
 import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
 import { memorySettingsOf } from "./world/memory-limits.ts";

@@ -2,11 +2,12 @@
  * Tests of the simulator itself: runs are deterministic, and the checkers detect violations. Each
  * sabotage violates one invariant in an otherwise correct group.
  */
+
 import { describe, expect, test } from "bun:test";
 import type { PeerMessage } from "../../src/api/messages.ts";
+import type { Operation } from "../../src/api/operations.ts";
 import { type TransactionAnswer, transactionOf } from "../../src/api/transaction.ts";
 import { KvError } from "../../src/base/errors.ts";
-import type { Operation } from "../../src/engine/types/operations.ts";
 import type { Entry } from "../../src/entries/entry.ts";
 import { FAULTS } from "./faults/names.ts";
 import type { Rule } from "./invariants/violation.ts";

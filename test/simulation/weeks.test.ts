@@ -4,13 +4,14 @@
  * may cause an election. One node is stopped for hours each day; the others never restart, so
  * whatever they leak adds up.
  */
+
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
 import { sum } from "simple-statistics";
+import type { Operation } from "../../src/api/operations.ts";
 import type { KvService } from "../../src/api/service.ts";
 import type { TransactionAnswer } from "../../src/api/transaction.ts";
 import { KvError } from "../../src/base/errors.ts";
-import type { Operation } from "../../src/engine/types/operations.ts";
 import type { Node } from "../../src/replication/node.ts";
 import { KeptStorages } from "../support/kept-storages.ts";
 import { MemoryCluster } from "../support/memory-cluster.ts";

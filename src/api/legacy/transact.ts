@@ -5,11 +5,9 @@
  */
 
 import type { JsonValue } from "../../base/value-bytes.ts";
-import type { Operation } from "../../engine/types/operations.ts";
 import { fromJson, toJson } from "../../entries/value.ts";
-import type { Result } from "../result.ts";
-import { TOUCHED_BYTES_MAX } from "../touched-bytes.ts";
-import type { Transaction, TransactionAnswer } from "../transaction.ts";
+import type { Operation, Result } from "../operations.ts";
+import { TOUCHED_BYTES_MAX, type Transaction, type TransactionAnswer } from "../transaction.ts";
 
 type WithJson<T> = T extends { readonly value: string } ? Omit<T, "type"> & JsonValue : T;
 

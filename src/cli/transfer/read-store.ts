@@ -3,7 +3,7 @@
 import { isEntryLine, isMemberLine } from "../../api/backup.ts";
 import { pushAll } from "../../base/arrays.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
-import { type Member, shortName } from "../../entries/collections/member-entry.ts";
+import { type CollectionMember, shortName } from "../../entries/collections/member-entry.ts";
 import { memberToJson } from "../../entries/collections/member-json.ts";
 import { placedMemberFromJson } from "../../entries/collections/member-transfer.ts";
 import { requestAtLeader } from "../at-leader.ts";
@@ -142,11 +142,11 @@ function entryOf(text: string): StoredEntry {
 /** Collects the members in the lines of a backup. */
 class GatheredMembers {
   /** By ID and short name. */
-  readonly #members = new Map<string, Map<string, Member>>();
+  readonly #members = new Map<string, Map<string, CollectionMember>>();
 
   add(line: string): void {
     const { id, member: text, removed = "" } = readBackupMember(line);
-    const members = this.#members.get(id) ?? new Map<string, Member>();
+    const members = this.#members.get(id) ?? new Map<string, CollectionMember>();
     this.#members.set(id, members);
     const member = text && placedMemberFromJson(typeOfBackupId(id), JSON.parse(text));
     if (member) members.set(shortName(member.name), member);
@@ -159,7 +159,7 @@ class GatheredMembers {
 
   /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
   take({ id, type, lastId }: BackupCollection): Contents {
-    const sortKey = ({ name, value }: Member) => (type === "zset" ? value + name : name);
+    const sortKey = ({ name, value }: CollectionMember) => (type === "zset" ? value + name : name);
     const members = [...(this.#members.get(id)?.values() ?? [])]
       .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
       .map((member) => JSON.stringify(memberToJson(type, member)));

@@ -1,6 +1,6 @@
 /** One attempt of a blocking command at this leader, from its arrival to its answer. */
 import type { Proposer } from "../../api/proposer.ts";
-import { TOUCHED_BYTES_MAX } from "../../api/touched-bytes.ts";
+import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import {
   type Attempt,
   WAIT_CANCELED,
@@ -10,7 +10,7 @@ import {
 } from "../../api/wait.ts";
 import type { Cancel } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
-import type { KeyTest, Outcome, Request } from "../request.ts";
+import type { KeyFilter, Outcome, Request } from "../request.ts";
 import { REMEMBERED_MS, requestClockMs } from "../request-record.ts";
 import { absent } from "../results.ts";
 import type { View } from "../view.ts";
@@ -79,7 +79,7 @@ export class WaitRequest implements Request, Waiting {
     return this.#recordKey === undefined ? used : [...used, this.#recordKey];
   }
 
-  readsOnly(test: KeyTest): boolean {
+  readsOnly(test: KeyFilter): boolean {
     return this.#state === "ended" || this.keys().every((key) => test.passes(key));
   }
 

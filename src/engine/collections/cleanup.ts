@@ -9,9 +9,9 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Proposer } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
-import { AFTER_ALL } from "../../entries/collections/collection-index.ts";
 import { prefixOf } from "../../entries/collections/member-entry.ts";
 import type { Write } from "../../entries/entry.ts";
+import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 
 /** How many IDs one step checks, and how many members it deletes. Each takes about 10 ms. */
 const CHECKED_AT_ONCE = 2_000;

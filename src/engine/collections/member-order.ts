@@ -2,19 +2,20 @@
  * One collection's members in order, as a batch sees them: the replica's, with the batch's changes
  * on top. The replica does not change while a batch is open, so the changes refer to its ranks.
  */
-import { AFTER_ALL, type CollectionIndex } from "../../entries/collections/collection-index.ts";
-import type { Member } from "../../entries/collections/member-entry.ts";
+
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
+import { AFTER_ALL, type CollectionIndex } from "../../entries/store/collection-index.ts";
 
 /** A member was written, or with `member` undefined, removed from this place in the order. */
 export interface MemberChange {
   readonly key: string;
   readonly sortKey: string;
-  readonly member: Member | undefined;
+  readonly member: CollectionMember | undefined;
 }
 
 interface Added {
   readonly sortKey: string;
-  readonly member: Member;
+  readonly member: CollectionMember;
   /** How many of the collection's stored members sort before it. */
   readonly storedBefore: number;
 }
@@ -45,7 +46,7 @@ export class MemberOrder {
   }
 
   /** The member with this rank, which must be below `size`. */
-  at(rank: number): Member {
+  at(rank: number): CollectionMember {
     const [added, removed] = [this.#added, this.#removed];
     const before = added.length && countWhile(added.length, (at) => this.#rankOfAdded(at) < rank);
     if (before < added.length && this.#rankOfAdded(before) === rank) {

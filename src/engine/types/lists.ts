@@ -3,8 +3,8 @@
  * outward in whole steps, an insert takes the midpoint, and a removal leaves a gap.
  */
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
-import { Collection } from "../collections/collection.ts";
 import type { View } from "../view.ts";
+import { Collection } from "./collection.ts";
 
 export type End = "left" | "right";
 

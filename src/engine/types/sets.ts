@@ -1,6 +1,7 @@
 /** Sets: members have a name and an empty value. */
-import { Collection } from "../collections/collection.ts";
+
 import type { View } from "../view.ts";
+import { Collection } from "./collection.ts";
 
 export class MemberSet extends Collection {
   constructor(view: View, key: string) {

@@ -1,10 +1,11 @@
 /** Sorted sets: a member's value is its score, and the order is by score, then by name. */
-import { AFTER_ALL } from "../../entries/collections/collection-index.ts";
+
 import { type Scored, toScored } from "../../entries/collections/scored-member.ts";
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
-import { Collection } from "../collections/collection.ts";
+import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import { countWhile } from "../collections/member-order.ts";
 import type { View } from "../view.ts";
+import { Collection } from "./collection.ts";
 import { MemberSet } from "./sets.ts";
 
 export class SortedSet extends Collection {

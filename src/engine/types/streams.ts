@@ -1,5 +1,5 @@
 /** Streams: a member's name is its ID. The last ID is in the metadata, so it outlives its entry. */
-import { AFTER_ALL } from "../../entries/collections/collection-index.ts";
+
 import {
   compareIds,
   formatId,
@@ -13,8 +13,9 @@ import {
   type StreamId,
   toStreamEntry,
 } from "../../entries/collections/stream-entry.ts";
-import { Collection } from "../collections/collection.ts";
+import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import type { View } from "../view.ts";
+import { Collection } from "./collection.ts";
 
 /** Which entries a trim keeps: the newest so many, or those from an ID on. */
 export type Retention = { readonly maxLength: number } | { readonly minId: StreamId };

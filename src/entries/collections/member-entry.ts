@@ -17,7 +17,7 @@ import { sha256Text } from "../../base/hash.ts";
 import { INTERNAL_PREFIX } from "../internal-keys.ts";
 import { ID_LENGTH, KINDS, toDigits } from "./metadata.ts";
 
-export interface Member {
+export interface CollectionMember {
   readonly name: string;
   readonly value: string;
 }
@@ -75,14 +75,14 @@ export function shortNameIn(key: string): string {
 }
 
 /** The value of the member's entry. */
-export function storedValue(prefix: string, { name, value }: Member): string {
+export function storedValue(prefix: string, { name, value }: CollectionMember): string {
   if (name.length <= INLINE_LENGTH) return value;
   const rest = name.slice(INLINE_LENGTH);
   return prefix[KIND_AT] === KINDS.hash ? `${value.length}:${value}${rest}` : value + rest;
 }
 
 /** The opposite of `memberKey` and `storedValue`. */
-export function memberOf(key: string, stored: string): Member {
+export function memberOf(key: string, stored: string): CollectionMember {
   if (isPositional(key)) return { name: key.slice(PREFIX_LENGTH), value: stored };
   if (key.length <= NAME_AT + INLINE_LENGTH) return { name: key.slice(NAME_AT), value: stored };
   const start = key[KIND_AT] === KINDS.hash ? stored.indexOf(":") + 1 : 0;
@@ -92,7 +92,7 @@ export function memberOf(key: string, stored: string): Member {
 }
 
 /** A string that sorts like the member among those of all collections. */
-export function sortKeyOf(key: string, { name, value }: Member): string {
+export function sortKeyOf(key: string, { name, value }: CollectionMember): string {
   return isScored(key) ? key.slice(0, PREFIX_LENGTH) + value + name : key;
 }
 

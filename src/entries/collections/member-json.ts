@@ -11,7 +11,7 @@
  */
 import { fromByteString, toByteString } from "../../base/utf8.ts";
 import type { CollectionType } from "../value.ts";
-import type { Member } from "./member-entry.ts";
+import type { CollectionMember } from "./member-entry.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
 import { formatId, fromStreamEntry, parseId, toStreamEntry } from "./stream-entry.ts";
 
@@ -24,7 +24,7 @@ export type MemberJson =
   | { readonly value: BytesJson }
   | { readonly id: string; readonly fields: readonly BytesJson[] };
 
-export function memberToJson(type: CollectionType, { name, value }: Member): MemberJson {
+export function memberToJson(type: CollectionType, { name, value }: CollectionMember): MemberJson {
   switch (type) {
     case "hash":
       return { field: bytesToJson(name), value: bytesToJson(value) };
@@ -49,7 +49,7 @@ export function memberFromJson(
   type: CollectionType,
   json: unknown,
   index: number,
-): Member | undefined {
+): CollectionMember | undefined {
   if (typeof json !== "object" || json === null) return undefined;
   const { field, member, value, score, id, fields } = json as Record<string, unknown>;
   switch (type) {
@@ -93,13 +93,13 @@ function scoreFromJson(json: unknown): string | undefined {
   return typeof json === "number" && !Number.isNaN(json) ? toSortable(json) : undefined;
 }
 
-function entryFromJson(idJson: unknown, fieldsJson: unknown): Member | undefined {
+function entryFromJson(idJson: unknown, fieldsJson: unknown): CollectionMember | undefined {
   const id = typeof idJson === "string" ? parseId(idJson) : undefined;
   const fields = Array.isArray(fieldsJson) ? fieldsJson.map(bytesFromJson) : [];
   if (id === undefined || fields.length === 0 || fields.length % 2 === 1) return undefined;
   return fields.every((field) => field !== undefined) ? fromStreamEntry({ id, fields }) : undefined;
 }
 
-function whole(name: string | undefined, value: string | undefined): Member | undefined {
+function whole(name: string | undefined, value: string | undefined): CollectionMember | undefined {
   return name === undefined || value === undefined ? undefined : { name, value };
 }

@@ -1,7 +1,7 @@
 /** What backups, exports and the `load` operation need beyond member-json.ts. */
 
 import { COLLECTION_TYPES, type CollectionType } from "../value.ts";
-import { type Member, SCORE_LENGTH } from "./member-entry.ts";
+import { type CollectionMember, SCORE_LENGTH } from "./member-entry.ts";
 import { memberFromJson, memberToJson } from "./member-json.ts";
 import { KINDS } from "./metadata.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
@@ -32,7 +32,7 @@ export function typeOfId(id: string): CollectionType {
 }
 
 /** Like `memberToJson`, with the `position` of a list's element, so that order does not matter. */
-export function placedMemberToJson(type: CollectionType, member: Member): object {
+export function placedMemberToJson(type: CollectionType, member: CollectionMember): object {
   const json = memberToJson(type, member);
   return type === "list" ? { position: fromSortable(member.name), ...json } : json;
 }
@@ -41,7 +41,10 @@ export function placedMemberToJson(type: CollectionType, member: Member): object
  * The opposite of `placedMemberToJson`. A list's element without a position has an empty name.
  * Returns undefined if the JSON is no member of this type, or has other fields.
  */
-export function placedMemberFromJson(type: CollectionType, json: unknown): Member | undefined {
+export function placedMemberFromJson(
+  type: CollectionType,
+  json: unknown,
+): CollectionMember | undefined {
   const member = memberFromJson(type, json, 0);
   if (member === undefined || !isWellFormed(type, member)) return undefined;
   if (!Object.keys(json as object).every((name) => FIELDS[type].includes(name))) return undefined;
@@ -52,14 +55,17 @@ export function placedMemberFromJson(type: CollectionType, json: unknown): Membe
 }
 
 /** The strings of a member that MAX_VALUE_BYTES limits. */
-export function partsOf(type: CollectionType, { name, value }: Member): readonly string[] {
+export function partsOf(
+  type: CollectionType,
+  { name, value }: CollectionMember,
+): readonly string[] {
   if (type === "hash") return [name, value];
   if (type === "stream") return [toStreamEntry({ name, value }).fields.join("")];
   return type === "list" ? [value] : [name];
 }
 
 /** Whether `placedMemberFromJson` can have returned this member. */
-export function isWellFormed(type: CollectionType, { name, value }: Member): boolean {
+export function isWellFormed(type: CollectionType, { name, value }: CollectionMember): boolean {
   switch (type) {
     case "hash":
       return true;

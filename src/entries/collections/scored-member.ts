@@ -1,5 +1,5 @@
 /** A member of a sorted set. Its value is the score in a form that sorts like the number. */
-import type { Member } from "./member-entry.ts";
+import type { CollectionMember } from "./member-entry.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
 
 export interface Scored {
@@ -9,10 +9,10 @@ export interface Scored {
   readonly score: number;
 }
 
-export function toScored({ name, value }: Member): Scored {
+export function toScored({ name, value }: CollectionMember): Scored {
   return { member: name, score: fromSortable(value) };
 }
 
-export function fromScored({ member, score }: Scored): Member {
+export function fromScored({ member, score }: Scored): CollectionMember {
   return { name: member, value: toSortable(score) };
 }

@@ -4,7 +4,7 @@
  * value is its fields and their values, each after its length and a colon. The metadata's `extra`
  * is the last ID, as in `15-0`.
  */
-import type { Member } from "./member-entry.ts";
+import type { CollectionMember } from "./member-entry.ts";
 
 /** Two unsigned 64-bit integers in decimal without leading zeros, so that few need a BigInt. */
 export interface StreamId {
@@ -74,13 +74,13 @@ export function idOfName(name: string): StreamId {
   return { ms: name.slice(1, end), sequence: name.slice(end + 1) };
 }
 
-export function fromStreamEntry({ id, fields }: StreamEntry): Member {
+export function fromStreamEntry({ id, fields }: StreamEntry): CollectionMember {
   let value = "";
   for (const field of fields) value += `${field.length}:${field}`;
   return { name: nameOfId(id), value };
 }
 
-export function toStreamEntry({ name, value }: Member): StreamEntry {
+export function toStreamEntry({ name, value }: CollectionMember): StreamEntry {
   const fields: string[] = [];
   for (let at = 0; at < value.length; ) {
     const start = value.indexOf(":", at) + 1;

@@ -1,7 +1,7 @@
 /** `PUT` and `DELETE /kv/{key}`, each a transaction with one operation. This is the hot path. */
 
+import type { Operation } from "../../api/operations.ts";
 import type { TransactionAnswer } from "../../api/transaction.ts";
-import type { Operation } from "../../engine/types/operations.ts";
 import type { HttpParts } from "../parts.ts";
 import { readBody, valueOfBody } from "../request/body.ts";
 import { databaseIn } from "../request/database.ts";

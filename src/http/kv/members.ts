@@ -1,8 +1,10 @@
 /** The page of members that `GET /kv/{key}` returns for a collection. */
+
+import type { ReadMembers } from "../../api/operations.ts";
 import type { FoundEntry, KeyService } from "../../api/service.ts";
 import type { Timing } from "../../api/timing.ts";
 import { KvError } from "../../base/errors.ts";
-import { pageAt, parseCursor, type ReadMembers } from "../../engine/types/members.ts";
+import { pageAt, parseCursor } from "../../engine/operations/members.ts";
 import { storedKey } from "../../entries/databases.ts";
 import { invalidRequest } from "../request/body.ts";
 import { databaseIn } from "../request/database.ts";

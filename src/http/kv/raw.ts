@@ -1,8 +1,8 @@
 /** `?raw`: reads and writes a value as plain bytes, without a JSON envelope. */
 
+import type { Operation } from "../../api/operations.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { toBytes } from "../../base/value-bytes.ts";
-import type { Operation } from "../../engine/types/operations.ts";
 import { toJson, type Value } from "../../entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, readRawBody } from "../request/body.ts";

@@ -2,10 +2,9 @@
 
 import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
-import type { TransactionAnswer } from "../../api/transaction.ts";
-import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
+import type { Operation } from "../../api/operations.ts";
+import { BATCH_BYTES_MAX, type TransactionAnswer } from "../../api/transaction.ts";
 import { invariant } from "../../base/invariant.ts";
-import type { Operation } from "../../engine/types/operations.ts";
 import type { Version } from "../../entries/version.ts";
 import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "../openapi/transaction-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";

@@ -1,7 +1,8 @@
 /** The schema of the body of `POST /transact`; see transact.ts. */
+
 import { getSchemaValidator, t } from "elysia";
+import { KEY_STATES } from "../../api/operations.ts";
 import { TTL_MS_MAX } from "../../api/transaction.ts";
-import { KEY_STATES } from "../../engine/types/keys.ts";
 
 export function createValidator() {
   const closed = { additionalProperties: false };

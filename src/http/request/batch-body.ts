@@ -1,9 +1,9 @@
 /** Parses the body of `POST /batch`, `{"if": […], "do": […]}`, into a transaction. */
 
 import { checkKey } from "../../api/keys.ts";
+import type { Operation } from "../../api/operations.ts";
 import type { Condition, Transaction } from "../../api/transaction.ts";
 import { elementTexts, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
-import type { Operation } from "../../engine/types/operations.ts";
 import { fromJson } from "../../entries/value.ts";
 import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
 import { readLoad } from "./load-body.ts";

@@ -1,6 +1,6 @@
 /** Parses the `load` operation of a batch. */
 import { checkLoad } from "../../api/check-load.ts";
-import type { Load } from "../../engine/types/load.ts";
+import type { Load } from "../../api/operations.ts";
 import {
   lastIdFromJson,
   MEMBER_FORMS,

@@ -1,6 +1,6 @@
 /** Formats transaction results as JSON text, keeping values exactly as they were sent. */
 
-import type { Result } from "../../api/result.ts";
+import type { Result } from "../../api/operations.ts";
 import type { TransactionAnswer } from "../../api/transaction.ts";
 import { formatDuration } from "../../base/duration.ts";
 import type { ReadEntry } from "../../entries/reading.ts";

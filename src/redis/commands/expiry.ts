@@ -1,5 +1,5 @@
 /** Commands that read or change a key's TTL. */
-import type { KeyTest } from "../../engine/types/keys.ts";
+import type { KeyTest } from "../../api/operations.ts";
 import { type TimeUnit, toInteger, toKey, toTtlMs } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";

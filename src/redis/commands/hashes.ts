@@ -1,6 +1,7 @@
 /** Commands on hashes. */
 import { looksDecimal } from "../../base/long-double.ts";
-import { Hash } from "../../engine/types/hashes.ts";
+import { decimalSum, sum } from "../../engine/operations/counters.ts";
+import { Collection } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { toInteger, toKey, toValue } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
@@ -54,20 +55,20 @@ export const HASHES: Commands = {
   hincrbyfloat: writes(4, addDecimal),
 };
 
-function open(args: Args, session: Session, view: View): Hash {
-  return new Hash(view, toKey(args[1], session));
+function open(args: Args, session: Session, view: View): Collection {
+  return new Collection(view, toKey(args[1], session), "hash");
 }
 
 function reading(
   arity: number,
-  reply: (hash: Hash, args: Args, session: Session) => Reply,
+  reply: (hash: Collection, args: Args, session: Session) => Reply,
 ): Command {
   return reads(arity, (args, session, view) =>
     reply(lookedUp(open(args, session, view), session), args, session),
   );
 }
 
-function getAll(hash: Hash, _: Args, { protocol }: Session): Reply {
+function getAll(hash: Collection, _: Args, { protocol }: Session): Reply {
   const items: string[] = [];
   for (const { name, value } of allOf(hash)) items.push(name, value);
   return protocol === 3 ? bulks(`%${items.length / 2}\r\n`, items) : listOf(items);
@@ -103,9 +104,14 @@ function increment(args: Args, session: Session, view: View): Reply {
   const [, , field, by = ""] = args;
   toInteger(by);
   const name = toValue(field, session.server.maxValueBytes);
-  const result = open(args, session, view).increment(name, by);
-  if (typeof result !== "string") return `:${result.total}\r\n`;
-  throw new ReplyError(result === "overflow" ? OVERFLOW : "ERR hash value is not an integer");
+  const hash = open(args, session, view);
+  const value = hash.get(name);
+  const total = sum(value === undefined ? undefined : { value, type: "string" }, by, view);
+  if (typeof total === "string") {
+    throw new ReplyError(total === "overflow" ? OVERFLOW : "ERR hash value is not an integer");
+  }
+  hash.set(name, String(total));
+  return `:${total}\r\n`;
 }
 
 function addDecimal(args: Args, session: Session, view: View): Reply {
@@ -113,7 +119,11 @@ function addDecimal(args: Args, session: Session, view: View): Reply {
   if (/^[+-]?inf(inity)?$/i.test(by)) throw new ReplyError("ERR value is NaN or Infinity");
   if (!looksDecimal(by)) throw new ReplyError(NO_FLOAT);
   const name = toValue(field, session.server.maxValueBytes);
-  const result = open(args, session, view).addDecimal(name, by);
-  if (typeof result !== "string") return echoed(result.total);
-  throw new ReplyError(result === "overflow" ? INFINITE : "ERR hash value is not a float");
+  const hash = open(args, session, view);
+  const result = decimalSum(hash.get(name) ?? "0", by, view);
+  if (typeof result === "string") {
+    throw new ReplyError(result === "overflow" ? INFINITE : "ERR hash value is not a float");
+  }
+  hash.set(name, result.total);
+  return echoed(result.total);
 }

@@ -1,5 +1,5 @@
 /** Commands that move or copy a key of any type. */
-import { Collection } from "../../engine/collections/collection.ts";
+import { Collection } from "../../engine/types/collection.ts";
 import type { Item, View } from "../../engine/view.ts";
 import { storedKey } from "../../entries/databases.ts";
 import { isCollection } from "../../entries/value.ts";

@@ -1,7 +1,7 @@
 /** Building blocks for the commands on collections. */
-import type { Collection } from "../../engine/collections/collection.ts";
-import { MEMBERS_READ_MAX, tooManyMembers } from "../../engine/collections/limits.ts";
-import { type Member, SLOTS } from "../../entries/collections/member-entry.ts";
+import type { Collection } from "../../engine/types/collection.ts";
+import { MEMBERS_READ_MAX, tooManyMembers } from "../../engine/view.ts";
+import { type CollectionMember, SLOTS } from "../../entries/collections/member-entry.ts";
 import { toInteger } from "../arguments.ts";
 import type { Command } from "../client.ts";
 import { syntaxError } from "../errors.ts";
@@ -56,7 +56,7 @@ export function lookedUp<C extends Collection>(collection: C, { server }: Sessio
 }
 
 /** All members of a hash or set. Their stored order looks random, so a small one is sorted. */
-export function allOf(collection: Collection): Member[] {
+export function allOf(collection: Collection): CollectionMember[] {
   const members = collection.slice();
   return members.length > SMALL_SIZE ? members : members.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -65,7 +65,7 @@ export function allOf(collection: Collection): Member[] {
  * Picks `count` different members, or for a negative count that many with repetitions, as
  * `SRANDMEMBER` does.
  */
-export function randomMembers(collection: Collection, count: number): Member[] {
+export function randomMembers(collection: Collection, count: number): CollectionMember[] {
   const { length } = collection;
   if (length === 0) return [];
   if (count >= length) return collection.type === "zset" ? collection.slice() : allOf(collection);
@@ -92,7 +92,7 @@ export function toCursor(arg = ""): number {
 export function scanMembers(
   collection: Collection,
   [, , at, ...options]: Args,
-  itemsOf: (member: Member) => readonly string[],
+  itemsOf: (member: CollectionMember) => readonly string[],
 ): Reply {
   const cursor = toCursor(at);
   let [pattern, count] = ["*", 10];

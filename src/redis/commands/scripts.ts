@@ -1,5 +1,5 @@
-/** EVAL and SCRIPT. A script runs at the leader (scripts/run.ts). */
-import type { CalledScript } from "../../api/call.ts";
+/** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
+import type { CalledScript } from "../../api/operations.ts";
 import { toInteger, toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";

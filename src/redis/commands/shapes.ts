@@ -1,8 +1,6 @@
 /** Building blocks for key commands. */
 
-import type { Call } from "../../api/call.ts";
-import type { KeyTest } from "../../engine/types/keys.ts";
-import type { Operation } from "../../engine/types/operations.ts";
+import type { KeyTest, Operation, RedisCall } from "../../api/operations.ts";
 import { bytesOf, isCollection, type Value } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
 import type { Command, Plan } from "../client.ts";
@@ -50,7 +48,7 @@ export function atLeader(command: Command & Required<Pick<Command, "evaluate">>)
   function plan(args: Args, session: Session): Plan {
     const { protocol, database } = session;
     const keys = keysUsedBy(command, args, session);
-    const call: Call = {
+    const call: RedisCall = {
       do: "call",
       key: keys[0] ?? "",
       keys,

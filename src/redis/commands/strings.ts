@@ -1,7 +1,6 @@
 /** Commands that read and write whole values. */
 
-import type { Operation } from "../../engine/types/operations.ts";
-import type { Put } from "../../engine/types/strings.ts";
+import type { Operation, Put } from "../../api/operations.ts";
 import type { View } from "../../engine/view.ts";
 import { isCollection } from "../../entries/value.ts";
 import {

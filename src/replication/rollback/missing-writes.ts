@@ -1,6 +1,5 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
 
-import { AFTER_ALL } from "../../entries/collections/collection-index.ts";
 import {
   idOfMember,
   isMemberKey,
@@ -14,6 +13,7 @@ import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { type Entry, versionOf } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
 import type { Replica } from "../../entries/replica.ts";
+import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import { isCollection, toJson } from "../../entries/value.ts";
 import { compareVersions } from "../../entries/version.ts";
 import type { Fork } from "./history.ts";

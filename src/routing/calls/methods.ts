@@ -19,7 +19,7 @@ import {
   oneOf,
   optional,
 } from "../../base/codec.ts";
-import { KEY, VALUE } from "../../engine/command.ts";
+import { KEY, VALUE } from "../../engine/operations/handler.ts";
 import { ANSWER, TRANSACTION } from "../../engine/wire.ts";
 import type { Version } from "../../entries/version.ts";
 import { checkRequestId, checkTransaction } from "./checks.ts";

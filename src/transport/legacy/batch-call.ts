@@ -1,10 +1,9 @@
 /** Encodes transactions as `POST /batch` requests to the leader, and decodes the responses. */
 
-import type { Result } from "../../api/result.ts";
+import type { Operation, Result } from "../../api/operations.ts";
 import type { Condition, Transaction, TransactionAnswer } from "../../api/transaction.ts";
 import { durationMs, formatDuration, readDuration } from "../../base/duration.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
-import type { Operation } from "../../engine/types/operations.ts";
 import { toJson, valueIn } from "../../entries/value.ts";
 import { readVersion } from "../read-entry.ts";
 

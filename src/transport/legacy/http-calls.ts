@@ -3,12 +3,12 @@
 import type { KeyForward, Sent } from "../../api/forward-port.ts";
 import { ALIAS_HEADER } from "../../api/idempotency-key.ts";
 import { fromOldAnswer, needsTransact, toOldTransaction } from "../../api/legacy/transact.ts";
+import type { Operation } from "../../api/operations.ts";
 import type { FoundEntry } from "../../api/service.ts";
 import type { Settled, Transaction, TransactionAnswer } from "../../api/transaction.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { refusal } from "../../base/errors.ts";
 import { memberTexts } from "../../base/json-text.ts";
-import type { Operation } from "../../engine/types/operations.ts";
 import { databaseOf } from "../../entries/databases.ts";
 import { isText, toJson } from "../../entries/value.ts";
 import { type HttpSender, tooOld } from "../http-sender.ts";

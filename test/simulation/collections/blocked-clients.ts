@@ -3,7 +3,7 @@
  * without end, and their nodes repeat a wait whose reply was lost. When a waiter is served depends
  * on timing, so these requests are not replayed. Instead, each element is accounted for.
  */
-import type { Call } from "../../../src/api/call.ts";
+import type { RedisCall } from "../../../src/api/operations.ts";
 import type { TransactionAnswer } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
@@ -90,7 +90,7 @@ export class BlockedClients {
     const timeoutMs = chance(random, 0.5) ? Infinity : logUniform(random, 1, 2_000);
     const sent: Sent = { does, site, elements: [], outcome: undefined };
     this.#send(sent, (service) => {
-      const wait = { call: call(...args) as Call, awaited: [queue], timeoutMs };
+      const wait = { call: call(...args) as RedisCall, awaited: [queue], timeoutMs };
       const waiting = service.block({ ...wait, type: "list" });
       sent.cancel = () => waiting.cancel();
       return waiting.answer;

@@ -3,9 +3,10 @@
  * the model. As with hot keys, they take effect in order of arrival.
  */
 import type { Engine } from "../../../src/api/engine.ts";
+import type { Operation } from "../../../src/api/operations.ts";
 import { keysIn, type Transaction, type TransactionAnswer } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
-import { type Operation, readsKey } from "../../../src/engine/types/operations.ts";
+import { readsKey } from "../../../src/engine/operations/table.ts";
 import { replayInOrder } from "../invariants/replay-in-order.ts";
 import { ABORTED, applyOperation, FAILED, type Keys } from "./model.ts";
 

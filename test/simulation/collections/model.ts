@@ -1,5 +1,5 @@
 /** What the commands of the collection clients do, written with plain arrays. */
-import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { Operation } from "../../../src/api/operations.ts";
 import type { CollectionType } from "../../../src/entries/value.ts";
 
 export interface Held {

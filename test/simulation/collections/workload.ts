@@ -1,7 +1,8 @@
 /** The requests of the collection clients. */
+
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 

@@ -2,10 +2,12 @@
  * The hot-key clients. They send bursts of requests for one or two keys, so that the requests wait
  * for each other and share batches. They ask any node that considers itself the leader.
  */
+
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { mayWrite, type Operation } from "../../../src/engine/types/operations.ts";
+import { mayWrite } from "../../../src/engine/operations/table.ts";
 import { formatVersion } from "../../../src/entries/version.ts";
 import { between, createStream, pick, untilNextMs } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";

@@ -1,6 +1,5 @@
 /** What the operations of the hot-key clients do to one key. Counters are exact `bigint`s. */
-import type { Result } from "../../../src/api/result.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { Operation, Result } from "../../../src/api/operations.ts";
 import { bytesOf, type PresentValue, toJson, type Value } from "../../../src/entries/value.ts";
 
 /** Undefined if the key is absent. */

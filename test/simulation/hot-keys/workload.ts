@@ -1,7 +1,8 @@
 /** The random requests of the hot-key clients. */
+
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
 import type { PresentValue } from "../../../src/entries/value.ts";
 import { between, chance, pick } from "../draw.ts";
 import type { HotKeyParameters } from "../parameters.ts";

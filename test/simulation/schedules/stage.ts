@@ -4,7 +4,7 @@
  */
 import type { MemberService } from "../../../src/api/members.ts";
 import type { PeerMessage } from "../../../src/api/messages.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Membership } from "../../../src/entries/membership.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";

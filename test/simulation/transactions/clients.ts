@@ -6,9 +6,9 @@
  * these batches. `tc` is written by plain writes and read by each batch.
  */
 
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Condition, Settled } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { between, chance, createStream, untilNextMs } from "../draw.ts";

@@ -3,9 +3,10 @@
  * for it with SET NX, the lock is deleted, and the first client sends EXEC. At most one of the two
  * may get the lock. If one does, the EXEC must fail, regardless of leader changes.
  */
+
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Condition, TransactionAnswer } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
 import { createStream, logUniform } from "../draw.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";

@@ -2,12 +2,12 @@
  * Sends operations as a script that declares none of their keys. The simulator tests what the
  * engine does with such a request, so its scripts are lists of operations instead of Lua.
  */
-import type { Call } from "../../../src/api/call.ts";
+import type { Operation, RedisCall } from "../../../src/api/operations.ts";
 import type { TransactionAnswer } from "../../../src/api/transaction.ts";
-import { type Operation, runOperations } from "../../../src/engine/types/operations.ts";
+import { runOperations } from "../../../src/engine/operations/table.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 
-export function asScript(operations: readonly Operation[]): Call {
+export function asScript(operations: readonly Operation[]): RedisCall {
   return {
     do: "call",
     key: "",

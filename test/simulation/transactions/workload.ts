@@ -1,7 +1,8 @@
 /** The keys and random requests of the transaction clients. */
+
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Condition } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
 import { chance, pick } from "../draw.ts";
 import { type KeyValue, PAIR } from "./requests.ts";
 

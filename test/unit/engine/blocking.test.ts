@@ -1,13 +1,13 @@
 /** Blocking commands at one leader, whose commits and timers the test controls. */
 import { expect, test } from "bun:test";
-import type { Call } from "../../../src/api/call.ts";
+import type { RedisCall } from "../../../src/api/operations.ts";
 import type { Attempt, Wait } from "../../../src/api/wait.ts";
 import { refusal } from "../../../src/base/errors.ts";
 import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "../../../src/engine/request-record.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Replica } from "../../../src/entries/replica.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
-import { createInterpreter } from "../../../src/redis/interpreter.ts";
+import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
 import type { Session } from "../../../src/redis/session.ts";
 import { bulk, encode, times } from "../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
@@ -15,19 +15,19 @@ import { ManualLeader } from "./manual-leader.ts";
 const server = { counts: { hits: 0, misses: 0 }, maxValueBytes: 2 ** 20 } as Session["server"];
 const REDIS = createInterpreter({ server, partitionOf: () => 0 });
 
-function callOf(line: string): Call {
+function callOf(line: string): RedisCall {
   const args = line.split(" ");
   const session: Session = { server, protocol: 2, database: 0, token: undefined };
-  return commandOf(args).plan?.(args, session).operations[0] as Call;
+  return commandOf(args).plan?.(args, session).operations[0] as RedisCall;
 }
 
 class Leader extends ManualLeader {
   /** Called before each command. */
-  readonly hooks: { onRun(call: Call): void };
+  readonly hooks: { onRun(call: RedisCall): void };
   #timers: { atMs: number; run(): void }[] = [];
 
   constructor(replica?: Replica) {
-    const hooks = { onRun(_: Call) {} };
+    const hooks = { onRun(_: RedisCall) {} };
     const run: Interpreter["run"] = (call, view) => {
       hooks.onRun(call);
       return REDIS.run(call, view);

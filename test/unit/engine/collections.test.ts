@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { refusal } from "../../../src/base/errors.ts";
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { runAtOnce } from "../../../src/base/time-slice.ts";
-import { Collection } from "../../../src/engine/collections/collection.ts";
+import { Collection } from "../../../src/engine/types/collection.ts";
 import { List } from "../../../src/engine/types/lists.ts";
 import { MemberSet } from "../../../src/engine/types/sets.ts";
 import type { View } from "../../../src/engine/view.ts";

@@ -1,8 +1,9 @@
 /** Requests that wait for the same key run in order of arrival and share a batch. */
+
 import { expect, test } from "bun:test";
+import type { Operation } from "../../../src/api/operations.ts";
 import type { TransactionAnswer } from "../../../src/api/transaction.ts";
 import { refusal } from "../../../src/base/errors.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
 import { isInternal } from "../../../src/entries/internal-keys.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

@@ -2,12 +2,12 @@
 
 import type { Engine } from "../../../src/api/engine.ts";
 import type { MemoryPressure } from "../../../src/api/memory.ts";
+import type { Operation } from "../../../src/api/operations.ts";
 import type { Proposer, Waiter } from "../../../src/api/proposer.ts";
 import { FEATURE_LEVEL_MAX } from "../../../src/api/protocol.ts";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
 import { KvError, refusal } from "../../../src/base/errors.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";

@@ -1,7 +1,8 @@
 /** What the engine accepts, refuses and evicts while its group is full. */
+
 import { describe, expect, test } from "bun:test";
 import type { Eviction } from "../../../src/api/memory.ts";
-import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { Operation } from "../../../src/api/operations.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

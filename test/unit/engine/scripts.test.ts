@@ -1,6 +1,7 @@
 /** A script may use keys that it did not declare, and still depends on no uncommitted write. */
+
 import { expect, test } from "bun:test";
-import type { Operation } from "../../../src/engine/types/operations.ts";
+import type { Operation } from "../../../src/api/operations.ts";
 import { isInternal } from "../../../src/entries/internal-keys.ts";
 import {
   asScript,

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "../../../src/base/codec.ts";
-import { OPERATION_NAMES } from "../../../src/engine/types/operations.ts";
+import { OPERATION_NAMES } from "../../../src/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "../../../src/engine/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

@@ -1,9 +1,10 @@
 /** Calls that no listener would make, such as damaged ones, must not harm a real leader. */
+
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import type { Operation } from "../../../../src/api/operations.ts";
 import type { Transaction } from "../../../../src/api/transaction.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
-import type { Operation } from "../../../../src/engine/types/operations.ts";
 import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
 import { byTier } from "../../../support/tier.ts";
 

@@ -1,7 +1,7 @@
 /** Blocking commands on a call link, and at a node that routes them. */
 import { expect, test } from "bun:test";
-import type { Call } from "../../../../src/api/call.ts";
 import type { ForwardPort } from "../../../../src/api/forward-port.ts";
+import type { RedisCall } from "../../../../src/api/operations.ts";
 import { WAIT_CANCELED, type Wait, type WaitAnswer } from "../../../../src/api/wait.ts";
 import { RoutedWaits } from "../../../../src/routing/blocking/routed-waits.ts";
 import { UNANSWERED_MAX } from "../../../../src/routing/calls/records.ts";
@@ -10,7 +10,7 @@ import type { Topology } from "../../../../src/routing/topology.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import { CallWorld, DONE, TIMEOUT_MS, TO } from "./call-world.ts";
 
-const CALL: Call = {
+const CALL: RedisCall = {
   do: "call",
   key: "jobs",
   keys: ["jobs"],

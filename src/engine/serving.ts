@@ -2,10 +2,10 @@
  * Serves the requests that wait for a key right after the request that wrote it, in its batch. If
  * some must wait for another batch, the key is held for them, so that no later request overtakes.
  */
-import type { Cancel } from "../../base/clock.ts";
-import { addOrReject, Batch, type BatchParts } from "../batch.ts";
-import type { Request } from "../request.ts";
-import type { ReadyKey } from "./waiters.ts";
+import type { Cancel } from "../base/clock.ts";
+import { addOrReject, Batch, type BatchParts } from "./batch.ts";
+import type { ReadyKey } from "./blocking/waiters.ts";
+import type { Request } from "./request.ts";
 
 /** How long requests that write nothing are served before other work gets a turn. */
 const SLICE_MS = 4;

@@ -3,8 +3,13 @@
  * `sortKeyOf`) as numbers and reads a member's from its record, so that a search uses no strings.
  */
 import { type BodyBytes, valueIn, valueStartAt } from "../body.ts";
-import { difference } from "../store/ranked-index.ts";
-import { INLINE_LENGTH, PREFIX_LENGTH, SCORE_LENGTH, SLOT_LENGTH } from "./member-entry.ts";
+import {
+  INLINE_LENGTH,
+  PREFIX_LENGTH,
+  SCORE_LENGTH,
+  SLOT_LENGTH,
+} from "../collections/member-entry.ts";
+import { difference } from "./ranked-index.ts";
 
 /** Where a sort key has the start of the name, and the rest of a long one. */
 const NAME_AT = PREFIX_LENGTH + SCORE_LENGTH;

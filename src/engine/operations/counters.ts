@@ -3,34 +3,15 @@
  * beyond 2^53 as a JSON string, because JSON parsers would round it.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { Failure } from "../../api/result.ts";
+import type { CounterOperation, Failure } from "../../api/operations.ts";
 import { type Codec, constant, FrameError, fields, NUMBER, TEXT } from "../../base/codec.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { addDecimals, digitsOf, isDecimal } from "../../base/long-double.ts";
 import { bytesOf, isCollection, type PresentValue } from "../../entries/value.ts";
-import { wrongType } from "../collections/collection.ts";
-import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
 import { failed, shown } from "../results.ts";
-import type { View } from "../view.ts";
-
-export type CounterOperation =
-  /** Adds within ±2^53, or aborts the transaction. Without `ttlMs`, the TTL is kept. */
-  | {
-      readonly do: "add";
-      readonly key: string;
-      readonly by: number;
-      readonly ttlMs?: TimeToLive | undefined;
-    }
-  /** Adds within 64 bits, or within ±2^53 if `safe`, and keeps the TTL. `by` is in decimal. */
-  | {
-      readonly do: "increment";
-      readonly key: string;
-      readonly by: string;
-      readonly safe?: boolean | undefined;
-    }
-  /** Adds a decimal number, stores the result as a string, and keeps the TTL. */
-  | { readonly do: "addDecimal"; readonly key: string; readonly by: string };
+import { type View, wrongType } from "../view.ts";
+import { type Handlers, KEY, TTL } from "./handler.ts";
 
 /** Limits the digits that one transaction adds. `1e4000` is short to send but long to add. */
 const DECIMAL_DIGITS_MAX = 1_000_000;
@@ -50,7 +31,7 @@ const INTEGER_TEXT: Codec<string> = {
   },
 };
 
-export const COUNTER_COMMANDS: Commands<CounterOperation> = {
+export const COUNTER_HANDLERS: Handlers<CounterOperation> = {
   add: {
     run({ key, by, ttlMs }, view) {
       const item = view.get(key);

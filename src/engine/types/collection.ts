@@ -6,10 +6,9 @@
  * Every change also writes the collection's key. So a request that has waited for that key sees
  * only committed members, and WATCH and watchers notice the change.
  */
-import { type KvError, refusal } from "../../base/errors.ts";
 import {
+  type CollectionMember,
   isScored,
-  type Member,
   memberKey,
   memberOf,
   PREFIX_LENGTH,
@@ -25,18 +24,13 @@ import {
   toDigits,
 } from "../../entries/collections/metadata.ts";
 import type { CollectionType } from "../../entries/value.ts";
-import type { View } from "../view.ts";
-import type { MemberOrder } from "./member-order.ts";
+import type { MemberOrder } from "../collections/member-order.ts";
+import { type View, wrongType } from "../view.ts";
 
 /** A page of a scan. `cursor` is 0 on the last one. */
 export interface MemberPage {
-  readonly members: readonly Member[];
+  readonly members: readonly CollectionMember[];
   readonly cursor: number;
-}
-
-export function wrongType(key: string): KvError {
-  const message = "The key holds another type of value; delete it first, or use another key.";
-  return refusal("wrong_type", message, { key });
 }
 
 export class Collection {
@@ -140,16 +134,16 @@ export class Collection {
   }
 
   /** The member with this rank, from 0 to `length` − 1. */
-  at(rank: number): Member {
+  at(rank: number): CollectionMember {
     const member = this.#order.at(rank);
     this.#view.countRead(member);
     return member;
   }
 
   /** The members from rank `start` up to but not including `end`. */
-  slice(start = 0, end = this.length): Member[] {
+  slice(start = 0, end = this.length): CollectionMember[] {
     this.#view.checkReads(end - start);
-    const members: Member[] = [];
+    const members: CollectionMember[] = [];
     for (let rank = start; rank < end; rank++) members.push(this.at(rank));
     return members;
   }
@@ -173,7 +167,7 @@ export class Collection {
   }
 
   /** Replaces all members, and keeps the TTL. The old ones are removed in the background. */
-  replace(members: Iterable<Member>): void {
+  replace(members: Iterable<CollectionMember>): void {
     [this.#id, this.#prefix, this.#size, this.#bytes] = ["", "", 0, 0];
     for (const { name, value } of members) this.set(name, value);
     if (this.#size === 0 && this.#exists) this.#save();
@@ -211,14 +205,14 @@ export class Collection {
     return this.#view.orderOf(this.#prefix);
   }
 
-  #read(key: string): Member | undefined {
+  #read(key: string): CollectionMember | undefined {
     const stored = this.#view.getMember(key);
     const member = stored === undefined ? undefined : memberOf(key, stored);
     this.#view.countRead(member);
     return member;
   }
 
-  #record(key: string, place: Member, member: Member | undefined): void {
+  #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {
     this.#view.pending.record(this.#prefix, { key, sortKey: sortKeyOf(key, place), member });
   }
 

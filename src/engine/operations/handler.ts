@@ -1,29 +1,26 @@
-/** What a data type defines for each of its operations, and the codecs that they share. */
-import { checkStoredKey } from "../api/keys.ts";
-import { type Codec, FrameError, oneOf } from "../base/codec.ts";
-import { KvError } from "../base/errors.ts";
-import { COLLECTION_TYPES, type PresentValue } from "../entries/value.ts";
-import type { DraftResult } from "./results.ts";
-import type { View } from "./view.ts";
+/** What the engine defines for each operation, and the codecs that they share. */
+import { checkStoredKey } from "../../api/keys.ts";
+import type { Operation, TimeToLive } from "../../api/operations.ts";
+import { type Codec, FrameError, oneOf } from "../../base/codec.ts";
+import { KvError } from "../../base/errors.ts";
+import { COLLECTION_TYPES, type PresentValue } from "../../entries/value.ts";
+import type { DraftResult } from "../results.ts";
+import type { View } from "../view.ts";
 
-export interface Command<Operation extends { readonly do: string; readonly key: string }> {
+export interface Handler<Own extends Operation> {
   /** Set if it never changes anything. */
   readonly readOnly?: true;
   /** Whether the outcome is independent of the key's current entry. By default it is not. */
-  isBlind?(operation: Operation): boolean;
+  isBlind?(operation: Own): boolean;
   /** Runs at the leader. Throws a refusal to abort the whole transaction. */
-  run(operation: Operation, view: View): DraftResult;
+  run(operation: Own, view: View): DraftResult;
   /** Encodes the operation for forwarding, without its name. */
-  readonly codec: Codec<Operation>;
+  readonly codec: Codec<Own>;
 }
 
-/** The commands for a union of operations, by name. */
-export type Commands<Operation extends { readonly do: string; readonly key: string }> = {
-  readonly [Name in Operation["do"]]: Command<Extract<Operation, { readonly do: Name }>>;
+export type Handlers<Some extends Operation> = {
+  readonly [Name in Some["do"]]: Handler<Extract<Some, { readonly do: Name }>>;
 };
-
-/** A TTL in ms, or null for no expiry. */
-export type TimeToLive = number | null;
 
 /** A key that clients may use. */
 export const KEY: Codec<string> = {

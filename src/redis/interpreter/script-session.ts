@@ -1,7 +1,7 @@
 /** What a running script can do: its `redis.call`s, with its caller's permissions. */
-import type { Call, Grant } from "../../api/call.ts";
+import type { Grant, RedisCall } from "../../api/operations.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
-import { runOperations } from "../../engine/types/operations.ts";
+import { runOperations } from "../../engine/operations/table.ts";
 import type { View } from "../../engine/view.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
@@ -13,7 +13,7 @@ import { BudgetExceeded, type Script, type ScriptHost } from "../lua/lua.ts";
 import type { Args } from "../parser.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { type InScript, SCRIPT_COMMANDS } from "./commands.ts";
+import { type InScript, SCRIPT_COMMANDS } from "./script-commands.ts";
 
 /** What applying and replicating a script's writes will cost. It counts toward the time budget. */
 const MS_PER_WRITE = 0.005;
@@ -29,7 +29,7 @@ export interface ScriptParts {
 }
 
 interface ScriptRun {
-  readonly call: Call;
+  readonly call: RedisCall;
   readonly view: View;
   readonly script: Script;
   readonly deadlineMs: number;

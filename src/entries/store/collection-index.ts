@@ -4,19 +4,19 @@
  * a queue does not slow down as jobs pass through it.
  */
 import { valueIn, valueStartAt } from "../body.ts";
-import type { Entry } from "../entry.ts";
-import type { EntryStore } from "../store/entry-store.ts";
-import { difference, RankedIndex } from "../store/ranked-index.ts";
-import { isCollection } from "../value.ts";
 import {
+  type CollectionMember,
   idOfMember,
   isScored,
-  type Member,
   memberOf,
   prefixOf,
   SCORED_KIND,
-} from "./member-entry.ts";
-import { ID_LENGTH } from "./metadata.ts";
+} from "../collections/member-entry.ts";
+import { ID_LENGTH } from "../collections/metadata.ts";
+import type { Entry } from "../entry.ts";
+import { isCollection } from "../value.ts";
+import type { EntryStore } from "./entry-store.ts";
+import { difference, RankedIndex } from "./ranked-index.ts";
 import { ScoreProbe } from "./score-probe.ts";
 
 /** Sorts after every byte. */
@@ -83,7 +83,7 @@ export class CollectionIndex {
     }
   }
 
-  memberAt(rank: number): Member {
+  memberAt(rank: number): CollectionMember {
     const number = this.#members.at(rank);
     return memberOf(this.#store.key(number), valueIn(this.#store.body(number)) as string);
   }

@@ -1,34 +1,11 @@
 /** Operations on whole values: what Redis calls strings, and any JSON over HTTP. */
-import { bytesOf, fits, isCollection, type PresentValue } from "../../entries/value.ts";
-import { type Commands, KEY, type TimeToLive, TTL, VALUE } from "../command.ts";
+
+import type { StringOperation } from "../../api/operations.ts";
+import { bytesOf, fits, isCollection } from "../../entries/value.ts";
 import { absent, described, failed, shown } from "../results.ts";
+import { type Handlers, KEY, TTL, VALUE } from "./handler.ts";
 
-export interface Put extends PresentValue {
-  readonly do: "put";
-  readonly key: string;
-  readonly ttlMs?: TimeToLive | undefined;
-  /** Keeps the key's TTL instead. */
-  readonly keepsTtl?: boolean | undefined;
-}
-
-/** Appends bytes and keeps the TTL. Its result's value is the new length in bytes. */
-interface Append extends PresentValue {
-  readonly do: "append";
-  readonly key: string;
-  /** The MAX_VALUE_BYTES that applies. */
-  readonly bytesMax: number;
-}
-
-interface Get {
-  readonly do: "get";
-  readonly key: string;
-  /** How many of the next operations are skipped if the key holds a collection. */
-  readonly guards?: number | undefined;
-}
-
-export type StringOperation = Get | Put | Append;
-
-export const STRING_COMMANDS: Commands<StringOperation> = {
+export const STRING_HANDLERS: Handlers<StringOperation> = {
   get: {
     readOnly: true,
     run({ key, guards = 0 }, view) {

@@ -3,7 +3,7 @@
  * The engine needs only their keys. It leaves their meaning to an interpreter (src/redis).
  */
 
-import type { Call, CalledScript, Grant } from "../../api/call.ts";
+import type { CalledScript, Grant, RedisCall } from "../../api/operations.ts";
 import {
   BYTE_STRING,
   type Codec,
@@ -17,8 +17,8 @@ import {
   TEXT,
 } from "../../base/codec.ts";
 import { DATABASES } from "../../entries/databases.ts";
-import { type Commands, KEY } from "../command.ts";
 import { absent } from "../results.ts";
+import { type Handlers, KEY } from "./handler.ts";
 
 export const KEYS = list(KEY, 5);
 const ARGS = list(BYTE_STRING, 4);
@@ -49,7 +49,7 @@ const SCRIPT = optional<CalledScript>({
   },
 });
 
-export const CALL_COMMANDS: Commands<Call> = {
+export const CALL_HANDLERS: Handlers<RedisCall> = {
   call: {
     run(call, view) {
       const { reply, messages } = view.interpreter.run(call, view);

@@ -1,31 +1,14 @@
 /** Operations on a key of any type. */
+
+import { KEY_STATES, type KeyOperation, type KeyTest } from "../../api/operations.ts";
 import { COUNT, constant, fields, NUMBER, oneOf, optional } from "../../base/codec.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Version } from "../../entries/version.ts";
-import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
 import { absent, described, failed, OWN_VERSION, shown } from "../results.ts";
 import type { Item } from "../view.ts";
+import { type Handlers, KEY, TTL } from "./handler.ts";
 
-/** `sooner` and `later` compare the expiry with `ttlMs` from now. No expiry counts as `later`. */
-export const KEY_STATES = ["absent", "present", "endless", "ending", "sooner", "later"] as const;
-
-/** A test of a key's state. An absent key passes only `absent`. */
-export interface KeyTest {
-  readonly key: string;
-  readonly is: (typeof KEY_STATES)[number];
-  readonly ttlMs?: number | undefined;
-}
-
-export type KeyOperation =
-  | { readonly do: "delete"; readonly key: string }
-  /** Reads the versions from which a precondition can tell that the key has changed. */
-  | { readonly do: "watch"; readonly key: string }
-  /** Sets the TTL, and keeps the value and version. Aborts the transaction if the key is absent. */
-  | { readonly do: "renew"; readonly key: string; readonly ttlMs: TimeToLive }
-  /** If the test fails, it and the next `guards` operations are skipped. */
-  | ({ readonly do: "test"; readonly guards: number } & KeyTest);
-
-export const KEY_COMMANDS: Commands<KeyOperation> = {
+export const KEY_HANDLERS: Handlers<KeyOperation> = {
   delete: {
     run({ key }, view) {
       const stored = view.outline(key);

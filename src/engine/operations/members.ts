@@ -2,10 +2,12 @@
  * A page of any collection's members, for `GET /kv/{key}`. Pages follow the collection's order, and
  * a cursor is a position in that order, so it is valid at every node and after other writes.
  */
+
+import type { ReadMembers } from "../../api/operations.ts";
 import type { ReadSource } from "../../api/proposer.ts";
 import { BYTE_STRING, COUNT, constant, fields } from "../../base/codec.ts";
 import {
-  type Member,
+  type CollectionMember,
   memberKey,
   PREFIX_LENGTH,
   prefixOf,
@@ -15,33 +17,19 @@ import { memberToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
-import { Collection } from "../collections/collection.ts";
-import { type Commands, KEY } from "../command.ts";
 import { absent } from "../results.ts";
+import { Collection } from "../types/collection.ts";
 import { View } from "../view.ts";
+import { type Handlers, KEY } from "./handler.ts";
 
 /** A page ends early once its names and values have this many bytes. */
 const PAGE_BYTES_MAX = 1024 * 1024;
 /** A cursor must fit in a URL, but a sorted set's position includes the whole member. */
 const POSITION_LENGTH_MAX = 512;
 
-/** Where a page starts: `skip` members after this position; see Collection.rank. */
-export interface Cursor {
-  readonly position: string;
-  readonly skip: number;
-}
+type Cursor = Pick<ReadMembers, "position" | "skip">;
 
-/**
- * Its result's value is the JSON text of `{"offset", "members", "next"}`, and a stream's `lastId`.
- * There is none unless the key holds a collection.
- */
-export interface ReadMembers extends Cursor {
-  readonly do: "members";
-  readonly key: string;
-  readonly limit: number;
-}
-
-export const MEMBER_COMMANDS: Commands<ReadMembers> = {
+export const MEMBER_HANDLERS: Handlers<ReadMembers> = {
   members: {
     readOnly: true,
     run(operation, view) {
@@ -103,7 +91,7 @@ function formatCursor({ position, skip }: Cursor): string {
   return `${skip}.${hex}`;
 }
 
-function positionOf(member: Member, metadata: string): string {
+function positionOf(member: CollectionMember, metadata: string): string {
   const key = memberKey(prefixOf(parseMetadata(metadata).id), member.name);
   return sortKeyOf(key, member).slice(PREFIX_LENGTH);
 }

@@ -1,30 +1,18 @@
 /** Adds a chunk of members to a collection of any type, for restores and imports. */
+
+import type { Load } from "../../api/operations.ts";
 import { BYTE_STRING, constant, FLAG, fields, list, oneOf, optional } from "../../base/codec.ts";
-import type { Member } from "../../entries/collections/member-entry.ts";
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { idOfName, nameOfId } from "../../entries/collections/stream-entry.ts";
-import { COLLECTION_TYPES, type CollectionType } from "../../entries/value.ts";
-import { Collection } from "../collections/collection.ts";
-import { type Commands, KEY, type TimeToLive, TTL } from "../command.ts";
+import { COLLECTION_TYPES } from "../../entries/value.ts";
 import { absent, described } from "../results.ts";
+import { Collection } from "../types/collection.ts";
+import { List } from "../types/lists.ts";
+import { Stream } from "../types/streams.ts";
 import type { View } from "../view.ts";
-import { List } from "./lists.ts";
-import { Stream } from "./streams.ts";
+import { type Handlers, KEY, TTL } from "./handler.ts";
 
-export interface Load {
-  readonly do: "load";
-  readonly key: string;
-  readonly type: CollectionType;
-  /** Each replaces the member with its name. A list's element without a name is appended. */
-  readonly members: readonly Member[];
-  /** Whether the key is deleted first, whatever it holds. */
-  readonly replaces: boolean;
-  /** A stream's last ID is raised to this one, which has the form of a member's name. */
-  readonly lastId: string | undefined;
-  /** Undefined keeps the TTL. */
-  readonly ttlMs: TimeToLive | undefined;
-}
-
-export const LOAD_COMMANDS: Commands<Load> = {
+export const LOAD_HANDLERS: Handlers<Load> = {
   load: {
     run(load, view) {
       const { key, ttlMs } = load;
@@ -42,7 +30,7 @@ export const LOAD_COMMANDS: Commands<Load> = {
       do: constant("load"),
       key: KEY,
       type: oneOf(COLLECTION_TYPES),
-      members: list(fields<Member>({ name: BYTE_STRING, value: BYTE_STRING }), 8),
+      members: list(fields<CollectionMember>({ name: BYTE_STRING, value: BYTE_STRING }), 8),
       replaces: FLAG,
       lastId: optional(BYTE_STRING),
       ttlMs: TTL,

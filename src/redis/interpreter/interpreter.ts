@@ -1,0 +1,72 @@
+/** Runs the commands that the engine hands over at a leader: scripts, and those with `evaluate`. */
+import type { CalledScript, RedisCall } from "../../api/operations.ts";
+import { refusal } from "../../base/errors.ts";
+import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
+import { commandOf } from "../commands/table.ts";
+import { errorReply, failsOneCommand } from "../errors.ts";
+import { BudgetExceeded, type Script } from "../lua/lua.ts";
+import { isNil, type Reply, toBytes } from "../reply.ts";
+import { isCompileError, scriptOf } from "../scripts/cache.ts";
+import type { Scripts } from "../scripts/scripts.ts";
+import { type ScriptParts, ScriptSession } from "./script-session.ts";
+
+export function createInterpreter(parts: ScriptParts): Interpreter {
+  return {
+    admitsScript: (retry) => parts.server.scripts.pacer.admits(retry),
+    run: (call, view) => (call.script ? runScript(call, view, parts) : evaluate(call, view, parts)),
+  };
+}
+
+function evaluate(call: RedisCall, view: View, { server }: ScriptParts): Interpreted {
+  const { args, protocol, database } = call;
+  let reply: Reply;
+  try {
+    const command = commandOf(args);
+    if (command.evaluate === undefined) {
+      throw refusal("invalid_request", `${command.typed} can't be forwarded; upgrade all nodes.`);
+    }
+    const session = { server, protocol, database, token: undefined };
+    if (call.pins) {
+      const pinned = command.pinned?.(args, session, view) ?? args;
+      return { reply: JSON.stringify(pinned), messages: undefined };
+    }
+    reply = command.evaluate(args, session, view);
+  } catch (error) {
+    if (!failsOneCommand(error)) throw error;
+    reply = errorReply(error);
+  }
+  return { reply: toBytes(reply), messages: undefined, isNil: isNil(reply) };
+}
+
+/** Throws a refusal, so that nothing is applied, if the script is unknown or over its budget. */
+function runScript(call: RedisCall, view: View, parts: ScriptParts): Interpreted {
+  const { scripts } = parts.server;
+  const script = find(call.script as CalledScript, scripts);
+  const startedAtMs = performance.now();
+  // The scripts of one MULTI share the budget, because nothing can run between them.
+  const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - view.scriptMs;
+  const host = new ScriptSession({ call, view, script, deadlineMs }, parts);
+  const keysEnd = 1 + Number(call.args[0]);
+  const [keys, args] = [call.args.slice(1, keysEnd), call.args.slice(keysEnd)];
+  try {
+    const { protocol } = call;
+    const reply = scripts.lua.run({ script, keys, args, protocol, deadlineMs, host });
+    host.checkBudget();
+    if (call.script?.sendsSource && !isCompileError(reply)) scripts.cache.add(script, "eval");
+    return { reply, messages: host.messages };
+  } catch (error) {
+    throw error instanceof BudgetExceeded ? scripts.stopped(script, error.budget) : error;
+  } finally {
+    const elapsedMs = performance.now() - startedAtMs;
+    view.scriptMs += elapsedMs;
+    scripts.pacer.spent(elapsedMs);
+  }
+}
+
+function find({ sha, source, sendsSource }: CalledScript, { cache }: Scripts): Script {
+  // Another node's word is not taken for the hash, under which the script is compiled and kept.
+  if (source !== undefined) return sendsSource ? scriptOf(source) : { sha, source };
+  const script = cache.get(sha);
+  if (script !== undefined) return script;
+  throw refusal("not_found", "The leader does not have the script; send it again.", { sha });
+}
