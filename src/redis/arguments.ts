@@ -81,3 +81,9 @@ export function toTtlMs(amount: number, unit: TimeUnit, command: string): number
 export function invalidExpiry(command: string): ReplyError {
   return new ReplyError(`ERR invalid expire time in '${command}' command`);
 }
+
+export function toBlockMs(arg: string | undefined): number {
+  const timeoutMs = toInteger(arg, "ERR timeout is not an integer or out of range");
+  if (timeoutMs < 0) throw new ReplyError("ERR timeout is negative");
+  return timeoutMs;
+}

@@ -1,28 +1,20 @@
 /** Runs a blocking command outside MULTI and scripts, where it waits. */
-import type { RedisCall } from "../api/operations.ts";
 import type { Wait } from "../api/wait.ts";
 import { KvError } from "../base/errors.ts";
-import { type Client, type Command, notAdmitted } from "./client.ts";
+import { type Blocking, type Client, notAdmitted, type ViewCommand } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Args } from "./parser.ts";
+import { callOf } from "./plans.ts";
 import { fromBytes, nil, type Reply } from "./reply.ts";
 
 /** Sets `client.unblock` until the reply is known. A `timeoutMs` of 0 means none. */
-export function block(command: Command, args: Args, timeoutMs: number, client: Client) {
-  const call = command.plan?.(args, client).operations[0] as RedisCall;
+export function block(command: ViewCommand, args: Args, timeoutMs: number, client: Client) {
+  const call = callOf(command, args, client);
   if (client.ended) return hangUp(client);
-  const { type, keys = call.keys.length } = awaitedBy(args);
-  const awaited = call.keys.slice(0, keys);
+  const { type, keyCount, pinned } = command.blocking as Blocking;
+  const awaited = call.keys.slice(0, keyCount);
   const wait = { call, awaited, type, timeoutMs: timeoutMs || Number.POSITIVE_INFINITY };
-  return blocked(wait, command.pinned !== undefined && args.includes("$"), client);
-}
-
-/** The type that a command waits for, and on how many of its keys if not on all. */
-function awaitedBy([name = ""]: Args): Pick<Wait, "type"> & { readonly keys?: number } {
-  const lowercase = name.toLowerCase();
-  if (lowercase === "xread") return { type: "stream" };
-  if (lowercase === "blmove" || lowercase === "brpoplpush") return { type: "list", keys: 1 };
-  return { type: lowercase.startsWith("bz") ? "zset" : "list" };
+  return blocked(wait, pinned !== undefined && args.includes("$"), client);
 }
 
 async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply> {

@@ -3,6 +3,7 @@
 import type { Operation } from "../api/operations.ts";
 import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
 import type { View } from "../engine/view.ts";
+import type { CollectionType } from "../entries/value.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";
@@ -20,22 +21,6 @@ import type { Session } from "./session.ts";
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
-  readonly counts: Counts;
-}
-
-/** Totals since the start, unless noted. */
-export class Counts {
-  connections = 0;
-  refused = 0;
-  commands = 0;
-  /** Key lookups by read commands that found a value (`hits`) or none (`misses`). */
-  hits = 0;
-  misses = 0;
-  receivedBytes = 0;
-  /** The number of clients currently blocked, in WAIT or on keys. */
-  blocked = 0;
-  /** The bytes currently buffered, which `pendingBytes` limits. */
-  heldBytes = 0;
 }
 
 /** A key command translated into store operations. */
@@ -49,57 +34,85 @@ export interface Plan {
   replyToError?(error: unknown): Promise<Reply>;
 }
 
-/** A command has either `plan` or `run`. */
-export interface Command {
+/** The kinds differ in where a command runs, and in what it can use there; see DESIGN.md. */
+export type Command = KeyCommand | NodeCommand;
+
+/** These become operations of a transaction, so MULTI and pipelines can merge them. */
+export type KeyCommand = PlannedCommand | ViewCommand | ScriptCommand;
+
+interface Signature {
   /** The number of arguments, including the name. A negative number is a minimum. */
   readonly arity: number;
   /** The required token role. `nothing` allows the command before AUTH. */
   readonly needs: "nothing" | "read" | "write" | "admin";
   /** The positions of the key arguments. A negative `last` counts from the end. */
   readonly keys?: readonly [first: number, last: number, step: number];
-  /** Its keys may be in several partitions. */
-  readonly divisible?: true;
-  /** The local replica may serve it. */
-  readonly local?: boolean;
-  /** It iterates over all keys, and needs a Rewind inside MULTI. */
-  readonly lists?: true;
-  /** It blocks, or delays its reply to a wrong password, so the slow log leaves it out. */
-  readonly slowOnPurpose?: true;
-  /** MULTI does not queue it. */
-  readonly immediate?: true;
-  /** MULTI refuses it. */
-  readonly notInMulti?: true;
-  /** It changes the database, so EXEC also runs it while it plans the commands that follow. */
-  readonly selects?: true;
-  /** Throws if the client may not run it with these arguments. MULTI then does not queue it. */
-  readonly check?: (args: Args, client: Client) => void;
-  readonly plan?: (args: Args, session: Session) => Plan;
-  /** Set if the plan is one `call`. It runs at the leader, and throws only before it writes. */
-  readonly evaluate?: (args: Args, session: Session, view: View) => Reply;
-  /** The keys that `evaluate` uses, if `keys` can't describe them. */
-  readonly keysUsed?: (args: Args, session: Session) => readonly string[];
-  /**
-   * Set if it waits, outside MULTI and scripts, for as long as `evaluate` replies nil. Returns the
-   * timeout in ms, 0 for none, or undefined if these arguments do not block. May throw.
-   */
-  readonly blocks?: (args: Args) => number | undefined;
-  /** Returns the arguments for the attempts after the first, such as with `$` replaced by an ID. */
-  readonly pinned?: (args: Args, session: Session, view: View) => Args;
-  /** Returns a promise if the plan needs something that other nodes have. */
-  readonly prepare?: (args: Args, client: Client) => Promise<void> | undefined;
-  /** A script may not call it, although it has a plan. */
-  readonly noScript?: true;
-  /** Returns the same reply as the plan, if there is a faster way to produce it. */
-  readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
-  readonly run?: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
-  /** Replaces `run` inside EXEC, where commands must not block. */
-  readonly runInMulti?: Command["run"];
 }
 
-export interface NamedCommand extends Command {
-  /** Its name as a user types it, such as `CLIENT ID`. */
-  readonly typed: string;
+/** Its operations follow from its arguments alone. */
+export interface PlannedCommand extends Signature {
+  readonly kind: "plan";
+  readonly plan: (args: Args, session: Session) => Plan;
+  /** The local replica may serve it. */
+  readonly local?: boolean;
+  /** Its keys may be in several partitions. */
+  readonly divisible?: true;
+  /** Returns the same reply as the plan, if there is a faster way to produce it. */
+  readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
 }
+
+/** A function over the engine's view. */
+export interface ViewCommand extends Signature {
+  readonly kind: "view";
+  /** It may throw only before it writes. */
+  readonly evaluate: (args: Args, session: Session, view: View) => Reply;
+  /** The local replica may serve it. */
+  readonly local?: boolean;
+  /** The keys that it uses, if `keys` can't describe them. */
+  readonly keysUsed?: (args: Args, session: Session) => readonly string[];
+  readonly blocking?: Blocking;
+}
+
+/** Outside MULTI and scripts, a blocking command waits for as long as it replies nil. */
+export interface Blocking {
+  /** It is tried again when a key of this type is written. */
+  readonly type: CollectionType;
+  /** How many of its keys it waits for, if not for all. */
+  readonly keyCount?: number;
+  /** Returns 0 for no timeout, or undefined if these arguments do not block. May throw. */
+  readonly timeoutMs: (args: Args) => number | undefined;
+  /** Returns the arguments for the attempts after the first, with each `$` replaced by an ID. */
+  readonly pinned?: (args: Args, session: Session, view: View) => Args;
+}
+
+export interface ScriptCommand extends Signature {
+  readonly kind: "script";
+  readonly plan: (args: Args, session: Session) => Plan;
+  /** Returns a promise if the script must first be fetched from another node. */
+  readonly prepare?: (args: Args, client: Client) => Promise<void> | undefined;
+}
+
+/** It runs at the client's node. In MULTI, it runs after the transaction is applied. */
+export interface NodeCommand extends Signature {
+  readonly kind: "node";
+  readonly run: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
+  /** Throws if the client may not run it with these arguments. MULTI then does not queue it. */
+  readonly check?: (args: Args, client: Client) => void;
+  /**
+   * By default, MULTI just queues it. One that `selects` a database also runs while EXEC plans the
+   * commands that follow. One that `lists` keys gets a Rewind.
+   */
+  readonly inMulti?: "immediate" | "refused" | "selects" | "lists";
+  /** Runs at the start of EXEC. */
+  readonly prepare?: (args: Args, client: Client) => Promise<void>;
+  /** Replaces `run` inside EXEC, where commands must not block. */
+  readonly runInMulti?: NodeCommand["run"];
+  /** It blocks, or delays its reply to a wrong password, so the slow log leaves it out. */
+  readonly slowOnPurpose?: true;
+}
+
+/** `typed` is its name as a user types it, such as `CLIENT ID`. */
+export type NamedCommand = Command & { readonly typed: string };
 
 /** Commands by lowercase name. Subcommands are written as `client|id`. */
 export type Commands = Readonly<Record<string, Command>>;

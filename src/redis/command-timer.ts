@@ -2,9 +2,9 @@
 import { timedKeys } from "../api/slow-log.ts";
 import { toKey } from "./arguments.ts";
 import type { Client, NamedCommand, Plan } from "./client.ts";
-import { keysOf } from "./commands/shapes.ts";
 import type { Args } from "./parser.ts";
 import { Pipeline } from "./pipeline.ts";
+import { keysOf } from "./plans.ts";
 import type { Reply } from "./reply.ts";
 
 /** An error code is shorter than this. */
@@ -46,7 +46,8 @@ export class CommandTimer {
     const { server, keyspace, command } = this.#client;
     const totalMs = nowMs - this.#startedAtMs;
     if (totalMs >= server.slowLog.thresholdMs && !(args instanceof Error)) {
-      if (command !== undefined && !command.slowOnPurpose) this.#add(command, args, reply, totalMs);
+      const isExpected = command?.kind === "node" && command.slowOnPurpose;
+      if (command !== undefined && !isExpected) this.#add(command, args, reply, totalMs);
     }
     keyspace.timing.reset();
     this.#args = undefined;

@@ -6,15 +6,21 @@
 import { beyondPrefix, checkRole, checkScope } from "../security/scope.ts";
 import { toKey } from "./arguments.ts";
 import { block } from "./blocked.ts";
-import { type Client, type Command, notAdmitted, type Plan } from "./client.ts";
+import {
+  type Client,
+  type Command,
+  type NamedCommand,
+  notAdmitted,
+  type Plan,
+  type ScriptCommand,
+} from "./client.ts";
 import { enqueue } from "./commands/multi.ts";
 import { checkWhileSubscribed } from "./commands/pubsub.ts";
-import { keysOf } from "./commands/shapes.ts";
 import { commandOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
 import { Pipeline } from "./pipeline.ts";
-import { replyTo } from "./plans.ts";
+import { callOf, keysOf, planOf, planOfCall, replyTo } from "./plans.ts";
 import { type Reply, ReplyError } from "./reply.ts";
 
 /** Detects an HTTP request, whose body a web page could fill with commands. */
@@ -32,61 +38,75 @@ export function dispatch(
   resume: () => void,
 ): Reply | Promise<Reply> | Plan | undefined {
   client.server.counts.commands += 1;
-  let command: Command;
+  let command: NamedCommand;
   client.command = undefined;
   try {
     if (args instanceof Error) throw args;
-    client.command = commandOf(args);
-    command = admit(client.command, args, client);
-    if (client.onlyListens) checkWhileSubscribed(client.command);
-    command.check?.(args, client);
-    if (client.queue !== undefined && !command.immediate) return enqueue(client, command, args);
+    command = commandOf(args);
+    client.command = command;
+    admit(command, args, client);
+    if (client.onlyListens) checkWhileSubscribed(command);
+    if (command.kind === "node") command.check?.(args, client);
+    if (client.queue !== undefined && enqueue(client, command, args)) return "+QUEUED\r\n";
   } catch (error) {
     return refuse(args, client, error);
   }
   try {
-    if (command.plan === undefined) {
-      const reply = command.run?.(args, client) ?? "";
-      return reply instanceof Promise ? reply.catch(errorReply) : reply;
+    switch (command.kind) {
+      case "plan": {
+        if (command.local && waitsForBarrier(client, resume)) return undefined;
+        const quick = command.fastPath?.(args, client);
+        if (quick !== undefined) return quick;
+        const plan = command.plan(args, client);
+        const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;
+        if (found !== undefined) return replyTo(plan, found, client);
+        const isDivided = command.divisible && plan.operations.length > 1;
+        return merge(plan, args, client, following) ?? (isDivided ? runApart(plan, client) : plan);
+      }
+      case "view": {
+        const timeoutMs = command.blocking?.timeoutMs(args);
+        if (timeoutMs !== undefined) return block(command, args, timeoutMs, client);
+        if (command.local && waitsForBarrier(client, resume)) return undefined;
+        const call = callOf(command, args, client);
+        const view = command.local ? client.keyspace.viewHere(call.keys) : undefined;
+        if (view !== undefined) return command.evaluate(args, client, view);
+        const plan = planOfCall(call);
+        return merge(plan, args, client, following) ?? plan;
+      }
+      case "script": {
+        const prepared = command.prepare?.(args, client);
+        if (prepared !== undefined) return runAfter(prepared, command, args, client);
+        const plan = command.plan(args, client);
+        return merge(plan, args, client, following) ?? plan;
+      }
+      case "node": {
+        const reply = command.run(args, client);
+        return reply instanceof Promise ? reply.catch(errorReply) : reply;
+      }
     }
-    const timeoutMs = command.blocks?.(args);
-    if (timeoutMs !== undefined) return block(command, args, timeoutMs, client);
-    if (command.local && client.reads.waits(resume)) {
-      // It is counted when it is dispatched again.
-      client.server.counts.commands -= 1;
-      return undefined;
-    }
-    const prepared = command.prepare?.(args, client);
-    if (prepared !== undefined)
-      return runAfter(prepared, () => command.plan?.(args, client), client);
-    const quick = command.fastPath?.(args, client);
-    if (quick !== undefined) return quick;
-    const plan = command.plan(args, client);
-    const view = command.local && command.evaluate && client.keyspace.viewHere(plan.operations);
-    if (view && command.evaluate) return command.evaluate(args, client, view);
-    const found =
-      command.local && !command.evaluate ? client.keyspace.readHere(plan.operations) : undefined;
-    if (found !== undefined) return replyTo(plan, found, client);
-    const pipeline = following.peek() && merge(plan, args, client, following);
-    if (pipeline !== undefined) return pipeline;
-    return command.divisible && plan.operations.length > 1 ? runApart(plan, client) : plan;
   } catch (error) {
     return errorReply(error);
   }
 }
 
+function waitsForBarrier(client: Client, resume: () => void): boolean {
+  const waits = client.reads.waits(resume);
+  // The command is counted when it is dispatched again.
+  if (waits) client.server.counts.commands -= 1;
+  return waits;
+}
+
 /** Throws if the client may not run the command. */
-function admit(command: Command, args: Args, client: Client): Command {
-  if (command.needs === "nothing") return command;
+function admit(command: Command, args: Args, client: Client): void {
+  if (command.needs === "nothing") return;
   if (!client.admitted) throw notAdmitted();
   const { token } = client;
-  if (token === undefined) return command;
+  if (token === undefined) return;
   checkRole(token, command.needs);
   if (command.needs === "admin" && token.prefix !== "") throw beyondPrefix(token);
   // The store checks keys too. Checking here fails only this command, before any of it runs.
   if (token.prefix !== "")
     for (const key of keysOf(command, args)) checkScope(token, toKey(key, client));
-  return command;
 }
 
 function refuse(args: Args | Error, client: Client, error: unknown): Reply {
@@ -105,7 +125,7 @@ function merge(first: Plan, args: Args, client: Client, following: Parser): Pipe
   let pipeline: Pipeline | undefined;
   let merged = 0;
   for (let next = following.peek(); next && !(next instanceof Error); next = following.peek()) {
-    const plan = planOf(next, client);
+    const plan = mergeablePlanOf(next, client);
     if (plan === undefined) break;
     pipeline ??= new Pipeline(client);
     if ((merged === 0 && !pipeline.add(first, args)) || !pipeline.add(plan, next)) break;
@@ -116,20 +136,27 @@ function merge(first: Plan, args: Args, client: Client, following: Parser): Pipe
   return merged > 0 ? pipeline : undefined;
 }
 
-function planOf(args: Args, client: Client): Plan | undefined {
+function mergeablePlanOf(args: Args, client: Client): Plan | undefined {
   try {
-    const command = admit(commandOf(args), args, client);
-    return command.blocks?.(args) === undefined ? command.plan?.(args, client) : undefined;
+    const command = commandOf(args);
+    admit(command, args, client);
+    const blocks = command.kind === "view" && command.blocking?.timeoutMs(args) !== undefined;
+    return command.kind === "node" || blocks ? undefined : planOf(command, args, client);
   } catch {
     // The command fails again when its turn comes, and gets its error reply then.
     return undefined;
   }
 }
 
-async function runAfter(prepared: Promise<void>, planOf: () => Plan | undefined, client: Client) {
+async function runAfter(
+  prepared: Promise<void>,
+  script: ScriptCommand,
+  args: Args,
+  client: Client,
+) {
   try {
     await prepared;
-    const plan = planOf() as Plan;
+    const plan = script.plan(args, client);
     return plan.reply(await client.keyspace.run(plan.operations), client);
   } catch (error) {
     return errorReply(error);

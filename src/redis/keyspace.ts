@@ -9,7 +9,6 @@ import type { KeyService, ListPage } from "../api/service.ts";
 import { Timing } from "../api/timing.ts";
 import {
   type Condition,
-  keysIn,
   runsScript,
   TOUCHED_BYTES_MAX,
   type Transaction,
@@ -89,9 +88,9 @@ export class Keyspace {
   }
 
   /** Like `readHere`, for a command that evaluates a view. */
-  viewHere(operations: readonly Operation[]): View | undefined {
+  viewHere(keys: readonly string[]): View | undefined {
     if (!this.#reads.servesLocally()) return undefined;
-    const source = this.service.readSource?.(keysIn({ conditions: NO_CONDITIONS, operations }));
+    const source = this.service.readSource?.(keys);
     if (source === undefined) return undefined;
     const view = new View(source);
     view.touchedBytesMax = TOUCHED_BYTES_MAX;

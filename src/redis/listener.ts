@@ -5,8 +5,7 @@ import type { Excerpt, RedisClient } from "../api/activity.ts";
 import type { RedisCounts } from "../api/service.ts";
 import { Listeners, PortError } from "../base/listeners.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
-import type { Counts, Server } from "./client.ts";
-import { listClients } from "./client-list.ts";
+import type { Client, Server } from "./client.ts";
 import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
 import type { RedisParts } from "./parts.ts";
@@ -21,7 +20,6 @@ type Data = Connection | undefined;
 
 export interface RedisListenerOptions extends RedisParts {
   readonly host: string;
-  readonly counts: Counts;
   readonly certificates: Certificates;
   /** How long a connection may stay open without a required TLS handshake or token. */
   readonly idleTimeoutMs: number;
@@ -133,3 +131,23 @@ export class RedisListener {
 }
 
 const FULL = "-ERR max number of clients reached\r\n";
+
+function listClients(clients: ReadonlySet<Client>, limit: number): Excerpt<RedisClient> {
+  const nowMs = performance.now();
+  const active = [...clients].sort((one, other) => other.activeAtMs - one.activeAtMs);
+  const items = active.slice(0, limit).map((client) => {
+    const { id, address, labels, token, command } = client;
+    return {
+      id,
+      address,
+      name: labels.name,
+      library: `${labels["lib-name"]} ${labels["lib-ver"]}`.trim(),
+      tokenName: token?.name ?? "",
+      lastCommand: command?.typed ?? "",
+      subscriptions: client.subscriber?.count ?? 0,
+      ageMs: Math.round(nowMs - client.connectedAtMs),
+      idleMs: Math.round(nowMs - client.activeAtMs),
+    };
+  });
+  return { count: clients.size, items };
+}

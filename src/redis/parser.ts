@@ -5,7 +5,6 @@
  * An argument is a Latin-1 string with one character per byte, because slicing a string is much
  * cheaper than creating a buffer view.
  */
-import { splitInline } from "./inline.ts";
 import { ReplyError } from "./reply.ts";
 
 export type Args = readonly string[];
@@ -255,4 +254,27 @@ function argAt(text: string, start: number, end: number): string {
   for (let at = start; at < end; at++) arg += text[at];
   recentArgs[slot] = arg;
   return arg;
+}
+
+const WORD =
+  /([^ \t\r\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?:[ \t\r\n]+|$)/sy;
+
+const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
+
+/** Splits an inline command at spaces outside quotes. Undefined if its quotes are malformed. */
+function splitInline(line: string): string[] | undefined {
+  const args: string[] = [];
+  WORD.lastIndex = line.search(/[^ \t\r\n]|$/);
+  while (WORD.lastIndex < line.length) {
+    const [, bare, double = "", single = ""] = WORD.exec(line) ?? [];
+    if (bare === undefined) return undefined;
+    args.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
+  }
+  return args;
+}
+
+function withoutEscapes(text: string): string {
+  return text.replace(/\\(?:x([\da-fA-F]{2})|(.))/gs, (_, hex: string | undefined, sign: string) =>
+    hex === undefined ? (ESCAPES[sign] ?? sign) : String.fromCharCode(Number.parseInt(hex, 16)),
+  );
 }

@@ -15,6 +15,7 @@ export interface RedisParts {
   readonly peers: Peers;
   readonly scripts: Scripts;
   readonly channels: Channels;
+  readonly counts: Counts;
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;
   readonly stalls: ReadStalls;
@@ -29,4 +30,19 @@ export interface RedisParts {
   /** The limit on buffered commands across all clients, in bytes. */
   readonly pendingBytes: number;
   readonly durable: boolean;
+}
+
+/** Totals since the start, unless noted. */
+export class Counts {
+  connections = 0;
+  refused = 0;
+  commands = 0;
+  /** Key lookups by read commands that found a value (`hits`) or none (`misses`). */
+  hits = 0;
+  misses = 0;
+  receivedBytes = 0;
+  /** The number of clients currently blocked, in WAIT or on keys. */
+  blocked = 0;
+  /** The bytes currently buffered, which `pendingBytes` limits. */
+  heldBytes = 0;
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Operation } from "../api/operations.ts";
-import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { runsScript, TOUCHED_BYTES_MAX } from "../api/transaction.ts";
 import { KvError } from "../base/errors.ts";
 import type { Client, Plan } from "./client.ts";
 import { errorReply } from "./errors.ts";
@@ -20,7 +20,6 @@ const BYTES_MAX = 256 * 1024;
  * round trip, which can be slower than new ones arrive, so that the backlog would never clear.
  */
 const SCRIPTS_MAX = 32;
-const RUNS_SCRIPT = /^eval/i;
 
 export class Pipeline implements Plan {
   readonly operations: Operation[] = [];
@@ -47,8 +46,7 @@ export class Pipeline implements Plan {
       if (partition !== this.#partition) return false;
       if (BRING_VALUES.has(operation.do)) this.#reads += 1;
     }
-    const isScript = plan.operations[0]?.do === "call" && RUNS_SCRIPT.test(args[0] ?? "");
-    if (isScript && ++this.#scripts > SCRIPTS_MAX) return false;
+    if (runsScript(plan.operations) && ++this.#scripts > SCRIPTS_MAX) return false;
     this.#bytes += bytesOf(args);
     const isSmall =
       this.#bytes <= BYTES_MAX && this.#reads * server.maxValueBytes <= TOUCHED_BYTES_MAX / 2;
@@ -67,7 +65,7 @@ export class Pipeline implements Plan {
 
   async replyToError(error: unknown): Promise<Reply> {
     const client = this.#client;
-    // A group with older nodes rejects transactions, but still accepts plain writes. A full one
+    // A group with nodes of 0.1 rejects transactions, but still accepts plain writes. A full one
     // still accepts reads and deletes.
     const mayPassAlone =
       error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");

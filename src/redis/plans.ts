@@ -1,11 +1,64 @@
-/** Runs several commands as one transaction, for MULTI and for pipelines. */
+/** Turns commands into operations, and their results into replies. */
+
+import type { RedisCall } from "../api/operations.ts";
 import { systemClock } from "../base/clock.ts";
 import { TimeSlice } from "../base/time-slice.ts";
-import type { Client, Plan } from "./client.ts";
+import { toKey } from "./arguments.ts";
+import type { Client, Command, KeyCommand, Plan, ViewCommand } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "./parser.ts";
-import { joinedInSlices, type Reply } from "./reply.ts";
+import { fromBytes, joinedInSlices, type Reply } from "./reply.ts";
+import type { Session } from "./session.ts";
+
+export function planOf(command: KeyCommand, args: Args, session: Session): Plan {
+  switch (command.kind) {
+    case "plan":
+    case "script":
+      return command.plan(args, session);
+    case "view":
+      return planOfCall(callOf(command, args, session));
+  }
+}
+
+export function callOf(command: ViewCommand, args: Args, session: Session): RedisCall {
+  const keys = keysUsedBy(command, args, session);
+  return {
+    do: "call",
+    key: keys[0] ?? "",
+    keys,
+    args,
+    writes: command.needs === "write",
+    protocol: session.protocol,
+    database: session.database,
+    script: undefined,
+    grant: undefined,
+  };
+}
+
+export function planOfCall(call: RedisCall): Plan {
+  return { operations: [call], reply: evaluated };
+}
+
+function evaluated([found]: readonly Found[]): Reply {
+  return fromBytes(found?.value ?? "");
+}
+
+/** The stored names of the keys that the command uses. */
+export function keysUsedBy(command: ViewCommand, args: Args, session: Session): readonly string[] {
+  return (
+    command.keysUsed?.(args, session) ?? keysOf(command, args).map((arg) => toKey(arg, session))
+  );
+}
+
+/** Returns the arguments that are keys. */
+export function keysOf({ keys }: Command, args: Args): Args {
+  if (keys === undefined || keys[0] === 0) return [];
+  const [first, last, step] = keys;
+  const end = (last < 0 ? args.length + last : last) + 1;
+  const named = args.slice(first, end);
+  return step === 1 ? named : named.filter((_, at) => at % step === 0);
+}
 
 /** Splits the results of a transaction into those of each of its plans. */
 export function sharesOf(plans: readonly Pick<Plan, "operations">[], results: readonly Found[]) {

@@ -4,8 +4,8 @@ import type { KvService } from "../api/service.ts";
 import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
-import { Counts } from "../redis/client.ts";
 import { createInterpreter } from "../redis/interpreter/interpreter.ts";
+import { Counts } from "../redis/parts.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
 import { Scripts } from "../redis/scripts/scripts.ts";
 

@@ -1,7 +1,9 @@
 /** Tokens and TLS on the Redis port of a follower that forwards writes. */
+
 import { beforeAll, expect, test } from "bun:test";
 import type { TLSSocket } from "node:tls";
-import { COLLECTION_COMMANDS, COMMANDS } from "../../src/redis/commands/table.ts";
+import { COLLECTION_COMMANDS } from "../../src/redis/commands/catalog.ts";
+import { COMMANDS } from "../../src/redis/commands/table.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";

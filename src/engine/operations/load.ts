@@ -42,7 +42,7 @@ function addMembers({ key, type, members }: Load, view: View): void {
   if (type === "list") {
     const elements = new List(view, key);
     for (const { name, value } of members) {
-      if (name === "") elements.push("right", [value]);
+      if (name === "") elements.push("last", [value]);
       else elements.set(name, value);
     }
     return;

@@ -33,6 +33,8 @@ export interface MemberPage {
   readonly cursor: number;
 }
 
+export type End = "first" | "last";
+
 export class Collection {
   readonly key: string;
   readonly type: CollectionType;
@@ -164,6 +166,16 @@ export class Collection {
       return;
     }
     for (const { name } of [...this.slice(0, start), ...this.slice(end, length)]) this.delete(name);
+  }
+
+  /** Removes up to `count` members at one end, and returns them from that end inward. */
+  take(end: End, count: number): CollectionMember[] {
+    const { length } = this;
+    const taken = Math.min(count, length);
+    const start = end === "first" ? 0 : length - taken;
+    const members = this.slice(start, start + taken);
+    this.deleteSlice(start, start + taken);
+    return end === "first" ? members : members.reverse();
   }
 
   /** Replaces all members, and keeps the TTL. The old ones are removed in the background. */

@@ -4,9 +4,7 @@
  */
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
 import type { View } from "../view.ts";
-import { Collection } from "./collection.ts";
-
-export type End = "left" | "right";
+import { Collection, type End } from "./collection.ts";
 
 export class List extends Collection {
   constructor(view: View, key: string) {
@@ -14,7 +12,7 @@ export class List extends Collection {
   }
 
   push(end: End, elements: readonly string[]): void {
-    const step = end === "left" ? -1 : 1;
+    const step = end === "first" ? -1 : 1;
     const edge = this.#edge(end);
     let position = edge === undefined ? 0 : Math.round(this.#positionAt(edge));
     for (const element of elements) {
@@ -35,7 +33,7 @@ export class List extends Collection {
   insert(index: number, element: string): void {
     const { length } = this;
     if (index === 0 || index === length) {
-      this.push(index === 0 ? "left" : "right", [element]);
+      this.push(index === 0 ? "first" : "last", [element]);
       return;
     }
     const [before, after] = [this.#positionAt(index - 1), this.#positionAt(index)];
@@ -69,7 +67,7 @@ export class List extends Collection {
 
   #edge(end: End): number | undefined {
     const { length } = this;
-    return length === 0 ? undefined : end === "left" ? 0 : length - 1;
+    return length === 0 ? undefined : end === "first" ? 0 : length - 1;
   }
 
   #positionAt(index: number): number {

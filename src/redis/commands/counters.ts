@@ -6,7 +6,7 @@ import type { Commands, Plan } from "../client.ts";
 import { WRONG_TYPE } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import { type Reply, ReplyError } from "../reply.ts";
-import { valueOrNil, writing } from "./shapes.ts";
+import { planWrite, valueOrNil } from "./shapes.ts";
 
 const LOWEST = String(-(2n ** 63n));
 export const OVERFLOW = "ERR increment or decrement would overflow";
@@ -14,14 +14,14 @@ export const NO_FLOAT = "ERR value is not a valid float";
 export const INFINITE = "ERR increment would produce NaN or Infinity";
 
 export const COUNTERS: Commands = {
-  incr: writing(2, (key) => increment(key, "1")),
-  decr: writing(2, (key) => increment(key, "-1")),
-  incrby: writing(3, (key, [, , by]) => increment(key, checked(by))),
-  decrby: writing(3, (key, [, , by]) => {
+  incr: planWrite(2, (key) => increment(key, "1")),
+  decr: planWrite(2, (key) => increment(key, "-1")),
+  incrby: planWrite(3, (key, [, , by]) => increment(key, checked(by))),
+  decrby: planWrite(3, (key, [, , by]) => {
     if (by === LOWEST) throw new ReplyError("ERR decrement would overflow");
     return increment(key, negated(checked(by)));
   }),
-  incrbyfloat: writing(3, (key, [, , by = ""]) => addDecimal(key, by)),
+  incrbyfloat: planWrite(3, (key, [, , by = ""]) => addDecimal(key, by)),
 };
 
 /** Returns the digits of a 64-bit integer, which a number could not hold exactly. */

@@ -1,10 +1,12 @@
 /** Commands that read or change a key's TTL. */
 import type { KeyTest } from "../../api/operations.ts";
+import type { View } from "../../engine/view.ts";
 import { type TimeUnit, toInteger, toKey, toTtlMs } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { integer, ReplyError } from "../reply.ts";
-import { atLeader, counted, guarded, reading, renewal, whetherDone, writing } from "./shapes.ts";
+import { integer, type Reply, ReplyError } from "../reply.ts";
+import type { Session } from "../session.ts";
+import { counted, guarded, planRead, planWrite, reads, renewal, whetherDone } from "./shapes.ts";
 
 /** The test that each option applies to the key's current TTL. */
 const TESTS = new Map<string, KeyTest["is"]>([
@@ -23,14 +25,14 @@ export const EXPIRY: Commands = {
   pexpire: expire("pexpire", "PX"),
   expireat: expire("expireat", "EXAT"),
   pexpireat: expire("pexpireat", "PXAT"),
-  persist: writing(2, (key) => ({
+  persist: planWrite(2, (key) => ({
     operations: guarded([{ key, is: "ending" }], [renewal(key, null)]),
     reply: whetherDone,
   })),
 };
 
 function timeLeft(unitMs: number): Command {
-  const command = reading(({ value, ttlMs }) => {
+  const command = planRead(({ value, ttlMs }) => {
     if (value === undefined) return integer(-2);
     return integer(ttlMs === undefined ? -1 : Math.round(Math.floor(ttlMs) / unitMs));
   });
@@ -40,21 +42,17 @@ function timeLeft(unitMs: number): Command {
 
 /** The leader converts the group clock to its own wall clock, so no network delay is added. */
 function expiryTime(unitMs: number): Command {
-  return atLeader({
-    arity: 2,
-    needs: "read",
-    keys: [1, 1, 1],
-    evaluate([, key], session, view) {
-      const { value, expiresAtMs } = view.live(view.outline(toKey(key, session))) ?? {};
-      counted({ value }, session);
-      if (expiresAtMs === undefined) return integer(value === undefined ? -2 : -1);
-      return integer(Math.round((Date.now() + Math.floor(expiresAtMs - view.clockMs)) / unitMs));
-    },
-  });
+  function evaluate([, key]: Args, session: Session, view: View): Reply {
+    const { value, expiresAtMs } = view.live(view.outline(toKey(key, session))) ?? {};
+    counted({ value }, session);
+    if (expiresAtMs === undefined) return integer(value === undefined ? -2 : -1);
+    return integer(Math.round((Date.now() + Math.floor(expiresAtMs - view.clockMs)) / unitMs));
+  }
+  return reads(2, evaluate, { local: false });
 }
 
 function expire(name: string, unit: TimeUnit): Command {
-  return writing(-3, (key, [, , time, ...options]) => {
+  return planWrite(-3, (key, [, , time, ...options]) => {
     const asked = testsOf(options);
     const ttlMs = toTtlMs(toInteger(time), unit, name);
     const tests = asked.map((is) => ({ key, is, ttlMs }));

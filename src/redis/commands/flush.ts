@@ -8,12 +8,13 @@ import type { Client, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { OK, type Reply } from "../reply.ts";
+import { atNode } from "./shapes.ts";
 
-const FLUSH = { arity: -1, needs: "write", notInMulti: true } as const;
+const FLUSH = { needs: "write", inMulti: "refused" } as const;
 
 export const FLUSHES: Commands = {
-  flushdb: { ...FLUSH, run: (args, client) => flush(args, client, [client.database]) },
-  flushall: { ...FLUSH, run: (args, client) => flush(args, client, ALL_DATABASES) },
+  flushdb: atNode(-1, (args, client) => flush(args, client, [client.database]), FLUSH),
+  flushall: atNode(-1, (args, client) => flush(args, client, ALL_DATABASES), FLUSH),
 };
 
 async function flush(args: Args, client: Client, databases: readonly number[]): Promise<Reply> {

@@ -4,7 +4,7 @@ import { decimalSum, sum } from "../../engine/operations/counters.ts";
 import { Collection } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { toInteger, toKey, toValue } from "../arguments.ts";
-import type { Command, Commands } from "../client.ts";
+import type { Commands } from "../client.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, bulks, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
@@ -13,59 +13,44 @@ import { INFINITE, NO_FLOAT, OVERFLOW } from "./counters.ts";
 import {
   allOf,
   bulkOrNil,
+  deleting,
   listOf,
-  lookedUp,
+  nameOf,
   randomMembers,
-  reads,
-  scanMembers,
-  toCursor,
-  writes,
+  reading,
+  scanning,
 } from "./members.ts";
+import { reads, writes } from "./shapes.ts";
 
 export const HASHES: Commands = {
-  hget: reading(3, (hash, [, , field = ""], session) => bulkOrNil(hash.get(field), session)),
-  hmget: reading(-3, (hash, args, session) =>
+  hget: reading(open, 3, (hash, [, , field = ""], session) => bulkOrNil(hash.get(field), session)),
+  hmget: reading(open, -3, (hash, args, session) =>
     array(args.slice(2).map((field) => bulkOrNil(hash.get(field), session))),
   ),
-  hexists: reading(3, (hash, [, , field = ""]) => integer(hash.get(field) !== undefined)),
-  hstrlen: reading(3, (hash, [, , field = ""]) => integer(hash.get(field)?.length ?? 0)),
-  hlen: reading(2, (hash) => integer(hash.size)),
-  hkeys: reading(2, (hash) => listOf(allOf(hash).map(({ name }) => name))),
-  hvals: reading(2, (hash) => listOf(allOf(hash).map(({ value }) => value))),
-  hgetall: reading(2, getAll),
+  hexists: reading(open, 3, (hash, [, , field = ""]) => integer(hash.get(field) !== undefined)),
+  hstrlen: reading(open, 3, (hash, [, , field = ""]) => integer(hash.get(field)?.length ?? 0)),
+  hlen: reading(open, 2, (hash) => integer(hash.size)),
+  hkeys: reading(open, 2, (hash) => listOf(allOf(hash).map(nameOf))),
+  hvals: reading(open, 2, (hash) => listOf(allOf(hash).map(({ value }) => value))),
+  hgetall: reading(open, 2, getAll),
   hrandfield: reads(-2, randomFields),
-  hscan: reads(-3, (args, session, view) => {
-    toCursor(args[2]);
-    return scanMembers(open(args, session, view), args, ({ name, value }) => [name, value]);
-  }),
+  hscan: scanning(open, ({ name, value }) => [name, value]),
   hset: writes(-4, (args, session, view) => integer(setAll(args, session, view))),
   hmset: writes(-4, (args, session, view) => {
     setAll(args, session, view);
     return OK;
   }),
   hsetnx: writes(4, (args, session, view) => {
-    const isAbsent = open(args, session, view).get(args[2] ?? "") === undefined;
+    const isAbsent = open(args[1], session, view).get(args[2] ?? "") === undefined;
     return integer(isAbsent ? setAll(args, session, view) : 0);
   }),
-  hdel: writes(-3, (args, session, view) => {
-    const hash = open(args, session, view);
-    return integer(args.slice(2).filter((field) => hash.delete(field)).length);
-  }),
+  hdel: deleting(open),
   hincrby: writes(4, increment),
   hincrbyfloat: writes(4, addDecimal),
 };
 
-function open(args: Args, session: Session, view: View): Collection {
-  return new Collection(view, toKey(args[1], session), "hash");
-}
-
-function reading(
-  arity: number,
-  reply: (hash: Collection, args: Args, session: Session) => Reply,
-): Command {
-  return reads(arity, (args, session, view) =>
-    reply(lookedUp(open(args, session, view), session), args, session),
-  );
+function open(key: string | undefined, session: Session, view: View): Collection {
+  return new Collection(view, toKey(key, session), "hash");
 }
 
 function getAll(hash: Collection, _: Args, { protocol }: Session): Reply {
@@ -76,14 +61,14 @@ function getAll(hash: Collection, _: Args, { protocol }: Session): Reply {
 
 function randomFields(args: Args, session: Session, view: View): Reply {
   if (args.length === 2) {
-    const [member] = randomMembers(open(args, session, view), -1);
+    const [member] = randomMembers(open(args[1], session, view), -1);
     return member === undefined ? nil(session.protocol) : echoed(member.name);
   }
   const count = toInteger(args[2]);
   const withValues = args.length === 4 && args[3]?.toUpperCase() === "WITHVALUES";
   if (args.length > 3 && !withValues) throw syntaxError();
-  const members = randomMembers(open(args, session, view), count);
-  if (!withValues) return listOf(members.map(({ name }) => name));
+  const members = randomMembers(open(args[1], session, view), count);
+  if (!withValues) return listOf(members.map(nameOf));
   const pairs = members.map(({ name, value }) => [name, value]);
   return session.protocol === 3 ? array(pairs.map(listOf)) : listOf(pairs.flat());
 }
@@ -91,7 +76,7 @@ function randomFields(args: Args, session: Session, view: View): Reply {
 /** Returns the number of new fields. */
 function setAll(args: Args, session: Session, view: View): number {
   if (args.length % 2 === 1) throw wrongArity((args[0] ?? "").toLowerCase());
-  const hash = open(args, session, view);
+  const hash = open(args[1], session, view);
   for (let at = 2; at < args.length; at++) toValue(args[at], session.server.maxValueBytes);
   let added = 0;
   for (let at = 2; at < args.length; at += 2) {
@@ -104,7 +89,7 @@ function increment(args: Args, session: Session, view: View): Reply {
   const [, , field, by = ""] = args;
   toInteger(by);
   const name = toValue(field, session.server.maxValueBytes);
-  const hash = open(args, session, view);
+  const hash = open(args[1], session, view);
   const value = hash.get(name);
   const total = sum(value === undefined ? undefined : { value, type: "string" }, by, view);
   if (typeof total === "string") {
@@ -119,7 +104,7 @@ function addDecimal(args: Args, session: Session, view: View): Reply {
   if (/^[+-]?inf(inity)?$/i.test(by)) throw new ReplyError("ERR value is NaN or Infinity");
   if (!looksDecimal(by)) throw new ReplyError(NO_FLOAT);
   const name = toValue(field, session.server.maxValueBytes);
-  const hash = open(args, session, view);
+  const hash = open(args[1], session, view);
   const result = decimalSum(hash.get(name) ?? "0", by, view);
   if (typeof result === "string") {
     throw new ReplyError(result === "overflow" ? INFINITE : "ERR hash value is not a float");

@@ -2,20 +2,23 @@
  * Commands that describe the node. Every node reports itself as master, since all accept writes.
  */
 
+import type { MemoryStatus } from "../../api/memory.ts";
 import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
-import { DATABASES } from "../../entries/databases.ts";
-import type { Client, Commands } from "../client.ts";
+import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
+import { hostnameOf } from "../../base/loopback.ts";
+import { ALL_DATABASES, DATABASES } from "../../entries/databases.ts";
+import type { Client, Commands, Server } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, map, type Reply, verbatim } from "../reply.ts";
-import { policyOf, sectionsOf } from "./info-sections.ts";
+import { atNode } from "./shapes.ts";
 
 const EVERY_SECTION = ["default", "all", "everything"];
 
 export const INFO: Commands = {
-  info: { arity: -1, needs: "read", run: info },
-  "config|get": { arity: -3, needs: "read", run: config },
-  time: { arity: 1, needs: "read", run: time },
+  info: atNode(-1, info),
+  "config|get": atNode(-3, config),
+  time: atNode(1, time),
 };
 
 function info(args: Args, client: Client): Reply {
@@ -57,4 +60,142 @@ function config(args: Args, { server, protocol }: Client): Reply {
 export function time(): Reply {
   const nowMs = Date.now();
   return array([Math.floor(nowMs / 1_000), (nowMs % 1_000) * 1_000].map(String).map(bulk));
+}
+
+/** The Redis version whose replies kvnode reproduces. */
+export const REDIS_VERSION = "7.0.15";
+
+type Fields = Readonly<Record<string, string | number>>;
+
+const SECONDS_A_DAY = 86_400;
+
+/**
+ * The sections of INFO, by heading. Each field has the meaning that it has in Redis; one that
+ * kvnode does not measure is left out. Nothing here depends on the number of keys. A token with a
+ * prefix gets only what clients need to connect.
+ */
+function sectionsOf({ server, token }: Client): Readonly<Record<string, Fields>> {
+  const uptime = Math.floor(process.uptime());
+  const ofHandshakes = {
+    Server: {
+      redis_version: REDIS_VERSION,
+      redis_mode: "standalone",
+      tcp_port: server.port,
+      kvnode_version: server.version,
+      uptime_in_seconds: uptime,
+      uptime_in_days: Math.floor(uptime / SECONDS_A_DAY),
+    },
+    Persistence: { loading: 0, aof_enabled: Number(server.durable) },
+    Replication: { role: "master" },
+    Cluster: { cluster_enabled: 0 },
+  };
+  if (token?.prefix) return ofHandshakes;
+  const { service, clients, counts, channels, maxConnections } = server;
+  const status = service.status();
+  const stalls = server.stalls();
+  const refusedWrites = status.memory?.refusedWrites ?? 0;
+  const { user, system } = process.cpuUsage();
+  return {
+    Server: { ...ofHandshakes.Server, process_id: process.pid },
+    Clients: {
+      connected_clients: clients.size,
+      maxclients: maxConnections,
+      blocked_clients: counts.blocked,
+      pubsub_clients: clients
+        .values()
+        .reduce((sum, one) => sum + (one.subscriber?.count ? 1 : 0), 0),
+    },
+    Memory: memory(status),
+    Persistence: {
+      ...ofHandshakes.Persistence,
+      // In Redis too, a replica that loads a snapshot this way still serves its old data.
+      async_loading: Number(status.rebuilding ?? false),
+      rdb_bgsave_in_progress: 0,
+      aof_rewrite_in_progress: 0,
+      ...(status.storageFailed !== undefined && {
+        aof_last_write_status: status.storageFailed ? "err" : "ok",
+      }),
+      ...(status.durable &&
+        status.disk && {
+          kvnode_commit_usec: Math.round(1_000 * status.disk.commitMs),
+          kvnode_disk_slow: Number(status.disk.slow),
+        }),
+    },
+    Stats: {
+      total_connections_received: counts.connections,
+      total_commands_processed: counts.commands,
+      total_net_input_bytes: counts.receivedBytes,
+      rejected_connections: counts.refused,
+      evicted_keys: status.memory?.evictedKeys ?? 0,
+      keyspace_hits: counts.hits,
+      keyspace_misses: counts.misses,
+      pubsub_channels: channels.local.channel.size,
+      pubsub_patterns: channels.local.pattern.size,
+      kvnode_dropped_subscribers: channels.deliveries.dropped,
+      kvnode_stalls: stalls.count,
+      kvnode_longest_stall_usec: 1_000 * stalls.longestMs,
+    },
+    Replication: replication(status),
+    CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
+    Errorstats: refusedWrites === 0 ? {} : { errorstat_OOM: `count=${refusedWrites}` },
+    Cluster: ofHandshakes.Cluster,
+    Keyspace: keyspace(server),
+  };
+}
+
+/** As in Redis, `used_memory` is the figure that is compared with `maxmemory`. */
+function memory({ memory: status, tombstones = 0, tombstoneBytes = 0 }: NodeStatus): Fields {
+  const resident = process.memoryUsage.rss();
+  const used = status?.usedBytes ?? resident;
+  return {
+    ...withHuman("used_memory", used),
+    ...withHuman("used_memory_rss", resident),
+    ...withHuman(
+      "used_memory_peak",
+      Math.max(used, resident, 1_024 * process.resourceUsage().maxRSS),
+    ),
+    ...withHuman("maxmemory", status?.limitBytes ?? 0),
+    maxmemory_policy: policyOf(status),
+    kvnode_tombstones: tombstones,
+    kvnode_tombstone_bytes: tombstoneBytes,
+  };
+}
+
+function withHuman(name: string, bytes: number): Fields {
+  const [unit, letter] = bytes < 2 ** 30 ? [2 ** 20, "M"] : [2 ** 30, "G"];
+  return { [name]: bytes, [`${name}_human`]: `${(bytes / unit).toFixed(2)}${letter}` };
+}
+
+/** Returns the Redis name of EVICTION. */
+function policyOf(status: MemoryStatus | undefined): string {
+  return status?.eviction === "expiring" ? "volatile-ttl" : "noeviction";
+}
+
+/** Offsets are sequence numbers, not bytes. */
+function replication({ role, followers, watermark }: NodeStatus): Fields {
+  const connected = followers.filter((follower) => follower.connected);
+  return {
+    role: "master",
+    connected_slaves: connected.length,
+    ...Object.fromEntries(connected.map((follower, at) => [`slave${at}`, describe(follower)])),
+    master_repl_offset: watermark,
+    kvnode_role: role,
+  };
+}
+
+/** The port is the follower's HTTP port: a leader does not know its Redis port. */
+function describe({ address, synced, watermark, lagMs }: FollowerStatus): string {
+  const place = `ip=${hostnameOf(address)},port=${new URL(address).port || 80}`;
+  const state = synced ? "online" : "send_bulk";
+  return `${place},state=${state},offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
+}
+
+function keyspace({ service }: Server): Fields {
+  const fields: Record<string, string> = {};
+  for (const database of ALL_DATABASES) {
+    const { keys, expiring, totalTtlMs } = service.databaseStats(database);
+    const meanTtlMs = expiring === 0 ? 0 : Math.round(totalTtlMs / expiring);
+    if (keys > 0) fields[`db${database}`] = `keys=${keys},expires=${expiring},avg_ttl=${meanTtlMs}`;
+  }
+  return fields;
 }

@@ -4,47 +4,44 @@ import type { Item, View } from "../../engine/view.ts";
 import { storedKey } from "../../entries/databases.ts";
 import { isCollection } from "../../entries/value.ts";
 import { toClientKey, toDatabase, toKey } from "../arguments.ts";
-import type { Command, Commands } from "../client.ts";
+import type { Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { integer, OK, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { atLeader } from "./shapes.ts";
+import { TWO_KEYS, writes } from "./shapes.ts";
 
 const SAME = "ERR source and destination objects are the same";
 
 export const KEYS: Commands = {
-  rename: renaming((item, to, view) => {
-    if (item.key !== to) move(item, to, view);
-    return OK;
-  }),
-  renamenx: renaming((item, to, view) => integer(!view.has(to) && move(item, to, view))),
-  copy: atLeader({ arity: -3, needs: "write", keys: [1, 2, 1], keysUsed: copied, evaluate: copy }),
-  move: atLeader({
-    arity: 3,
-    needs: "write",
-    keys: [1, 1, 1],
-    keysUsed: moved,
-    evaluate(args, session, view) {
-      const [from, to] = moved(args, session);
-      if (from === to) throw new ReplyError(SAME);
-      const item = view.get(from);
-      return integer(item !== undefined && !view.has(to) && move(item, to, view));
-    },
-  }),
+  rename: writes(3, rename, TWO_KEYS),
+  renamenx: writes(3, renameIfAbsent, TWO_KEYS),
+  copy: writes(-3, copy, { ...TWO_KEYS, keysUsed: copied }),
+  move: writes(3, moveToDatabase, { keysUsed: moved }),
 };
 
-function renaming(rename: (item: Item, to: string, view: View) => Reply): Command {
-  return atLeader({
-    arity: 3,
-    needs: "write",
-    keys: [1, 2, 1],
-    evaluate([, from, to], session, view) {
-      const item = view.get(toKey(from, session));
-      if (item === undefined) throw new ReplyError("ERR no such key");
-      return rename(item, toKey(to, session), view);
-    },
-  });
+function rename(args: Args, session: Session, view: View): Reply {
+  const [item, to] = renamed(args, session, view);
+  if (item.key !== to) move(item, to, view);
+  return OK;
+}
+
+function renameIfAbsent(args: Args, session: Session, view: View): Reply {
+  const [item, to] = renamed(args, session, view);
+  return integer(!view.has(to) && move(item, to, view));
+}
+
+function renamed([, from, to]: Args, session: Session, view: View): [Item, string] {
+  const item = view.get(toKey(from, session));
+  if (item === undefined) throw new ReplyError("ERR no such key");
+  return [item, toKey(to, session)];
+}
+
+function moveToDatabase(args: Args, session: Session, view: View): Reply {
+  const [from, to] = moved(args, session);
+  if (from === to) throw new ReplyError(SAME);
+  const item = view.get(from);
+  return integer(item !== undefined && !view.has(to) && move(item, to, view));
 }
 
 function move(item: Item, to: string, view: View): true {

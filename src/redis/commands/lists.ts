@@ -1,35 +1,38 @@
-/** Commands on lists. Those that remove elements from the ends are in list-pops.ts. */
-import { type End, List } from "../../engine/types/lists.ts";
+/** Commands on lists. */
+import type { End } from "../../engine/types/collection.ts";
+import { List } from "../../engine/types/lists.ts";
 import type { View } from "../../engine/view.ts";
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { toInteger, toKey, toValue } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
-import { syntaxError } from "../errors.ts";
+import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { listOf, lookedUp, ranksOf, reads, toCount, writes } from "./members.ts";
+import { bulkOrNil, listOf, lookedUp, ranksOf, reading, toCount } from "./members.ts";
+import { blockingOnKeys, multiPop, type Popped, toTimeoutMs } from "./pops.ts";
+import { reads, TWO_KEYS, writes } from "./shapes.ts";
+
+const POPPED: Popped = { type: "list", ends: { LEFT: "first", RIGHT: "last" }, replyOf: valuesOf };
 
 export const LISTS: Commands = {
-  llen: reads(2, (args, session, view) =>
-    integer(lookedUp(open(args, session, view), session).length),
-  ),
-  lindex: reads(3, (args, session, view) => {
-    const list = lookedUp(open(args, session, view), session);
+  llen: reading(open, 2, (list) => integer(list.length)),
+  lindex: reading(open, 3, (list, args, session) => {
     const index = list.exists ? indexIn(list, args[2]) : undefined;
     return index === undefined ? nil(session.protocol) : echoed(list.at(index).value);
   }),
   lrange: reads(4, (args, session, view) => {
     const [first, last] = [toInteger(args[2]), toInteger(args[3])];
-    const list = lookedUp(open(args, session, view), session);
-    return listOf(list.slice(...ranksOf(first, last, list.length)).map(({ value }) => value));
+    const list = lookedUp(open(args[1], session, view), session);
+    return valuesOf(list.slice(...ranksOf(first, last, list.length)));
   }),
   lpos: reads(-3, position),
-  lpush: pushing("left", true),
-  rpush: pushing("right", true),
-  lpushx: pushing("left", false),
-  rpushx: pushing("right", false),
+  lpush: pushing("first", true),
+  rpush: pushing("last", true),
+  lpushx: pushing("first", false),
+  rpushx: pushing("last", false),
   lset: writes(4, (args, session, view) => {
-    const list = open(args, session, view);
+    const list = open(args[1], session, view);
     if (!list.exists) throw new ReplyError("ERR no such key");
     const index = indexIn(list, args[2]);
     if (index === undefined) throw new ReplyError("ERR index out of range");
@@ -39,17 +42,31 @@ export const LISTS: Commands = {
   linsert: writes(5, insert),
   lrem: writes(4, (args, session, view) => {
     const count = toInteger(args[2]);
-    const list = open(args, session, view);
+    const list = open(args[1], session, view);
     const limit = Math.abs(count) || Number.POSITIVE_INFINITY;
     const found = [...indexesOf(list, args[3], count < 0).take(Math.min(limit, list.length))];
     for (const { name } of found.map((index) => list.at(index))) list.delete(name);
     return integer(found.length);
   }),
   ltrim: writes(4, trim),
+  lpop: popping("first"),
+  rpop: popping("last"),
+  blpop: poppingFirst("first"),
+  brpop: poppingFirst("last"),
+  lmove: moving(5, (args) => [toEnd(args[3]), toEnd(args[4])]),
+  blmove: moving(6, (args) => [toEnd(args[3]), toEnd(args[4])], 5),
+  rpoplpush: moving(3, () => ["last", "first"]),
+  brpoplpush: moving(4, () => ["last", "first"], 3),
+  lmpop: multiPop(POPPED, false),
+  blmpop: multiPop(POPPED, true),
 };
 
-function open(args: Args, session: Session, view: View): List {
-  return new List(view, toKey(args[1], session));
+function open(key: string | undefined, session: Session, view: View): List {
+  return new List(view, toKey(key, session));
+}
+
+function valuesOf(members: readonly CollectionMember[]): Reply {
+  return listOf(members.map(({ value }) => value));
 }
 
 /** A negative index counts from the end. Undefined if it is out of range. */
@@ -74,7 +91,7 @@ function* indexesOf(
 
 function pushing(end: End, creates: boolean): Command {
   return writes(-3, (args, session, view) => {
-    const list = open(args, session, view);
+    const list = open(args[1], session, view);
     const elements = args.slice(2).map((arg) => toValue(arg, session.server.maxValueBytes));
     if (creates || list.exists) list.push(end, elements);
     return integer(list.size);
@@ -84,7 +101,7 @@ function pushing(end: End, creates: boolean): Command {
 function insert(args: Args, session: Session, view: View): Reply {
   const side = args[2]?.toUpperCase();
   if (side !== "BEFORE" && side !== "AFTER") throw syntaxError();
-  const list = open(args, session, view);
+  const list = open(args[1], session, view);
   if (!list.exists) return integer(0);
   const [pivot] = indexesOf(list, args[3], false);
   if (pivot === undefined) return integer(-1);
@@ -94,14 +111,14 @@ function insert(args: Args, session: Session, view: View): Reply {
 
 function trim(args: Args, session: Session, view: View): Reply {
   const [first, last] = [toInteger(args[2]), toInteger(args[3])];
-  const list = open(args, session, view);
+  const list = open(args[1], session, view);
   list.keepSlice(...ranksOf(first, last, list.length));
   return OK;
 }
 
 function position(args: Args, session: Session, view: View): Reply {
   const { rank, count, searched } = positionOptions(args);
-  const list = open(args, session, view);
+  const list = open(args[1], session, view);
   const { length } = list;
   const matches = indexesOf(list, args[2], rank < 0, searched || Number.POSITIVE_INFINITY)
     .drop(Math.min(Math.abs(rank) - 1, length))
@@ -128,3 +145,46 @@ function positionOptions(args: Args) {
 const ZERO_RANK =
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use " +
   "negative to start from the end of the list";
+
+function toEnd(arg = ""): End {
+  const end = POPPED.ends[arg.toUpperCase()];
+  if (end === undefined) throw syntaxError();
+  return end;
+}
+
+function popping(end: End): Command {
+  return writes(-2, (args, session, view) => {
+    if (args.length > 3) throw wrongArity((args[0] ?? "").toLowerCase());
+    const count = args.length === 3 ? toCount(args[2]) : undefined;
+    const list = open(args[1], session, view);
+    if (count === undefined) return bulkOrNil(list.pop(end), session);
+    return list.exists ? valuesOf(list.take(end, count)) : nil(session.protocol, "*");
+  });
+}
+
+function poppingFirst(end: End): Command {
+  return blockingOnKeys("list", (name, session, view) => {
+    const element = open(name, session, view).pop(end);
+    return element === undefined ? undefined : listOf([name, element]);
+  });
+}
+
+/** `timeoutAt` is the position of the timeout among the arguments of a blocking form. */
+function moving(arity: number, endsOf: (args: Args) => [End, End], timeoutAt?: number): Command {
+  function timeoutMs(args: Args): number {
+    endsOf(args);
+    return toTimeoutMs(args[timeoutAt ?? 0]);
+  }
+  function evaluate(args: Args, session: Session, view: View): Reply {
+    const [from, to] = endsOf(args);
+    if (timeoutAt !== undefined) timeoutMs(args);
+    const source = open(args[1], session, view);
+    if (source.length === 0) return nil(session.protocol);
+    const target = args[1] === args[2] ? source : open(args[2], session, view);
+    const element = source.pop(from) as string;
+    target.push(to, [element]);
+    return echoed(element);
+  }
+  const blocking = { type: "list", keyCount: 1, timeoutMs } as const;
+  return writes(arity, evaluate, timeoutAt === undefined ? TWO_KEYS : { ...TWO_KEYS, blocking });
+}

@@ -1,29 +1,72 @@
 /** Building blocks for the commands on collections. */
-import type { Collection } from "../../engine/types/collection.ts";
-import { MEMBERS_READ_MAX, tooManyMembers } from "../../engine/view.ts";
+import type { Collection, MemberPage } from "../../engine/types/collection.ts";
+import { MEMBERS_READ_MAX, tooManyMembers, type View } from "../../engine/view.ts";
 import { type CollectionMember, SLOTS } from "../../entries/collections/member-entry.ts";
 import { toInteger } from "../arguments.ts";
 import type { Command } from "../client.ts";
-import { syntaxError } from "../errors.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
-import { bulks, echoed, joined, nil, type Reply, ReplyError } from "../reply.ts";
+import { bulks, echoed, integer, joined, nil, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { atLeader } from "./shapes.ts";
-
-type Evaluate = NonNullable<Command["evaluate"]>;
+import { scanOptionsOf, toCursor } from "./scan.ts";
+import { reads, writes } from "./shapes.ts";
 
 /** Redis returns a collection of up to this size in one page of a scan. */
 const SMALL_SIZE = 128;
 
-/** A command that reads collections. By default its only key is the first argument. */
-export function reads(arity: number, evaluate: Evaluate, more?: Partial<Command>): Command {
-  return atLeader({ arity, needs: "read", keys: [1, 1, 1], local: true, ...more, evaluate });
+/** Opens the collection that an argument names. Throws if the key has another type. */
+export type Open<C extends Collection> = (
+  name: string | undefined,
+  session: Session,
+  view: View,
+) => C;
+
+/** A command that reads the collection in its first argument. */
+export function reading<C extends Collection>(
+  open: Open<C>,
+  arity: number,
+  reply: (collection: C, args: Args, session: Session) => Reply,
+): Command {
+  return reads(arity, (args, session, view) =>
+    reply(lookedUp(open(args[1], session, view), session), args, session),
+  );
 }
 
-/** Like `reads`, for a command that may write. */
-export function writes(arity: number, evaluate: Evaluate, more?: Partial<Command>): Command {
-  return atLeader({ arity, needs: "write", keys: [1, 1, 1], ...more, evaluate });
+/** HDEL, SREM and ZREM. */
+export function deleting(open: Open<Collection>): Command {
+  return writes(-3, ([, key, ...names], session, view) => {
+    const collection = open(key, session, view);
+    return integer(names.filter((name) => collection.delete(name)).length);
+  });
+}
+
+/** HSCAN, SSCAN and ZSCAN. `itemsOf` returns what the reply has for a member. */
+export function scanning(
+  open: Open<Collection>,
+  itemsOf: (member: CollectionMember) => readonly string[],
+): Command {
+  return reads(-3, ([, key, at, ...words], session, view) => {
+    // Redis parses the cursor before it looks at the key, and the options only if the key exists.
+    const cursor = toCursor(at);
+    const collection = open(key, session, view);
+    const { pattern, limit } = scanOptionsOf(collection.exists ? words : [], "members");
+    const page = pageOf(collection, cursor, Math.min(limit, MEMBERS_READ_MAX / 10));
+    const matches = pattern === "*" ? undefined : compileGlob(pattern);
+    const items = page.members.flatMap((one) =>
+      matches?.(one.name) === false ? [] : itemsOf(one),
+    );
+    return joined(["*2\r\n", echoed(String(page.cursor)), listOf(items)]);
+  });
+}
+
+function pageOf(collection: Collection, cursor: number, count: number): MemberPage {
+  if (cursor >= SLOTS) return { members: [], cursor: 0 };
+  if (collection.size > SMALL_SIZE) return collection.scan(cursor, count);
+  return { members: allOf(collection), cursor: 0 };
+}
+
+export function nameOf({ name }: CollectionMember): string {
+  return name;
 }
 
 export function bulkOrNil(bytes: string | undefined, { protocol }: Session): Reply {
@@ -55,10 +98,11 @@ export function lookedUp<C extends Collection>(collection: C, { server }: Sessio
   return collection;
 }
 
-/** All members of a hash or set. Their stored order looks random, so a small one is sorted. */
+/** The stored order of a hash or set looks random, so a small one is sorted by name. */
 export function allOf(collection: Collection): CollectionMember[] {
   const members = collection.slice();
-  return members.length > SMALL_SIZE ? members : members.sort((a, b) => (a.name < b.name ? -1 : 1));
+  if (collection.type === "zset" || members.length > SMALL_SIZE) return members;
+  return members.sort((one, other) => (one.name < other.name ? -1 : 1));
 }
 
 /**
@@ -68,7 +112,7 @@ export function allOf(collection: Collection): CollectionMember[] {
 export function randomMembers(collection: Collection, count: number): CollectionMember[] {
   const { length } = collection;
   if (length === 0) return [];
-  if (count >= length) return collection.type === "zset" ? collection.slice() : allOf(collection);
+  if (count >= length) return allOf(collection);
   if (Math.abs(count) > MEMBERS_READ_MAX) throw tooManyMembers("reads");
   const below = (limit: number) => Math.floor(Math.random() * limit);
   if (count < 0) return Array.from({ length: -count }, () => collection.at(below(length)));
@@ -80,39 +124,4 @@ export function randomMembers(collection: Collection, count: number): Collection
     moved.set(at, moved.get(taken) ?? taken);
     return collection.at(rank);
   });
-}
-
-/** Parses the cursor of HSCAN, SSCAN or ZSCAN, which Redis does before it looks at the key. */
-export function toCursor(arg = ""): number {
-  if (!/^\d{1,20}$/.test(arg)) throw new ReplyError("ERR invalid cursor");
-  return Number(arg);
-}
-
-/** Runs one of those commands. `itemsOf` returns what the reply has for a member. */
-export function scanMembers(
-  collection: Collection,
-  [, , at, ...options]: Args,
-  itemsOf: (member: CollectionMember) => readonly string[],
-): Reply {
-  const cursor = toCursor(at);
-  let [pattern, count] = ["*", 10];
-  for (let next = 0; collection.exists && next < options.length; next += 2) {
-    const [option, arg] = [options[next]?.toUpperCase(), options[next + 1]];
-    if (option === "MATCH" && arg !== undefined) pattern = arg;
-    else if (option === "COUNT" && arg !== undefined && toInteger(arg) > 0) count = toInteger(arg);
-    else throw syntaxError();
-  }
-  const page = pageOf(collection, cursor, Math.min(count, MEMBERS_READ_MAX / 10));
-  const matches = pattern === "*" ? undefined : compileGlob(pattern);
-  const items = page.members.flatMap((one) => (matches?.(one.name) === false ? [] : itemsOf(one)));
-  return joined(["*2\r\n", echoed(String(page.cursor)), listOf(items)]);
-}
-
-function pageOf(collection: Collection, cursor: number, count: number) {
-  if (cursor >= SLOTS) return { members: [], cursor: 0 };
-  if (collection.size > SMALL_SIZE) return collection.scan(cursor, count);
-  return {
-    members: collection.type === "zset" ? collection.slice() : allOf(collection),
-    cursor: 0,
-  };
 }

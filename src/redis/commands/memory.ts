@@ -12,7 +12,7 @@ import { integer, nil } from "../reply.ts";
 import type { Session } from "../session.ts";
 
 export const MEMORY: Commands = {
-  "memory|usage": { arity: -3, needs: "read", keys: [2, 2, 1], plan: usage },
+  "memory|usage": { kind: "plan", arity: -3, needs: "read", keys: [2, 2, 1], plan: usage },
 };
 
 function usage(args: Args, session: Session): Plan {

@@ -8,28 +8,33 @@ import { toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
 import { errorReply } from "../errors.ts";
 import { type Args, COMMAND_ARGS_MAX, tooManyArgs } from "../parser.ts";
-import { bytesOf, replyOrError, sharesOf } from "../plans.ts";
+import { bytesOf, planOf, replyOrError, sharesOf } from "../plans.ts";
 import { joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import { Rewind, tested } from "../rewind.ts";
+import { atNode } from "./shapes.ts";
 
-const IMMEDIATE = { arity: 1, needs: "read", immediate: true } as const;
+const NOT_IN_MULTI = "ERR Command not allowed inside a transaction";
+const IMMEDIATE = { inMulti: "immediate" } as const;
 
 export const TRANSACTIONS: Commands = {
-  multi: { ...IMMEDIATE, run: begin },
-  exec: { ...IMMEDIATE, run: execute },
-  discard: { ...IMMEDIATE, run: discard },
-  watch: { ...IMMEDIATE, arity: -2, keys: [1, -1, 1], run: watch },
-  unwatch: { arity: 1, needs: "read", run: unwatch },
+  multi: atNode(1, begin, IMMEDIATE),
+  exec: atNode(1, execute, IMMEDIATE),
+  discard: atNode(1, discard, IMMEDIATE),
+  watch: atNode(-2, watch, { ...IMMEDIATE, keys: [1, -1, 1] }),
+  unwatch: atNode(1, unwatch),
 };
 
-/** Queues a command for EXEC. Throws if the queue grows too large. */
-export function enqueue(client: Client, command: Command, args: Args): Reply {
-  if (command.notInMulti) throw new ReplyError("ERR Command not allowed inside a transaction");
+/** Returns false if the command is to run now instead. Throws if the queue grows too large. */
+export function enqueue(client: Client, command: Command, args: Args): boolean {
+  if (command.kind === "node") {
+    if (command.inMulti === "immediate") return false;
+    if (command.inMulti === "refused") throw new ReplyError(NOT_IN_MULTI);
+  }
   if (client.queue?.aborted === false) {
     hold(client, args);
     client.queue.commands.push({ command, args });
   }
-  return "+QUEUED\r\n";
+  return true;
 }
 
 function hold(client: Client, args: Args): void {
@@ -82,13 +87,15 @@ async function execute(_: Args, client: Client): Promise<Reply> {
     throw new ReplyError("EXECABORT Transaction discarded because of previous errors.");
   }
   for (const { command, args } of queue.commands) {
-    const prepared = command.prepare?.(args, client);
+    const prepared = "prepare" in command ? command.prepare?.(args, client) : undefined;
     if (prepared !== undefined) await prepared;
   }
-  const firstList = queue.commands.findIndex(({ command }) => command.lists);
+  const firstList = queue.commands.findIndex(
+    ({ command }) => command.kind === "node" && command.inMulti === "lists",
+  );
   const { database } = client;
   const steps = queue.commands.map((queued, index) => {
-    const plan = planOf(queued, client);
+    const plan = planOfQueued(queued, client);
     const tests = firstList >= 0 && index > firstList ? tested(plan.operations) : undefined;
     return { ...queued, plan, tests, operations: (tests ?? plan).operations };
   });
@@ -105,7 +112,7 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   for (const [index, { command, args, plan, tests }] of steps.entries()) {
     rewind.pass(changes[index] ?? []);
     const share = shares[index] ?? [];
-    const run = command.runInMulti ?? command.run;
+    const run = command.kind === "node" ? (command.runInMulti ?? command.run) : undefined;
     if (run === undefined) replies.push(replyOrError(plan, tests?.ownOf(share) ?? share, client));
     else replies.push(await Promise.try(run, args, client, rewind).catch(afterwards));
     if (slice.over) await slice.next();
@@ -119,10 +126,11 @@ function afterwards(error: unknown): Reply {
 }
 
 /** A command with invalid arguments gets an error reply, and the other commands still run. */
-function planOf({ command, args }: Queue["commands"][number], client: Client): Plan {
+function planOfQueued({ command, args }: Queue["commands"][number], client: Client): Plan {
   try {
-    if (command.selects) command.run?.(args, client);
-    return command.plan?.(args, client) ?? { operations: [], reply: () => "" };
+    if (command.kind !== "node") return planOf(command, args, client);
+    if (command.inMulti === "selects") command.run(args, client);
+    return { operations: [], reply: () => "" };
   } catch (error) {
     return { operations: [], reply: () => errorReply(error) };
   }

@@ -8,18 +8,17 @@ import type { Args } from "../parser.ts";
 import { type Kind, prefixOf } from "../pubsub/channels.ts";
 import { literalOf } from "../pubsub/patterns.ts";
 import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
-
-const needs = "read";
+import { atNode } from "./shapes.ts";
 
 export const PUBSUB: Commands = {
-  publish: { arity: 3, needs: "write", check: checkChannel, run: publish },
+  publish: atNode(3, publish, { needs: "write", check: checkChannel }),
   subscribe: changing("subscribe", "channel"),
   psubscribe: changing("subscribe", "pattern"),
   unsubscribe: changing("unsubscribe", "channel"),
   punsubscribe: changing("unsubscribe", "pattern"),
-  "pubsub|channels": { arity: -2, needs, run: listChannels },
-  "pubsub|numsub": { arity: -2, needs, run: countSubscribers },
-  "pubsub|numpat": { arity: 2, needs, run: countPatterns },
+  "pubsub|channels": atNode(-2, listChannels),
+  "pubsub|numsub": atNode(-2, countSubscribers),
+  "pubsub|numpat": atNode(2, countPatterns),
 };
 
 const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
@@ -51,8 +50,9 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
   const confirmations = (args: Args, client: Client) =>
     client.toSubscriber()[verb](kind, args.slice(1));
   return {
+    kind: "node",
     arity: verb === "subscribe" ? -2 : -1,
-    needs,
+    needs: "read",
     check,
     // Each confirmation is queued at once, because messages may arrive between two slices.
     run(args, client) {

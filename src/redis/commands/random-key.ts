@@ -4,15 +4,16 @@ import { randomBelow, systemRandom } from "../../base/random.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { pickKey, type Seek } from "../random-descent.ts";
 import { bulk, nil, type Reply } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
+import { pickKey, type Seek } from "./random-descent.ts";
+import { atNode } from "./shapes.ts";
 
 /** How many extra keys a page may have, to make up for those that are left out. */
 const SKIPPED_MAX = 250;
 
 export const RANDOM_KEY: Commands = {
-  randomkey: { arity: 1, needs: "read", lists: true, run: randomKey },
+  randomkey: atNode(1, randomKey, { inMulti: "lists" }),
 };
 
 async function randomKey(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {

@@ -9,7 +9,7 @@ import { compileGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { bulk, integer, joined, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
-import { typeNameOf } from "./shapes.ts";
+import { atNode, typeNameOf } from "./shapes.ts";
 
 /** Pages are small because the store's list includes the values. */
 const PAGE_MAX = 250;
@@ -26,29 +26,34 @@ interface Range {
 const ALL = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
 
 export const SCANS: Commands = {
-  scan: { arity: -2, needs: "read", lists: true, run: scan },
-  keys: { arity: 2, needs: "read", lists: true, run: keys },
-  dbsize: { arity: 1, needs: "read", lists: true, run: count },
+  scan: atNode(-2, scan, { inMulti: "lists" }),
+  keys: atNode(2, keys, { inMulti: "lists" }),
+  dbsize: atNode(1, count, { inMulti: "lists" }),
 };
 
-/** Parses the arguments of SCAN. */
-export function scanOptionsOf([, cursor = "", ...options]: Args) {
-  if (!/^\d{1,20}$/.test(cursor)) throw new ReplyError("ERR invalid cursor");
+export function toCursor(arg = ""): number {
+  if (!/^\d{1,20}$/.test(arg)) throw new ReplyError("ERR invalid cursor");
+  return Number(arg);
+}
+
+/** Parses what follows the cursor. */
+export function scanOptionsOf(options: Args, of: "keys" | "members") {
   let [pattern, limit] = ["*", 10];
   let type: string | undefined;
   for (let at = 0; at < options.length; at += 2) {
     const [option, arg] = [options[at]?.toUpperCase(), options[at + 1]];
     if (arg === undefined) throw syntaxError();
     if (option === "MATCH") pattern = arg;
-    else if (option === "TYPE") type = arg.toLowerCase();
+    else if (option === "TYPE" && of === "keys") type = arg.toLowerCase();
     else if (option === "COUNT" && toInteger(arg) > 0) limit = toInteger(arg);
     else throw syntaxError();
   }
-  return { cursor: Number(cursor), pattern, limit, type };
+  return { pattern, limit, type };
 }
 
 async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply> {
-  const { cursor, pattern, limit, type } = scanOptionsOf(args);
+  const cursor = toCursor(args[1]);
+  const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
   const { cursors } = client.server;
   const after = cursors.keyOf(cursor);
   const found = new KeyArray();

@@ -1,7 +1,7 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
 import type { CalledScript } from "../../api/operations.ts";
 import { toInteger, toKey } from "../arguments.ts";
-import type { Client, Command, Commands, Plan } from "../client.ts";
+import type { Client, Commands, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";
 import type { Script } from "../lua/lua.ts";
 import { shebangOf } from "../lua/shebang.ts";
@@ -9,30 +9,29 @@ import type { Args } from "../parser.ts";
 import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Session } from "../session.ts";
+import { atNode } from "./shapes.ts";
 
 const SHA_LENGTH = 40;
 
-export const SCRIPTS: Commands = {
-  eval: { ...scripted(), plan: (args, session) => bySource(args, session, true) },
-  eval_ro: { ...scripted(), plan: (args, session) => bySource(args, session, false) },
-  evalsha: { ...scripted(), prepare, plan: (args, session) => bySha(args, session, true) },
-  evalsha_ro: { ...scripted(), prepare, plan: (args, session) => bySha(args, session, false) },
-  "script|load": { arity: 3, needs: "read", prepare: loadEarly, run: load },
-  "script|exists": { arity: -3, needs: "read", run: exists },
-  "script|flush": { arity: -2, needs: "write", run: flush },
-  "script|kill": { arity: 2, needs: "write", run: kill },
-};
-
 /** The token's role applies to each command of the script instead. */
-function scripted(): Command {
-  return { arity: -3, needs: "read", noScript: true };
-}
+const SCRIPT = { kind: "script", arity: -3, needs: "read" } as const;
+
+export const SCRIPTS: Commands = {
+  eval: { ...SCRIPT, plan: (args, session) => bySource(args, session, true) },
+  eval_ro: { ...SCRIPT, plan: (args, session) => bySource(args, session, false) },
+  evalsha: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, true) },
+  evalsha_ro: { ...SCRIPT, prepare, plan: (args, session) => bySha(args, session, false) },
+  "script|load": atNode(3, load, { prepare: loadEarly }),
+  "script|exists": atNode(-3, exists),
+  "script|flush": atNode(-2, flush, { needs: "write" }),
+  "script|kill": atNode(2, kill, { needs: "write" }),
+};
 
 function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
   const { cache } = session.server.scripts;
   const script = scriptOf(args[1] ?? "");
   const isNew = cache.get(script.sha) === undefined;
-  const plan = planOf({ ...script, sendsSource: isNew }, args, session, mayWrite);
+  const plan = scriptPlan({ ...script, sendsSource: isNew }, args, session, mayWrite);
   if (!isNew) return plan;
   // An EVALSHA in the same pipeline or MULTI is planned before this one has run.
   cache.add(script, "eval");
@@ -47,12 +46,8 @@ function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
 function bySha(args: Args, session: Session, mayWrite: boolean): Plan {
   const script = find(args[1] ?? "", session);
   if (script === undefined) throw new ReplyError("NOSCRIPT No matching script. Please use EVAL.");
-  return planOf(
-    { sha: script.sha, source: script.source, sendsSource: false },
-    args,
-    session,
-    mayWrite,
-  );
+  const called = { sha: script.sha, source: script.source, sendsSource: false };
+  return scriptPlan(called, args, session, mayWrite);
 }
 
 function find(sha: string, { server }: Session): Script | undefined {
@@ -65,7 +60,7 @@ function prepare([, sha = ""]: Args, client: Client): Promise<void> | undefined 
   return client.server.scripts.cache.fetch(sha.toLowerCase());
 }
 
-function planOf(
+function scriptPlan(
   script: CalledScript & Script,
   args: Args,
   session: Session,

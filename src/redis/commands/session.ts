@@ -16,9 +16,8 @@ import {
   ReplyError,
   verbatim,
 } from "../reply.ts";
-import { REDIS_VERSION } from "./info-sections.ts";
-
-const needs = "read";
+import { REDIS_VERSION } from "./info.ts";
+import { atNode } from "./shapes.ts";
 
 /** Fields of CLIENT INFO without which redis-py fails. */
 const UNCOUNTED = {
@@ -32,25 +31,23 @@ const UNCOUNTED = {
 };
 
 export const SESSION: Commands = {
-  hello: { arity: -1, needs: "nothing", slowOnPurpose: true, run: hello },
-  auth: { arity: -2, needs: "nothing", slowOnPurpose: true, run: auth },
-  quit: { arity: -1, needs: "nothing", immediate: true, run: quit },
-  reset: { arity: 1, needs: "nothing", immediate: true, run: reset },
-  ping: { arity: -1, needs, run: pingFrom },
-  echo: { arity: 2, needs, run: ([, arg = ""]) => echoed(arg) },
-  select: { arity: 2, needs, selects: true, run: select },
-  readonly: { arity: 1, needs, run: (_, client) => allowStaleReads(client, true) },
-  readwrite: { arity: 1, needs, run: (_, client) => allowStaleReads(client, false) },
-  "client|id": { arity: 2, needs, run: (_, { id }) => integer(id) },
-  "client|setname": { arity: 3, needs, run: ([, , name], client) => label(client, "name", name) },
-  "client|getname": {
-    arity: 2,
-    needs,
-    run: (_, { labels: { name }, protocol }) => (name === "" ? nil(protocol) : bulk(name)),
-  },
-  "client|setinfo": { arity: 4, needs, run: setInfo },
-  "client|info": { arity: 2, needs, run: (_, client) => verbatim(client.protocol, lineOf(client)) },
-  "client|list": { arity: 2, needs, run: list },
+  hello: atNode(-1, hello, { needs: "nothing", slowOnPurpose: true }),
+  auth: atNode(-2, auth, { needs: "nothing", slowOnPurpose: true }),
+  quit: atNode(-1, quit, { needs: "nothing", inMulti: "immediate" }),
+  reset: atNode(1, reset, { needs: "nothing", inMulti: "immediate" }),
+  ping: atNode(-1, pingFrom),
+  echo: atNode(2, ([, arg = ""]) => echoed(arg)),
+  select: atNode(2, select, { inMulti: "selects" }),
+  readonly: atNode(1, (_, client) => allowStaleReads(client, true)),
+  readwrite: atNode(1, (_, client) => allowStaleReads(client, false)),
+  "client|id": atNode(2, (_, { id }) => integer(id)),
+  "client|setname": atNode(3, ([, , name], client) => label(client, "name", name)),
+  "client|getname": atNode(2, (_, { labels: { name }, protocol }) =>
+    name === "" ? nil(protocol) : bulk(name),
+  ),
+  "client|setinfo": atNode(4, setInfo),
+  "client|info": atNode(2, (_, client) => verbatim(client.protocol, lineOf(client))),
+  "client|list": atNode(2, list),
 };
 
 async function hello([, version, ...options]: Args, client: Client): Promise<Reply> {

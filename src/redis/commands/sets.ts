@@ -10,37 +10,29 @@ import type { Session } from "../session.ts";
 import {
   allOf,
   bulkOrNil,
+  deleting,
   listOf,
-  lookedUp,
+  nameOf,
   randomMembers,
-  reads,
-  scanMembers,
+  reading,
+  scanning,
   toCount,
-  toCursor,
-  writes,
 } from "./members.ts";
+import { reads, TWO_KEYS, writes } from "./shapes.ts";
 
 type Combine = (sets: readonly MemberSet[]) => string[];
 
 const ALL_KEYS = { keys: [1, -1, 1] } as const;
 
 export const SETS: Commands = {
-  scard: reading(2, (set) => integer(set.size)),
-  sismember: reading(3, (set, [, , name = ""]) => integer(set.has(name))),
-  smismember: reading(-3, (set, args) =>
+  scard: reading(open, 2, (set) => integer(set.size)),
+  sismember: reading(open, 3, (set, [, , name = ""]) => integer(set.has(name))),
+  smismember: reading(open, -3, (set, args) =>
     array(args.slice(2).map((name) => integer(set.has(name)))),
   ),
-  smembers: reading(2, (set, _, session) =>
-    setOf(
-      allOf(set).map(({ name }) => name),
-      session,
-    ),
-  ),
+  smembers: reading(open, 2, (set, _, session) => setOf(allOf(set).map(nameOf), session)),
   srandmember: reads(-2, random),
-  sscan: reads(-3, (args, session, view) => {
-    toCursor(args[2]);
-    return scanMembers(open(args[1], session, view), args, ({ name }) => [name]);
-  }),
+  sscan: scanning(open, ({ name }) => [name]),
   sunion: combining(union),
   sinter: combining(intersection),
   sdiff: combining(difference),
@@ -53,12 +45,9 @@ export const SETS: Commands = {
     const names = args.slice(2).map((name) => toValue(name, session.server.maxValueBytes));
     return integer(names.filter((name) => set.add(name)).length);
   }),
-  srem: writes(-3, (args, session, view) => {
-    const set = open(args[1], session, view);
-    return integer(args.slice(2).filter((name) => set.delete(name)).length);
-  }),
+  srem: deleting(open),
   spop: writes(-2, pop),
-  smove: writes(4, move, { keys: [1, 2, 1] }),
+  smove: writes(4, move, TWO_KEYS),
   sunionstore: storing(union),
   sinterstore: storing(intersection),
   sdiffstore: storing(difference),
@@ -68,26 +57,15 @@ function open(key: string | undefined, session: Session, view: View): MemberSet 
   return new MemberSet(view, toKey(key, session));
 }
 
-function reading(
-  arity: number,
-  reply: (set: MemberSet, args: Args, session: Session) => Reply,
-): Command {
-  return reads(arity, (args, session, view) =>
-    reply(lookedUp(open(args[1], session, view), session), args, session),
-  );
-}
-
 function setOf(names: readonly string[], { protocol }: Session): Reply {
   return bulks(`${protocol === 3 ? "~" : "*"}${names.length}\r\n`, names);
 }
 
 function combining(combine: Combine): Command {
-  return reads(
-    -2,
-    (args, session, view) =>
-      setOf(combine(args.slice(1).map((key) => open(key, session, view))), session),
-    ALL_KEYS,
-  );
+  function evaluate([, ...keys]: Args, session: Session, view: View): Reply {
+    return setOf(combine(keys.map((key) => open(key, session, view))), session);
+  }
+  return reads(-2, evaluate, ALL_KEYS);
 }
 
 function storing(combine: Combine): Command {
@@ -104,7 +82,7 @@ function storing(combine: Combine): Command {
 function random(args: Args, session: Session, view: View): Reply {
   if (args.length > 3) throw syntaxError();
   const count = args.length === 3 ? toInteger(args[2]) : -1;
-  const names = randomMembers(open(args[1], session, view), count).map(({ name }) => name);
+  const names = randomMembers(open(args[1], session, view), count).map(nameOf);
   return args.length === 3 ? listOf(names) : bulkOrNil(names[0], session);
 }
 
@@ -112,7 +90,7 @@ function pop(args: Args, session: Session, view: View): Reply {
   if (args.length > 3) throw syntaxError();
   const count = args.length === 3 ? toCount(args[2]) : 1;
   const set = open(args[1], session, view);
-  const names = randomMembers(set, count).map(({ name }) => name);
+  const names = randomMembers(set, count).map(nameOf);
   if (names.length === set.length) set.replace([]);
   else for (const name of names) set.delete(name);
   return args.length === 3 ? setOf(names, session) : bulkOrNil(names[0], session);
@@ -130,12 +108,8 @@ function move([, from, to, name = ""]: Args, session: Session, view: View): Repl
 
 function countCommon(args: Args, session: Session, view: View): Reply {
   const { keys, limit } = commonOptions(args);
-  return integer(
-    intersection(
-      keys.map((key) => open(key, session, view)),
-      limit,
-    ).length,
-  );
+  const sets = keys.map((key) => open(key, session, view));
+  return integer(intersection(sets, limit).length);
 }
 
 function commonOptions(args: Args): { keys: Args; limit: number } {

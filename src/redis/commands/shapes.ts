@@ -1,16 +1,17 @@
-/** Building blocks for key commands. */
+/** Building blocks for the commands. */
 
-import type { KeyTest, Operation, RedisCall } from "../../api/operations.ts";
+import type { KeyTest, Operation } from "../../api/operations.ts";
 import { bytesOf, isCollection, type Value } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
-import type { Command, Plan } from "../client.ts";
+import type { Command, NodeCommand, Plan, PlannedCommand, ViewCommand } from "../client.ts";
 import { WRONG_TYPE } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
-import { echoed, fromBytes, integer, nil, type Reply, ReplyError } from "../reply.ts";
+import { echoed, integer, nil, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
+export const TWO_KEYS = { keys: [1, 2, 1] } as const;
 
 /** Counts a read as a hit or a miss for INFO, and returns what it found. */
 export function counted(found: Found | undefined, { server: { counts } }: Session): Found {
@@ -19,22 +20,21 @@ export function counted(found: Found | undefined, { server: { counts } }: Sessio
   return found ?? {};
 }
 
-/** A command that reads one key. */
-export function reading(replyTo: (found: Found, session: Session) => Reply): Command {
+export function planRead(replyTo: (found: Found, session: Session) => Reply): PlannedCommand {
   const reply: Plan["reply"] = (results, session) => replyTo(counted(results[0], session), session);
   const plan = (args: Args, session: Session): Plan => ({
     operations: [{ do: "get", key: toKey(args[1], session) }],
     reply,
   });
-  return { arity: 2, needs: "read", keys: ONE_KEY, local: true, plan };
+  return { kind: "plan", arity: 2, needs: "read", keys: ONE_KEY, local: true, plan };
 }
 
-/** A command that changes one key. */
-export function writing(
+export function planWrite(
   arity: number,
   plan: (key: string, args: Args, session: Session) => Plan,
 ): Command {
   return {
+    kind: "plan",
     arity,
     needs: "write",
     keys: ONE_KEY,
@@ -42,66 +42,25 @@ export function writing(
   };
 }
 
-/** A command that runs at the leader as a function of its keys. */
-export function atLeader(command: Command & Required<Pick<Command, "evaluate">>): Command {
-  const writes = command.needs === "write";
-  function plan(args: Args, session: Session): Plan {
-    const { protocol, database } = session;
-    const keys = keysUsedBy(command, args, session);
-    const call: RedisCall = {
-      do: "call",
-      key: keys[0] ?? "",
-      keys,
-      args,
-      writes,
-      protocol,
-      database,
-      script: undefined,
-      grant: undefined,
-    };
-    return { operations: [call], reply: evaluated };
-  }
-  return { ...command, plan };
+type Evaluate = ViewCommand["evaluate"];
+
+/** A function over the view that only reads. By default its only key is the first argument. */
+export function reads(arity: number, evaluate: Evaluate, more?: Partial<ViewCommand>): Command {
+  return { kind: "view", arity, needs: "read", keys: ONE_KEY, local: true, evaluate, ...more };
 }
 
-function evaluated([found]: readonly Found[]): Reply {
-  return fromBytes(found?.value ?? "");
+/** Like `reads`, for a command that may write. */
+export function writes(arity: number, evaluate: Evaluate, more?: Partial<ViewCommand>): Command {
+  return { kind: "view", arity, needs: "write", keys: ONE_KEY, evaluate, ...more };
 }
 
-/** The stored names of the keys that a command with `evaluate` uses. */
-export function keysUsedBy(command: Command, args: Args, session: Session): readonly string[] {
-  return (
-    command.keysUsed?.(args, session) ?? keysOf(command, args).map((arg) => toKey(arg, session))
-  );
-}
-
-/** Returns the arguments that are keys. */
-export function keysOf({ keys }: Command, args: Args): Args {
-  if (keys === undefined || keys[0] === 0) return [];
-  const [first, last, step] = keys;
-  const end = (last < 0 ? args.length + last : last) + 1;
-  const named = args.slice(first, end);
-  return step === 1 ? named : named.filter((_, at) => at % step === 0);
-}
-
-/** A command that applies the same operation to each of its keys. */
-export function forEachKey(
-  does: "get" | "delete",
-  reply: Plan["reply"],
-  item?: Plan["item"],
+/** By default it needs the role `read`. */
+export function atNode(
+  arity: number,
+  run: NodeCommand["run"],
+  more?: Partial<NodeCommand>,
 ): Command {
-  return {
-    arity: -2,
-    needs: does === "get" ? "read" : "write",
-    keys: [1, -1, 1],
-    divisible: true,
-    local: does === "get",
-    plan: (args, session) => ({
-      operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg, session) })),
-      reply,
-      item,
-    }),
-  };
+  return { kind: "node", arity, needs: "read", run, ...more };
 }
 
 /** Returns operations that run only if all tests pass. */
@@ -131,11 +90,6 @@ export function typeNameOf({ value, type }: Partial<Value>): string {
 export function stringIn(found: Partial<Value>): string {
   if (isCollection(found.type)) throw new ReplyError(WRONG_TYPE);
   return bytesOf(found);
-}
-
-/** Replies with the value that the first operation read. */
-export function firstValue(results: readonly Found[], session: Session): Reply {
-  return valueOrNil(counted(results[0], session), session);
 }
 
 /** Sets a new TTL. A TTL of 0 deletes the key. */

@@ -4,19 +4,17 @@ import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, integer, OK, type Reply, ReplyError } from "../reply.ts";
+import { atNode } from "./shapes.ts";
 
-const needs = "admin";
 const DEFAULT_COUNT = 10;
 const INVALID_COUNT = "ERR count should be greater than or equal to -1";
 
 export const SLOWLOG: Commands = {
-  "slowlog|get": { arity: -2, needs, run: get },
-  "slowlog|len": {
-    arity: 2,
-    needs,
-    run: (_, { server }) => integer(server.slowLog.requests().length),
-  },
-  "slowlog|reset": { arity: 2, needs, run: reset },
+  "slowlog|get": atNode(-2, get, { needs: "admin" }),
+  "slowlog|len": atNode(2, (_, { server }) => integer(server.slowLog.requests().length), {
+    needs: "admin",
+  }),
+  "slowlog|reset": atNode(2, reset, { needs: "admin" }),
 };
 
 function get([, , asked, ...others]: Args, { server }: Client): Reply {

@@ -12,8 +12,9 @@ import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { integer, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { lookedUp, ranksOf, reads, writes } from "./members.ts";
+import { lookedUp, ranksOf } from "./members.ts";
 import { membersOf, openSorted, store } from "./scores.ts";
+import { reads, TWO_KEYS, writes } from "./shapes.ts";
 
 type By = "rank" | "score" | "lex";
 
@@ -36,7 +37,7 @@ export const SORTED_RANGES: Commands = {
   zrevrangebyscore: listing({ by: "score", reverse: true }),
   zrangebylex: listing({ by: "lex", reverse: false }),
   zrevrangebylex: listing({ by: "lex", reverse: true }),
-  zrangestore: writes(-5, storeRange, { keys: [1, 2, 1] }),
+  zrangestore: writes(-5, storeRange, TWO_KEYS),
   zremrangebyrank: removing("rank"),
   zremrangebyscore: removing("score"),
   zremrangebylex: removing("lex"),

@@ -1,6 +1,6 @@
 /** Commands on the members of sorted sets. See also sorted-ranges.ts and sorted-unions.ts. */
 import { formatDouble } from "../../base/double-text.ts";
-import type { SortedSet } from "../../engine/types/sorted-sets.ts";
+import type { End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { type Scored, toScored } from "../../entries/collections/scored-member.ts";
 import { fromSortable } from "../../entries/collections/sortable.ts";
@@ -10,65 +10,45 @@ import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, integer, nil, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import {
-  bulkOrNil,
-  lookedUp,
-  randomMembers,
-  reads,
-  scanMembers,
-  toCount,
-  toCursor,
-  writes,
-} from "./members.ts";
-import { blockingOnKeys, multiPop } from "./pops.ts";
+import { bulkOrNil, deleting, randomMembers, reading, scanning, toCount } from "./members.ts";
+import { blockingOnKeys, multiPop, type Popped } from "./pops.ts";
 import { membersOf, openSorted, pairsOf, scoreOrNil, toScore } from "./scores.ts";
+import { reads, writes } from "./shapes.ts";
 
-const ENDS = ["MIN", "MAX"] as const;
+const POPPED: Popped = {
+  type: "zset",
+  ends: { MIN: "first", MAX: "last" },
+  replyOf: (members, session) => pairsOf(members.map(toScored), session, true),
+};
 const ADD_FLAG = /^(?:nx|xx|gt|lt|ch|incr)$/i;
 
 type AddFlags = Record<"nx" | "xx" | "gt" | "lt" | "ch" | "incr", boolean>;
 
 export const SORTED_SETS: Commands = {
-  zcard: reading(2, (set) => integer(set.size)),
-  zscore: reading(3, (set, [, , member = ""], session) => scoreOrNil(set.score(member), session)),
-  zmscore: reading(-3, (set, args, session) =>
+  zcard: reading(openSorted, 2, (set) => integer(set.size)),
+  zscore: reading(openSorted, 3, (set, [, , member = ""], session) =>
+    scoreOrNil(set.score(member), session),
+  ),
+  zmscore: reading(openSorted, -3, (set, args, session) =>
     array(args.slice(2).map((member) => scoreOrNil(set.score(member), session))),
   ),
   zrank: ranking(false),
   zrevrank: ranking(true),
   zrandmember: reads(-2, random),
-  zscan: reads(-3, (args, session, view) => {
-    toCursor(args[2]);
-    return scanMembers(openSorted(args[1], session, view), args, ({ name, value }) => [
-      name,
-      formatDouble(fromSortable(value)),
-    ]);
-  }),
+  zscan: scanning(openSorted, ({ name, value }) => [name, formatDouble(fromSortable(value))]),
   zadd: writes(-4, adding(false)),
   zincrby: writes(4, adding(true)),
-  zrem: writes(-3, (args, session, view) => {
-    const set = openSorted(args[1], session, view);
-    return integer(args.slice(2).filter((member) => set.delete(member)).length);
-  }),
-  zpopmin: popping("MIN"),
-  zpopmax: popping("MAX"),
-  bzpopmin: poppingFirst("MIN"),
-  bzpopmax: poppingFirst("MAX"),
-  zmpop: multiPop({ ends: ENDS, blocking: false, pop: popMany }),
-  bzmpop: multiPop({ ends: ENDS, blocking: true, pop: popMany }),
+  zrem: deleting(openSorted),
+  zpopmin: popping("first"),
+  zpopmax: popping("last"),
+  bzpopmin: poppingFirst("first"),
+  bzpopmax: poppingFirst("last"),
+  zmpop: multiPop(POPPED, false),
+  bzmpop: multiPop(POPPED, true),
 };
 
-function reading(
-  arity: number,
-  reply: (set: SortedSet, args: Args, session: Session) => Reply,
-): Command {
-  return reads(arity, (args, session, view) =>
-    reply(lookedUp(openSorted(args[1], session, view), session), args, session),
-  );
-}
-
 function ranking(reverse: boolean): Command {
-  return reading(3, (set, [, , member = ""], { protocol }) => {
+  return reading(openSorted, 3, (set, [, , member = ""], { protocol }) => {
     const rank = set.rankOf(member);
     return rank === undefined ? nil(protocol) : integer(reverse ? set.length - 1 - rank : rank);
   });
@@ -134,38 +114,18 @@ function newScore(old: number | undefined, given: number, flags: AddFlags): numb
   return (flags.gt && score <= old) || (flags.lt && score >= old) ? undefined : score;
 }
 
-/** `end` is one of ENDS. */
-function take(set: SortedSet, end: string, count: number): Scored[] {
-  const { length } = set;
-  const taken = Math.min(count, length);
-  const start = end === "MIN" ? 0 : length - taken;
-  const members = set.scored(start, start + taken);
-  set.deleteSlice(start, start + taken);
-  return end === "MIN" ? members : members.reverse();
-}
-
-function popping(end: string): Command {
+function popping(end: End): Command {
   return writes(-2, (args, session, view) => {
     if (args.length > 3) throw syntaxError();
     const count = args.length === 3 ? toCount(args[2]) : 1;
-    const members = take(openSorted(args[1], session, view), end, count);
+    const members = openSorted(args[1], session, view).take(end, count).map(toScored);
     return pairsOf(members, session, session.protocol === 3 && args.length === 3);
   });
 }
 
-function poppingFirst(end: string): Command {
-  return blockingOnKeys((name, session, view) => {
-    const [taken] = take(openSorted(name, session, view), end, 1);
+function poppingFirst(end: End): Command {
+  return blockingOnKeys("zset", (name, session, view) => {
+    const [taken] = openSorted(name, session, view).take(end, 1).map(toScored);
     return taken && array([echoed(name), echoed(taken.member), scoreOrNil(taken.score, session)]);
   });
-}
-
-function popMany(
-  name: string,
-  { end, count }: { end: string; count: number },
-  session: Session,
-  view: View,
-) {
-  const members = take(openSorted(name, session, view), end, count);
-  return members.length === 0 ? undefined : array([echoed(name), pairsOf(members, session, true)]);
 }

@@ -16,8 +16,9 @@ import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { integer, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { reads, toCount, writes } from "./members.ts";
+import { toCount } from "./members.ts";
 import { membersOf, store, toScore } from "./scores.ts";
+import { reads, writes } from "./shapes.ts";
 
 type Combine = (operands: readonly Operand[], weighting: Weighting, limit: number) => Scored[];
 type Option = "WEIGHTS" | "AGGREGATE" | "WITHSCORES" | "LIMIT";

@@ -7,26 +7,24 @@ import {
   MIN_ID,
   type StreamEntry,
 } from "../../entries/collections/stream-entry.ts";
-import { toInteger, toKey } from "../arguments.ts";
+import { toBlockMs, toInteger, toKey } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { echoed, fromBytes, integer, joined, nil, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { lookedUp, reads } from "./members.ts";
+import { lookedUp, reading } from "./members.ts";
+import { reads } from "./shapes.ts";
 import { openStream, toId } from "./streams.ts";
 
 export const STREAM_READS: Commands = {
-  xlen: reads(2, (args, session, view) =>
-    integer(lookedUp(openStream(args[1], session, view), session).size),
-  ),
+  xlen: reading(openStream, 2, (stream) => integer(stream.size)),
   xrange: ranging(false),
   xrevrange: ranging(true),
   xread: reads(-4, read, {
     keys: [0, 0, 0],
     keysUsed: (args, session) => parseRead(args).names.map((name) => toKey(name, session)),
-    blocks: (args) => parseRead(args).timeoutMs,
-    pinned,
+    blocking: { type: "stream", timeoutMs: (args) => parseRead(args).timeoutMs, pinned },
   }),
 };
 
@@ -116,12 +114,6 @@ function parseRead(args: Args) {
     else break;
   }
   throw syntaxError();
-}
-
-function toBlockMs(arg: string | undefined): number {
-  const timeoutMs = toInteger(arg, "ERR timeout is not an integer or out of range");
-  if (timeoutMs < 0) throw new ReplyError("ERR timeout is negative");
-  return timeoutMs;
 }
 
 const UNBALANCED =

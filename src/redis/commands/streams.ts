@@ -17,7 +17,7 @@ import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { writes } from "./members.ts";
+import { writes } from "./shapes.ts";
 
 /**
  * How many entries a trim with `~` removes at most. A script may add many entries, and must stay

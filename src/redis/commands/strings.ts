@@ -5,6 +5,7 @@ import type { View } from "../../engine/view.ts";
 import { isCollection } from "../../entries/value.ts";
 import {
   invalidExpiry,
+  TIME_UNITS,
   type TimeUnit,
   toInteger,
   toKey,
@@ -13,26 +14,23 @@ import {
   valueTooLarge,
 } from "../arguments.ts";
 import type { Client, Command, Commands, Plan } from "../client.ts";
-import { WRONG_TYPE, wrongArity } from "../errors.ts";
+import { syntaxError, WRONG_TYPE, wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { storedBulk } from "../stored-reply.ts";
-import { readOptions } from "./set-options.ts";
 import {
-  atLeader,
   counted,
-  firstValue,
-  forEachKey,
   guarded,
-  reading,
+  planRead,
+  planWrite,
   renewal,
   stringIn,
   typeNameOf,
   valueOrNil,
   whetherDone,
-  writing,
+  writes,
 } from "./shapes.ts";
 
 const done = () => OK;
@@ -40,10 +38,17 @@ const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) =>
 const exists = forEachKey("get", (all, session) =>
   integer(all.filter((one) => counted(one, session).value !== undefined).length),
 );
-const getRange: Command = { arity: 4, needs: "read", keys: [1, 1, 1], local: true, plan: range };
+const getRange: Command = {
+  kind: "plan",
+  arity: 4,
+  needs: "read",
+  keys: [1, 1, 1],
+  local: true,
+  plan: range,
+};
 
 export const STRINGS: Commands = {
-  get: { ...reading(valueOrNil), fastPath: getStored },
+  get: { ...planRead(valueOrNil), fastPath: getStored },
   mget: forEachKey(
     "get",
     (all, session) => array(all.map((one) => readValue(one, session))),
@@ -51,21 +56,21 @@ export const STRINGS: Commands = {
   ),
   exists,
   touch: exists,
-  type: reading((found) => `+${typeNameOf(found)}\r\n`),
-  strlen: reading(lengthOf),
+  type: planRead((found) => `+${typeNameOf(found)}\r\n`),
+  strlen: planRead((found) => integer(stringIn(found).length)),
   getrange: getRange,
   substr: getRange,
-  set: writing(-3, set),
-  setnx: writing(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
+  set: planWrite(-3, set),
+  setnx: planWrite(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
   setex: setFor("setex", "EX"),
   psetex: setFor("psetex", "PX"),
   mset: setMany("mset", (operations) => ({ operations, reply: done })),
   msetnx: setMany("msetnx", ifAbsent),
-  getset: writing(3, (key, [, , value], session) => getAnd(key, [put(key, value, session)])),
-  getdel: writing(2, (key) => getAnd(key, [{ do: "delete", key }])),
-  getex: writing(-2, getAndRenew),
-  append: writing(3, append),
-  setrange: atLeader({ arity: 4, needs: "write", keys: [1, 1, 1], evaluate: setRange }),
+  getset: planWrite(3, (key, [, , value], session) => getAnd(key, [put(key, value, session)])),
+  getdel: planWrite(2, (key) => getAnd(key, [{ do: "delete", key }])),
+  getex: planWrite(-2, getAndRenew),
+  append: planWrite(3, append),
+  setrange: writes(4, setRange),
   del: remove,
   unlink: remove,
 };
@@ -118,7 +123,7 @@ function okOrNil(results: readonly Found[], { protocol }: Session): Reply {
 }
 
 function setFor(name: string, unit: TimeUnit): Command {
-  return writing(4, (key, [, , time, value], session) => {
+  return planWrite(4, (key, [, , time, value], session) => {
     const ttlMs = ttlMsOf(time, unit, name);
     return { operations: [put(key, value, session, ttlMs)], reply: done };
   });
@@ -131,7 +136,7 @@ function setMany(name: string, planOf: (puts: Operation[]) => Plan): Command {
       at % 2 === 1 ? put(toKey(arg, session), args[at + 1], session) : [];
     return planOf(args.flatMap(pair));
   }
-  return { arity: -3, needs: "write", keys: [1, -1, 2], plan };
+  return { kind: "plan", arity: -3, needs: "write", keys: [1, -1, 2], plan };
 }
 
 function ifAbsent(puts: readonly Operation[]): Plan {
@@ -142,7 +147,7 @@ function ifAbsent(puts: readonly Operation[]): Plan {
 function getAnd(key: string, operations: readonly Operation[]): Plan {
   return {
     operations: [{ do: "get", key, guards: operations.length }, ...operations],
-    reply: firstValue,
+    reply: ([found], session) => valueOrNil(counted(found, session), session),
   };
 }
 
@@ -194,12 +199,70 @@ function setRange([, name, at, patch = ""]: Args, session: Session, view: View):
   return integer(patched.length);
 }
 
-function lengthOf(found: Found): Reply {
-  return integer(stringIn(found).length);
-}
-
 function ttlMsOf(arg: string | undefined, unit: TimeUnit, command: string): number {
   const amount = toInteger(arg);
   if (amount <= 0) throw invalidExpiry(command);
   return toTtlMs(amount, unit, command);
+}
+
+function forEachKey(does: "get" | "delete", reply: Plan["reply"], item?: Plan["item"]): Command {
+  return {
+    kind: "plan",
+    arity: -2,
+    needs: does === "get" ? "read" : "write",
+    keys: [1, -1, 1],
+    divisible: true,
+    local: does === "get",
+    plan: (args, session) => ({
+      operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg, session) })),
+      reply,
+      item,
+    }),
+  };
+}
+
+interface SetOptions {
+  /** NX or XX. */
+  only: "absent" | "present" | undefined;
+  gets: boolean;
+  expiry: TimeUnit | "KEEPTTL" | "PERSIST" | undefined;
+  /** The argument of a time unit. */
+  time: string | undefined;
+}
+
+const NAMES = {
+  set: byName([...TIME_UNITS, "NX", "XX", "GET", "KEEPTTL"]),
+  getex: byName([...TIME_UNITS, "PERSIST"]),
+};
+
+/** Lowercase is included, so that most lookups need no conversion. */
+function byName<const Name extends string>(names: readonly Name[]): ReadonlyMap<string, Name> {
+  return new Map(names.flatMap((name) => [name, name.toLowerCase()].map((key) => [key, name])));
+}
+
+/** As in Redis, an option may be repeated, but not combined with one that contradicts it. */
+function readOptions(args: Args, command: "set" | "getex"): SetOptions {
+  const names = command === "set" ? NAMES.set : NAMES.getex;
+  const options: SetOptions = { only: undefined, gets: false, expiry: undefined, time: undefined };
+  for (let at = command === "set" ? 3 : 2; at < args.length; at++) {
+    const arg = args[at] as string;
+    const name = names.get(arg) ?? names.get(arg.toUpperCase());
+    if (name === undefined) throw syntaxError();
+    if (name === "GET") {
+      options.gets = true;
+    } else if (name === "NX" || name === "XX") {
+      options.only = unlessOther(options.only, name === "NX" ? "absent" : "present");
+    } else {
+      options.expiry = unlessOther(options.expiry, name);
+      if (name === "KEEPTTL" || name === "PERSIST") continue;
+      options.time = args[++at];
+      if (options.time === undefined) throw syntaxError();
+    }
+  }
+  return options;
+}
+
+function unlessOther<T>(before: T | undefined, now: T): T {
+  if (before !== undefined && before !== now) throw syntaxError();
+  return now;
 }

@@ -1,85 +1,29 @@
-/** The table of all commands, used by the dispatcher, COMMAND and docs/redis/protocol.md. */
+/** Looks commands up by name, and adds those that describe the others: COMMAND and HELP. */
 
 import type { Command, Commands, NamedCommand } from "../client.ts";
 import { wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, type Reply, ReplyError } from "../reply.ts";
+import { CATALOG } from "./catalog.ts";
 import { commandsAbout } from "./command.ts";
-import { COUNTERS } from "./counters.ts";
-import { EXPIRY } from "./expiry.ts";
-import { FLUSHES } from "./flush.ts";
-import { HASHES } from "./hashes.ts";
-import { INFO } from "./info.ts";
-import { KEYS } from "./keys.ts";
-import { LIST_POPS } from "./list-pops.ts";
-import { LISTS } from "./lists.ts";
-import { MEMORY } from "./memory.ts";
-import { TRANSACTIONS } from "./multi.ts";
-import { PUBSUB } from "./pubsub.ts";
-import { RANDOM_KEY } from "./random-key.ts";
-import { SCANS } from "./scan.ts";
-import { SCRIPTS } from "./scripts.ts";
-import { SESSION } from "./session.ts";
-import { SETS } from "./sets.ts";
-import { SLOWLOG } from "./slowlog.ts";
-import { SORTED_RANGES } from "./sorted-ranges.ts";
-import { SORTED_SETS } from "./sorted-sets.ts";
-import { SORTED_UNIONS } from "./sorted-unions.ts";
-import { STREAM_READS } from "./stream-reads.ts";
-import { STREAMS } from "./streams.ts";
-import { STRINGS } from "./strings.ts";
-import { WAITS } from "./wait.ts";
+import { atNode } from "./shapes.ts";
 
 /** How many characters of the client's arguments an error message quotes. */
 const QUOTED_MAX = 128;
 
-const HELP: Command = { arity: 2, needs: "read", run: help };
-
-export const COLLECTION_COMMANDS: Commands = {
-  ...HASHES,
-  ...SETS,
-  ...LISTS,
-  ...LIST_POPS,
-  ...SORTED_SETS,
-  ...SORTED_RANGES,
-  ...SORTED_UNIONS,
-  ...STREAMS,
-  ...STREAM_READS,
-};
+const WITHOUT_HELP: Commands = { ...CATALOG, ...commandsAbout(() => COMMANDS) };
+const NAMES = [...new Set(Object.keys(WITHOUT_HELP).map((name) => name.replace(/\|.*/, "")))];
+const WITH_SUBCOMMANDS = NAMES.filter((name) =>
+  Object.keys(WITHOUT_HELP).some((each) => each.startsWith(`${name}|`)),
+);
 
 export const COMMANDS: Commands = {
-  ...STRINGS,
-  ...COUNTERS,
-  ...EXPIRY,
-  ...SCANS,
-  ...TRANSACTIONS,
-  ...WAITS,
-  ...RANDOM_KEY,
-  ...MEMORY,
-  "memory|help": HELP,
-  ...SESSION,
-  ...INFO,
-  ...SLOWLOG,
-  ...FLUSHES,
-  ...PUBSUB,
-  "pubsub|help": HELP,
-  ...COLLECTION_COMMANDS,
-  ...KEYS,
-  ...SCRIPTS,
-  "script|help": HELP,
-  ...commandsAbout(() => COMMANDS),
-  "command|help": HELP,
-  "client|help": HELP,
-  "config|help": HELP,
-  "slowlog|help": HELP,
+  ...WITHOUT_HELP,
+  ...Object.fromEntries(WITH_SUBCOMMANDS.map((name) => [`${name}|help`, atNode(2, help)])),
 };
 
 const BY_NAME = new Map<string, NamedCommand>(
   Object.entries(COMMANDS).map(([name, command]) => [name, { ...command, typed: asTyped(name) }]),
-);
-const NAMES = [...new Set(BY_NAME.keys().map((name) => name.replace(/\|.*/, "")))];
-const WITH_SUBCOMMANDS = NAMES.filter((name) =>
-  BY_NAME.keys().some((each) => each.startsWith(`${name}|`)),
 );
 
 /** Commands without subcommands in lowercase and uppercase, so most lookups need no conversion. */

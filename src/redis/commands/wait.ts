@@ -1,27 +1,24 @@
 /** WAIT. A write's reply already implies its quorum, so WAIT blocks only for more replicas. */
 import { KvError } from "../../base/errors.ts";
-import { toInteger } from "../arguments.ts";
+import { toBlockMs, toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { integer, type Reply, ReplyError } from "../reply.ts";
+import { integer, type Reply } from "../reply.ts";
+import { atNode } from "./shapes.ts";
 
 /** The longest pause between polls. The pause doubles each time. */
 const PAUSE_MS_MAX = 50;
 
 export const WAITS: Commands = {
-  wait: {
-    arity: 3,
-    needs: "read",
+  wait: atNode(3, (args, client) => wait(args, client, true), {
     slowOnPurpose: true,
-    run: (args, client) => wait(args, client, true),
     runInMulti: (args, client) => wait(args, client, false),
-  },
+  }),
 };
 
 function wait(args: Args, client: Client, blocks: boolean): Reply | Promise<Reply> {
   const wanted = toInteger(args[1]);
-  const timeoutMs = toInteger(args[2], "ERR timeout is not an integer or out of range");
-  if (timeoutMs < 0) throw new ReplyError("ERR timeout is negative");
+  const timeoutMs = toBlockMs(args[2]);
   const { acks } = client.keyspace;
   if (acks !== undefined && acks >= wanted) return integer(acks);
   if (!blocks) return waitFor(wanted, 0, client);

@@ -22,12 +22,12 @@ function evaluate(call: RedisCall, view: View, { server }: ScriptParts): Interpr
   let reply: Reply;
   try {
     const command = commandOf(args);
-    if (command.evaluate === undefined) {
+    if (command.kind !== "view") {
       throw refusal("invalid_request", `${command.typed} can't be forwarded; upgrade all nodes.`);
     }
     const session = { server, protocol, database, token: undefined };
     if (call.pins) {
-      const pinned = command.pinned?.(args, session, view) ?? args;
+      const pinned = command.blocking?.pinned?.(args, session, view) ?? args;
       return { reply: JSON.stringify(pinned), messages: undefined };
     }
     reply = command.evaluate(args, session, view);

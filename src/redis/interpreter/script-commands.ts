@@ -7,7 +7,7 @@ import { storedPrefix } from "../../entries/internal-keys.ts";
 import { beyondPrefix } from "../../security/scope.ts";
 import { toDatabase } from "../arguments.ts";
 import { time } from "../commands/info.ts";
-import { scanOptionsOf } from "../commands/scan.ts";
+import { scanOptionsOf, toCursor } from "../commands/scan.ts";
 import { ping } from "../commands/session.ts";
 import { typeNameOf } from "../commands/shapes.ts";
 import { Cursors } from "../cursors.ts";
@@ -52,7 +52,8 @@ function publish([, channel = "", message = ""]: Args, script: InScript): Reply 
 const cursors = new Cursors();
 
 function scan(args: Args, script: InScript): Reply {
-  const { cursor, pattern, limit, type } = scanOptionsOf(args);
+  const cursor = toCursor(args[1]);
+  const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
   const { keys, next } = walk(script, { pattern, limit, after: cursors.keyOf(cursor) });
   const typeOf = (key: string) =>
     typeNameOf(script.view.outline(storedKey(script.database, key)) ?? {});

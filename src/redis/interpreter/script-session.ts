@@ -6,11 +6,11 @@ import type { View } from "../../engine/view.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
 import type { NamedCommand } from "../client.ts";
-import { keysUsedBy } from "../commands/shapes.ts";
 import { findCommand } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/lua.ts";
 import type { Args } from "../parser.ts";
+import { keysUsedBy } from "../plans.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { type InScript, SCRIPT_COMMANDS } from "./script-commands.ts";
@@ -102,15 +102,12 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 
   #admit(args: Args): NamedCommand {
-    if (args.length === 0) {
-      throw new ReplyError("ERR Please specify at least one argument for this redis lib call");
-    }
     const command = findCommand(args);
     if (command === "unknown") throw new ReplyError("ERR Unknown Redis command called from script");
     if (command === "arity") {
       throw new ReplyError("ERR Wrong number of args calling Redis command from script");
     }
-    if (command.noScript || (command.plan === undefined && !SCRIPT_COMMANDS.has(command.typed))) {
+    if (command.kind !== "plan" && command.kind !== "view" && !SCRIPT_COMMANDS.has(command.typed)) {
       throw new ReplyError("ERR This Redis command is not allowed from script");
     }
     if (this.token && command.needs !== "nothing") checkRole(this.token, command.needs);
@@ -121,14 +118,19 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 
   #execute(command: NamedCommand, args: Args): Reply {
-    if (command.evaluate !== undefined) {
-      for (const key of keysUsedBy(command, args, this)) this.#use(key);
-      return command.evaluate(args, this, this.view);
+    switch (command.kind) {
+      case "view":
+        for (const key of keysUsedBy(command, args, this)) this.#use(key);
+        return command.evaluate(args, this, this.view);
+      case "plan": {
+        const plan = command.plan(args, this);
+        for (const { key } of plan.operations) this.#use(key);
+        return plan.reply(runOperations(plan.operations, this.view), this);
+      }
+      case "script":
+      case "node":
+        return SCRIPT_COMMANDS.get(command.typed)?.(args, this) ?? "";
     }
-    const plan = command.plan?.(args, this);
-    if (plan === undefined) return SCRIPT_COMMANDS.get(command.typed)?.(args, this) ?? "";
-    for (const { key } of plan.operations) this.#use(key);
-    return plan.reply(runOperations(plan.operations, this.view), this);
   }
 
   /** Throws unless the script may use this key. */

@@ -4,7 +4,8 @@ import { KvError } from "../../base/errors.ts";
 
 /** Returns the transaction to send instead. Rethrows the error if there is none. */
 export function amended(transaction: Transaction, error: unknown): Transaction {
-  const { sha, anchor } = error instanceof KvError ? error.details : NO_DETAILS;
+  if (!(error instanceof KvError)) throw error;
+  const { sha, anchor } = error.details;
   const needsAnchor = typeof anchor === "string" && keysIn(transaction).length === 0;
   let isAmended = false;
   const operations = transaction.operations.map((call) => {
@@ -17,5 +18,3 @@ export function amended(transaction: Transaction, error: unknown): Transaction {
   if (!isAmended) throw error;
   return { ...transaction, operations };
 }
-
-const NO_DETAILS: KvError["details"] = {};

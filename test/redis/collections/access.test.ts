@@ -1,7 +1,7 @@
 /** Every command on collections respects a token's role and prefix, also inside a script. */
+
 import { expect, test } from "bun:test";
-import { MANUAL } from "../../../src/redis/commands/manual.ts";
-import { COLLECTION_COMMANDS } from "../../../src/redis/commands/table.ts";
+import { COLLECTION_COMMANDS, MANUAL } from "../../../src/redis/commands/catalog.ts";
 import { dial, redisNodes } from "../nodes.ts";
 
 const { nodes } = redisNodes();

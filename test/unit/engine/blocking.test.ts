@@ -1,4 +1,5 @@
 /** Blocking commands at one leader, whose commits and timers the test controls. */
+
 import { expect, test } from "bun:test";
 import type { RedisCall } from "../../../src/api/operations.ts";
 import type { Attempt, Wait } from "../../../src/api/wait.ts";
@@ -6,8 +7,10 @@ import { refusal } from "../../../src/base/errors.ts";
 import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "../../../src/engine/request-record.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Replica } from "../../../src/entries/replica.ts";
+import type { ViewCommand } from "../../../src/redis/client.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
+import { callOf } from "../../../src/redis/plans.ts";
 import type { Session } from "../../../src/redis/session.ts";
 import { bulk, encode, times } from "../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
@@ -15,10 +18,10 @@ import { ManualLeader } from "./manual-leader.ts";
 const server = { counts: { hits: 0, misses: 0 }, maxValueBytes: 2 ** 20 } as Session["server"];
 const REDIS = createInterpreter({ server, partitionOf: () => 0 });
 
-function callOf(line: string): RedisCall {
+function callFor(line: string): RedisCall {
   const args = line.split(" ");
   const session: Session = { server, protocol: 2, database: 0, token: undefined };
-  return commandOf(args).plan?.(args, session).operations[0] as RedisCall;
+  return callOf(commandOf(args) as ViewCommand, args, session);
 }
 
 class Leader extends ManualLeader {
@@ -52,7 +55,7 @@ class Leader extends ManualLeader {
   }
 
   async ask(line: string): Promise<string | undefined> {
-    return (await this.redis(callOf(line))).results[0]?.value;
+    return (await this.redis(callFor(line))).results[0]?.value;
   }
 
   run(line: string): Promise<string | undefined> {
@@ -61,7 +64,7 @@ class Leader extends ManualLeader {
 
   /** Waits on the first key. The reply is `nil`, or an error's outcome, if there is no element. */
   block(line: string, more: Partial<Wait> = {}) {
-    const call = callOf(line);
+    const call = callFor(line);
     const type = line.startsWith("XREAD") ? "stream" : "list";
     const wait = { call, awaited: [call.key], type, timeoutMs: Infinity, ...more } as const;
     const waiting = this.engine.block(wait);
@@ -165,7 +168,7 @@ test("a waiter whose pop failed takes nothing while its error awaits a commit", 
     throw refusal("too_large", "Too large.");
   };
   void leader.redis({ do: "delete", key: "jobs" }, { do: "put", key: "other", value: "1" });
-  const both = times(2, () => leader.redis({ do: "get", key: "other" }, callOf("RPUSH jobs a")));
+  const both = times(2, () => leader.redis({ do: "get", key: "other" }, callFor("RPUSH jobs a")));
   await leader.finish(Promise.all(both));
   expect([await reply, await leader.run("LLEN jobs")]).toEqual(["refused", ":2\r\n"]);
 });

@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import { DOCUMENTED, docsOf } from "../../../src/redis/commands/docs.ts";
+import { DOCUMENTED, docsOf } from "../../../src/redis/commands/command.ts";
 import { type Argument, parseSyntax } from "../../../src/redis/commands/syntax.ts";
 import { COMMANDS } from "../../../src/redis/commands/table.ts";
 
-test("every command has a line in manual.ts", () => {
+test("every command has a line in the manual", () => {
   const names = Object.keys(COMMANDS).flatMap((name) => [name, name.replace(/\|.*/, "")]);
   expect(names.filter((name) => !DOCUMENTED.has(name))).toEqual([]);
 });

@@ -1,3 +1,59 @@
+/** All commands, and a line of documentation for each. */
+import type { Commands } from "../client.ts";
+import { COUNTERS } from "./counters.ts";
+import { EXPIRY } from "./expiry.ts";
+import { FLUSHES } from "./flush.ts";
+import { HASHES } from "./hashes.ts";
+import { INFO } from "./info.ts";
+import { KEYS } from "./keys.ts";
+import { LISTS } from "./lists.ts";
+import { MEMORY } from "./memory.ts";
+import { TRANSACTIONS } from "./multi.ts";
+import { PUBSUB } from "./pubsub.ts";
+import { RANDOM_KEY } from "./random-key.ts";
+import { SCANS } from "./scan.ts";
+import { SCRIPTS } from "./scripts.ts";
+import { SESSION } from "./session.ts";
+import { SETS } from "./sets.ts";
+import { SLOWLOG } from "./slowlog.ts";
+import { SORTED_RANGES } from "./sorted-ranges.ts";
+import { SORTED_SETS } from "./sorted-sets.ts";
+import { SORTED_UNIONS } from "./sorted-unions.ts";
+import { STREAM_READS } from "./stream-reads.ts";
+import { STREAMS } from "./streams.ts";
+import { STRINGS } from "./strings.ts";
+import { WAITS } from "./wait.ts";
+
+export const COLLECTION_COMMANDS: Commands = {
+  ...HASHES,
+  ...SETS,
+  ...LISTS,
+  ...SORTED_SETS,
+  ...SORTED_RANGES,
+  ...SORTED_UNIONS,
+  ...STREAMS,
+  ...STREAM_READS,
+};
+
+export const CATALOG: Commands = {
+  ...STRINGS,
+  ...COUNTERS,
+  ...EXPIRY,
+  ...SCANS,
+  ...TRANSACTIONS,
+  ...WAITS,
+  ...RANDOM_KEY,
+  ...MEMORY,
+  ...SESSION,
+  ...INFO,
+  ...SLOWLOG,
+  ...FLUSHES,
+  ...PUBSUB,
+  ...COLLECTION_COMMANDS,
+  ...KEYS,
+  ...SCRIPTS,
+};
+
 /**
  * What COMMAND DOCS says about each command, by group. A line has the Redis version that introduced
  * the command, its syntax (see syntax.ts) and a summary. An indented line continues the one before.

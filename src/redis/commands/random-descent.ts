@@ -7,9 +7,9 @@
  * picked. The number of seeks depends on the alphabet and the depth, not on the size of a branch.
  */
 
-import { PAST_ALL_KEYS } from "../api/keys.ts";
-import { pushAll } from "../base/arrays.ts";
-import { type Random, randomBelow } from "../base/random.ts";
+import { PAST_ALL_KEYS } from "../../api/keys.ts";
+import { pushAll } from "../../base/arrays.ts";
+import { type Random, randomBelow } from "../../base/random.ts";
 
 /** Lists up to `limit` keys in order. A shorter result means that there are no more. */
 export type Seek = (prefix: string, after: string | null, limit: number) => Promise<string[]>;
