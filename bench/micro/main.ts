@@ -18,7 +18,7 @@ import { Node } from "../../src/replication/node.ts";
 import { createGroupService } from "../../src/routing/group/service.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { decodeFrame, FrameEncoder } from "../../src/transport/frames.ts";
-import { createMemoryNetwork } from "../../src/transport/memory-network.ts";
+import { createMemoryNetwork } from "../../test/support/memory-network.ts";
 import { benchCommits } from "./commits.ts";
 import { measureDelayLine } from "./delay-line.ts";
 import { benchStore } from "./store.ts";

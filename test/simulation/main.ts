@@ -5,12 +5,13 @@
  * Exit codes: 0 if all invariants held (or the injected bug was found), 1 if one was violated (or
  * the injected bug was not found), 2 for invalid usage.
  */
-import { INJECTED_BUG, INJECTED_BUGS } from "../../src/api/injected-bug.ts";
+import { INJECTED_BUG } from "../../src/api/injected-bug.ts";
 import { readOptions, type SimulateOptions } from "./command/options.ts";
 import { runPool } from "./command/pool.ts";
 import { ProgressLine } from "./command/progress.ts";
 import { count, formatRun, formatSums } from "./command/report.ts";
 import { serveBatches } from "./command/worker.ts";
+import { INJECTED_BUGS } from "./injected-bugs.ts";
 import { runClusterSeed } from "./partitioned/run.ts";
 import { runSeed } from "./run.ts";
 

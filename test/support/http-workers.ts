@@ -3,7 +3,6 @@
  * servers and real links between them. Only the executable's command line is left out.
  */
 
-import { MemoryControllerStore } from "../../src/api/controller-store.ts";
 import type { ForwardPort } from "../../src/api/forward-port.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemRandom } from "../../src/base/random.ts";
@@ -17,6 +16,7 @@ import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
 import { type HttpController, startHttpController } from "./http-controller.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, waitUntilReady } from "./http-group.ts";
 import { HttpServer } from "./http-server.ts";
+import { MemoryControllerStore } from "./memory-controller-store.ts";
 
 const MEBIBYTE = 1024 * 1024;
 

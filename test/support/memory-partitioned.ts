@@ -3,7 +3,6 @@
  * network, with a virtual clock and seeded randomness.
  */
 
-import { MemoryControllerStore } from "../../src/api/controller-store.ts";
 import type { ForwardPort, Sent } from "../../src/api/forward-port.ts";
 import type { ControllerPort } from "../../src/api/heartbeat.ts";
 import { partitionOf } from "../../src/api/placement.ts";
@@ -19,6 +18,7 @@ import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { Worker, type WorkerSettings } from "../../src/worker/worker.ts";
 import { linkedForward } from "./linked-forward.ts";
 import { liveOf } from "./live-entries.ts";
+import { MemoryControllerStore } from "./memory-controller-store.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 export interface MemoryPartitionedOptions {

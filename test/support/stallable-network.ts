@@ -9,7 +9,7 @@ import { OLD_PROTOCOL, type Protocol } from "../../src/api/protocol.ts";
 import type { Clock } from "../../src/base/clock.ts";
 import type { AcceptLink, Link, LinkEvents } from "../../src/links/network.ts";
 import { FrameEncoder } from "../../src/transport/frames.ts";
-import type { MemoryNetwork } from "../../src/transport/memory-network.ts";
+import type { MemoryNetwork } from "./memory-network.ts";
 
 const encoder = new FrameEncoder();
 

@@ -3,7 +3,7 @@
  * randomness. Minutes pass in a moment, and every run is the same.
  */
 import { createSeededRandom, type Random } from "../../src/base/random.ts";
-import { createMemoryNetwork } from "../../src/transport/memory-network.ts";
+import { createMemoryNetwork } from "./memory-network.ts";
 import { StallableNetwork } from "./stallable-network.ts";
 import { VirtualClock } from "./virtual-clock.ts";
 

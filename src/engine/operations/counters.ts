@@ -2,7 +2,6 @@
  * Operations on numbers. An absent key counts as 0. A counter is stored as a JSON number, and
  * beyond 2^53 as a JSON string, because JSON parsers would round it.
  */
-import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { CounterOperation, Failure } from "../../api/operations.ts";
 import { type Codec, constant, FrameError, fields, NUMBER, TEXT } from "../../base/codec.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
@@ -114,10 +113,7 @@ export function sum(
     return Number(current) + Number(by);
   }
   if (!isInt64(BigInt(current))) return "no number";
-  const total =
-    INJECTED_BUG === "added-in-doubles"
-      ? BigInt(Number(current) + Number(by))
-      : BigInt(current) + BigInt(by);
+  const total = BigInt(current) + BigInt(by);
   if (!isInt64(total)) return "overflow";
   return Number.isSafeInteger(Number(total)) ? Number(total) : total;
 }

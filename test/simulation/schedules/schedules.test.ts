@@ -1,6 +1,7 @@
 /** Each injected bug is detected by the schedule that was written for it. */
 import { expect, test } from "bun:test";
-import { CLUSTER_BUGS, INJECTED_BUGS, type InjectedBug } from "../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import { CLUSTER_BUGS, INJECTED_BUGS } from "../injected-bugs.ts";
 import { QUICKLY_FOUND } from "../transactions/quickly-found.ts";
 import { outputOf } from "./play-alone.ts";
 import { SCHEDULES } from "./schedules.ts";

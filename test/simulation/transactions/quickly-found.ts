@@ -23,7 +23,6 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "clock-old",
   "cutoff-apart",
   "evicted-uncommitted",
-  "added-in-doubles",
   "collection-id-reused",
   "largest-report",
   "downtime-shown",

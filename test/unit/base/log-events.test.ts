@@ -1,7 +1,6 @@
 /** The log, the metrics and docs/reference/events.md are all based on one list of events. */
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
-import { MemoryControllerStore } from "../../../src/api/controller-store.ts";
 import type { NodeStatus } from "../../../src/api/status.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { countingLogger, silentLogger } from "../../../src/base/log.ts";
@@ -12,6 +11,7 @@ import { ControllerView } from "../../../src/controller/service.ts";
 import { createControllerMetrics } from "../../../src/http/controller/metrics.ts";
 import { createMetrics } from "../../../src/http/metrics/metrics.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
+import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 
 const SRC = resolve(import.meta.dir, "../../../src");
 const LISTS = { followers: [], members: [], possibleLoss: [] };

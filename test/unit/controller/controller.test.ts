@@ -4,11 +4,7 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Assignment } from "../../../src/api/assignment.ts";
-import {
-  type ControllerStore,
-  MemoryControllerStore,
-  type RecordChange,
-} from "../../../src/api/controller-store.ts";
+import type { ControllerStore, RecordChange } from "../../../src/api/controller-store.ts";
 import { type Heartbeat, type HeartbeatAnswer, WORKER_BUILD } from "../../../src/api/heartbeat.ts";
 import { FEATURE_LEVEL_MAX, PROTOCOL } from "../../../src/api/protocol.ts";
 import { StorageError } from "../../../src/api/storage.ts";
@@ -21,6 +17,7 @@ import { FIRST_EPOCH_MS } from "../../../src/entries/epoch.ts";
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
+import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 import { ScriptedWorker, SETTINGS } from "../../support/scripted-worker.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

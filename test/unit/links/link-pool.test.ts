@@ -21,8 +21,8 @@ import { Sender } from "../../../src/replication/leader/sender.ts";
 import { Memory } from "../../../src/replication/memory.ts";
 import { Pace } from "../../../src/replication/pace.ts";
 import { TombstoneLimits } from "../../../src/replication/tombstone-limits.ts";
-import { createMemoryNetwork } from "../../../src/transport/memory-network.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { createMemoryNetwork } from "../../support/memory-network.ts";
 import { StallableNetwork } from "../../support/stallable-network.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -10,8 +10,8 @@ import { createEngine } from "../../../src/engine/engine.ts";
 import type { Link } from "../../../src/links/network.ts";
 import { Node } from "../../../src/replication/node.ts";
 import { createGroupService } from "../../../src/routing/group/service.ts";
-import { createMemoryNetwork } from "../../../src/transport/memory-network.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { createMemoryNetwork } from "../../support/memory-network.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** Records only the order of the calls. */

@@ -3,14 +3,11 @@ import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { copyFileSync, existsSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import {
-  type ControllerStore,
-  MemoryControllerStore,
-  type RecordChange,
-} from "../../../src/api/controller-store.ts";
+import type { ControllerStore, RecordChange } from "../../../src/api/controller-store.ts";
 import { StorageError } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
+import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { testControllerStore } from "./controller-contract.ts";
 

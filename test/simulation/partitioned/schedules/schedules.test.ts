@@ -1,6 +1,7 @@
 /** Each injected cluster bug is detected by the schedule that was written for it. */
 import { expect, test } from "bun:test";
-import { CLUSTER_BUGS, type InjectedBug } from "../../../../src/api/injected-bug.ts";
+import type { InjectedBug } from "../../../../src/api/injected-bug.ts";
+import { CLUSTER_BUGS } from "../../injected-bugs.ts";
 import { outputOf } from "../../schedules/play-alone.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 

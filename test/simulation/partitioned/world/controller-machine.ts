@@ -3,14 +3,11 @@
  * controller with simulated dependencies.
  */
 
-import {
-  type ControllerStore,
-  MemoryControllerStore,
-  type RecordChange,
-} from "../../../../src/api/controller-store.ts";
+import type { ControllerStore, RecordChange } from "../../../../src/api/controller-store.ts";
 import { StorageError } from "../../../../src/api/storage.ts";
 import { Controller, type ControllerOptions } from "../../../../src/controller/controller.ts";
 import { FrameEncoder } from "../../../../src/transport/frames.ts";
+import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
 import { createStream } from "../../draw.ts";
 import type { DiskConditions } from "../../world/disk.ts";
 import type { Death } from "../../world/member.ts";

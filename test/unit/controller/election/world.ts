@@ -1,5 +1,5 @@
 /** Two real controllers and scripted workers on a virtual clock, with a model of etcd. */
-import { MemoryControllerStore } from "../../../../src/api/controller-store.ts";
+
 import type {
   LeaderRecord,
   Leadership,
@@ -15,6 +15,7 @@ import { ElectedController } from "../../../../src/controller/election/service.t
 import { fromRecords } from "../../../../src/controller/records.ts";
 import { Decisions } from "../../../simulation/partitioned/invariants/decisions.ts";
 import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";
+import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
 import { ScriptedWorker } from "../../../support/scripted-worker.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 

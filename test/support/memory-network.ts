@@ -3,11 +3,11 @@
  * the same frames. Messages arrive in order, each in its own turn.
  */
 
-import type { PeerMessage } from "../api/messages.ts";
-import { OLD_PROTOCOL, type Protocol } from "../api/protocol.ts";
-import type { Clock } from "../base/clock.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "../links/network.ts";
-import { decodeFrame, FrameEncoder } from "./frames.ts";
+import type { PeerMessage } from "../../src/api/messages.ts";
+import { OLD_PROTOCOL, type Protocol } from "../../src/api/protocol.ts";
+import type { Clock } from "../../src/base/clock.ts";
+import type { AcceptLink, Link, LinkEvents, Network } from "../../src/links/network.ts";
+import { decodeFrame, FrameEncoder } from "../../src/transport/frames.ts";
 
 export interface MemoryNetwork extends Network {
   /** Accepts links for this URL until the returned function is called. */
