@@ -11,9 +11,9 @@
 import type { Assignment, ClusterIdentity } from "../api/assignment.ts";
 import type { DiskStatus } from "../api/disk.ts";
 import type { FollowerReport, LeadReport, ReplicaReport } from "../api/heartbeat.ts";
-import type { Ideals } from "./ideals.ts";
-import type { MapLog } from "./map-log.ts";
-import type { ClusterChange } from "./plan-events.ts";
+import type { ClusterChange } from "./events.ts";
+import { Ideals } from "./ideals.ts";
+import { MapLog } from "./map-log.ts";
 
 export interface PlanSettings {
   /** How long a worker may be silent before it counts as down. */
@@ -54,34 +54,39 @@ export interface StoredAssignment {
 /** `unheard`: no heartbeat since this controller started, but the timeout has not passed yet. */
 export type Liveness = "unheard" | "up" | "down";
 
-export interface Worker {
+export class Worker {
   record: WorkerRecord;
   liveness: Liveness;
   lastHeartbeatMs: number;
   /** The random ID of its process, from the last heartbeat. Undefined before the first one. */
   instance: string | undefined;
   /** Earlier instances. Heartbeats from them are most likely delayed. */
-  formerInstances: readonly string[];
+  formerInstances: readonly string[] = [];
   /** The former instance that sent a heartbeat after the last one from `instance`, if any. */
   formerSender: string | undefined;
   /** Whether it reported that it is about to stop. */
-  stopping: boolean;
-  /** From its last heartbeat. Earlier releases report none. */
-  disk?: DiskStatus | undefined;
+  stopping = false;
+  /** From its last heartbeat. Releases 0.1 and 0.2 report none. */
+  disk: DiskStatus | undefined;
   /** The highest feature level that it supports, according to its last heartbeat. */
-  featureLevelMax: number;
-  /** The latest map version that it reported having. */
-  mapVersion: number;
+  featureLevelMax = 0;
   /** Whether the controller has a complete set of its reports. */
-  reported: boolean;
+  reported = false;
   /** When it last sent a complete set of reports. */
   reportedMs: number;
   /** The partitions whose assignment names this worker in any role. */
-  readonly partitions: Set<number>;
+  readonly partitions = new Set<number>();
   /** The number of partitions that it is a member of. */
-  memberships: number;
+  memberships = 0;
   /** The number of partitions that it is the primary of. */
-  primaries: number;
+  primaries = 0;
+
+  constructor(record: WorkerRecord, liveness: Liveness, nowMs: number) {
+    this.record = record;
+    this.liveness = liveness;
+    this.lastHeartbeatMs = nowMs;
+    this.reportedMs = nowMs;
+  }
 }
 
 /** A worker's report on one of its replicas. */
@@ -96,37 +101,42 @@ export interface Avoided {
   readonly untilMs: number;
 }
 
-export interface Partition {
+export class Partition {
   readonly partition: number;
   /** The stored assignment. Undefined before the first placement. */
   assignment: Assignment | undefined;
   /** The latest report from each worker that the assignment names. */
-  copies: readonly WorkerReport[];
+  copies: readonly WorkerReport[] = [];
   /** The assigned primary's report for exactly this generation. Undefined if it is not leading. */
   lead: LeadReport | undefined;
   /** Whether the controller has seen a leader in this generation. */
-  led: boolean;
+  led = false;
   /** When the partition became leaderless. Meaningful only while `lead` is undefined. */
   waitingSinceMs: number;
   /** Since when the primary has reached fewer members than a write needs. */
   starvedSinceMs: number | undefined;
   /** How many primaries in a row were replaced because they were up but failed to lead. */
-  attempts: number;
-  avoided: readonly Avoided[];
+  attempts = 0;
+  avoided: readonly Avoided[] = [];
   /** The followers as the last leader reported them. */
-  lastFollowers: readonly FollowerReport[];
+  lastFollowers: readonly FollowerReport[] = [];
   /** Whether a `lost` event was emitted for it. */
-  lossReported: boolean;
+  lossReported = false;
   /** The epoch in which it was last bootstrapped, or 0 if the controller does not know. */
-  bootstrapEpoch: number;
+  bootstrapEpoch = 0;
   /** How many possible losses each worker has reported, by slot. */
-  readonly possibleLosses: Map<number, number>;
+  readonly possibleLosses = new Map<number, number>();
+
+  constructor(partition: number, nowMs: number) {
+    this.partition = partition;
+    this.waitingSinceMs = nowMs;
+  }
 }
 
 /** The kinds of work that `movesAtOnce` limits; see PlanSettings. */
 export type MoveKind = "repair" | "rebalance" | "handover";
 
-export interface ClusterState {
+export class ClusterState {
   readonly identity: ClusterIdentity;
   readonly settings: PlanSettings;
   readonly startedMs: number;
@@ -138,7 +148,7 @@ export interface ClusterState {
   firstHeartbeatMs: number | undefined;
   lastJoinedMs: number;
   /** The version of the latest stored map. It rises with each plan that changes an assignment. */
-  mapVersion: number;
+  mapVersion = 0;
   /**
    * Set if a worker of this cluster has a newer map, which means that the store is an outdated
    * copy. A new decision could then reuse the numbers of a forgotten one. Holds the error message,
@@ -146,49 +156,65 @@ export interface ClusterState {
    */
   behind: string | undefined;
   /** The stored feature level. It only rises. */
-  featureLevel: number;
+  featureLevel = 0;
   /** Indexed by slot. These are the same objects as in `byId`. */
-  readonly workers: Worker[];
-  readonly byId: Map<string, Worker>;
+  readonly workers: Worker[] = [];
+  readonly byId = new Map<string, Worker>();
   readonly partitions: readonly Partition[];
   readonly ideals: Ideals;
   /** Whether the set of eligible workers may have changed since `ideals` was updated. */
-  idealsStale: boolean;
+  idealsStale = true;
   /** The slots of workers whose record has changed but is not stored yet. */
-  readonly unstored: Set<number>;
+  readonly unstored = new Set<number>();
   readonly mapLog: MapLog;
   /** The partitions to reevaluate, because an input of a rule has changed. */
-  readonly dirty: Set<number>;
+  readonly dirty = new Set<number>();
   /** The partitions waiting for move budget, each with the target slot of its repair. */
-  readonly waiting: Readonly<Record<MoveKind, Map<number, number | undefined>>>;
+  readonly waiting: Readonly<Record<MoveKind, Map<number, number | undefined>>> = {
+    repair: new Map(),
+    rebalance: new Map(),
+    handover: new Map(),
+  };
   /** Whether budget may have been freed since the waiting partitions were last checked. */
-  budgetFreed: boolean;
+  budgetFreed = false;
   /** Partitions without an assignment. */
   readonly unplaced: Set<number>;
   /** Partitions with learners. */
-  readonly learning: Set<number>;
+  readonly learning = new Set<number>();
   /** Partitions whose latest generation is a rebalancing handover that is not open yet. */
-  readonly handingOver: Set<number>;
+  readonly handingOver = new Set<number>();
   /** Partitions with retained replicas. */
-  readonly retaining: Set<number>;
+  readonly retaining = new Set<number>();
   /** Partitions with a worker to avoid as primary. */
-  readonly avoiding: Set<number>;
-  /**
-   * Partitions whose primary is missing or reaches too few members. A timeout may trigger a step.
-   */
-  readonly unserved: Set<number>;
-  /** When each replica became a learner or retained, keyed by `nameOf`. Defaults to `startedMs`. */
-  readonly sinceMs: Map<string, number>;
+  readonly avoiding = new Set<number>();
+  /** Partitions whose primary is missing or reaches too few members, for which time matters. */
+  readonly unserved = new Set<number>();
+  /** When each replica became a learner or retained, keyed by `nameOf`. */
+  readonly sinceMs = new Map<string, number>();
   /** The changes that have not been turned into events yet. */
-  readonly clusterChanges: ClusterChange[];
-}
+  readonly clusterChanges: ClusterChange[] = [];
 
-/** How many votes an election needs so that every acknowledged write is held by some voter. */
-export function votesNeeded(members: number, writeQuorum: number): number {
-  return members - writeQuorum + 1;
+  constructor(identity: ClusterIdentity, settings: PlanSettings, nowMs: number) {
+    const numbers = Array.from({ length: identity.partitions }, (_, number) => number);
+    this.identity = identity;
+    this.settings = settings;
+    this.startedMs = nowMs;
+    this.nowMs = nowMs;
+    this.lastTickMs = nowMs;
+    this.lastJoinedMs = nowMs;
+    this.partitions = numbers.map((number) => new Partition(number, nowMs));
+    this.unplaced = new Set(numbers);
+    this.ideals = new Ideals(identity.partitions, identity.replicas);
+    this.mapLog = new MapLog(identity.partitions);
+  }
 }
 
 /** The key of a replica in `sinceMs`. */
 export function nameOf(partition: number, worker: string): string {
   return `${partition} ${worker}`;
+}
+
+/** When this replica became a learner or retained, or when the controller started, if later. */
+export function sinceMsOf(state: ClusterState, partition: number, worker: string): number {
+  return state.sinceMs.get(nameOf(partition, worker)) ?? state.startedMs;
 }

@@ -1,11 +1,7 @@
 /**
  * The controller of a partitioned cluster. It feeds heartbeats and time to the pure `plan`
- * function, stores the resulting decisions, and only then publishes them.
- *
- * A *round* is one run of `plan`, after a heartbeat or a periodic check, and at most once per turn
- * of the event loop. If the disk fails, the round changes nothing and is retried. Until it
- * succeeds, heartbeats are refused but still count for liveness, and workers keep their current
- * map.
+ * function, stores the resulting decisions, and only then publishes them. While the disk fails,
+ * heartbeats are refused but still count for liveness, and workers keep their current map.
  *
  * The clock, randomness and store are injected, so that the simulator runs the same code.
  */
@@ -31,10 +27,10 @@ import {
   ClusterSettingError,
   type ClusterSettings,
   checkSettings,
-  enablesHashTags,
   identityOfFirst,
   identityOfSettings,
 } from "./identity.ts";
+import { enablesHashTags } from "./legacy/hash-tags.ts";
 import { apply, isEmpty, plan } from "./plan.ts";
 import { receiveHeartbeat, setDraining } from "./receive-heartbeat.ts";
 import {
@@ -129,13 +125,13 @@ export class Controller implements ControllerPort {
     }
   }
 
-  /** Starts the controller. Throws StorageError if a new cluster can't be stored. */
+  /** Throws StorageError if a new cluster can't be stored. */
   start(): void {
     const { clock, settings, random } = this.#parts;
     this.#startedMs = clock.nowMs();
     const { identity } = this.#stored;
     if (identity !== undefined) {
-      this.#state = this.#stateOf(identity);
+      this.#load(identity);
     } else {
       const own = identityOfSettings(settings, random);
       if (own !== undefined) {
@@ -151,12 +147,11 @@ export class Controller implements ControllerPort {
     this.#rounds.stop();
   }
 
-  /** The cluster's state. Undefined until the cluster is bootstrapped. */
+  /** Undefined until the cluster is bootstrapped. */
   get state(): ClusterState | undefined {
     return this.#state;
   }
 
-  /** The current storage failure, if any. */
   get failure(): StorageError | undefined {
     return this.#rounds.failure;
   }
@@ -248,9 +243,7 @@ export class Controller implements ControllerPort {
     return { state, wantsAll: answer.wantsAll };
   }
 
-  /**
-   * Returns the cluster's state. The first worker's heartbeat may create or complete its identity.
-   */
+  /** The first worker's heartbeat may create or complete the cluster's identity. */
   #stateFor(heartbeat: Heartbeat): ClusterState {
     const state = this.#state;
     if (state !== undefined && (state.workers.length > 0 || !enablesHashTags(heartbeat))) {
@@ -263,9 +256,9 @@ export class Controller implements ControllerPort {
       if (!state.identity.hashTags) {
         const identity = { ...state.identity, hashTags: true } as const;
         this.#commit([identityRecord(identity)]);
-        this.#state = this.#stateOf(identity);
+        return this.#load(identity);
       }
-      return this.#state ?? state;
+      return state;
     } catch (error) {
       if (error instanceof StorageError) {
         throw storageFailed(error);
@@ -279,11 +272,10 @@ export class Controller implements ControllerPort {
     this.#commit([identityRecord(identity)]);
     const { name, partitions, replicas, writeQuorum } = identity;
     this.#parts.logger.info("cluster.founded", { name, partitions, replicas, writeQuorum });
-    this.#state = this.#stateOf(identity);
-    return this.#state;
+    return this.#load(identity);
   }
 
-  #stateOf(identity: ClusterIdentity): ClusterState {
+  #load(identity: ClusterIdentity): ClusterState {
     const { clock, settings } = this.#parts;
     const planSettings: PlanSettings = {
       heartbeatTimeoutMs: settings.heartbeatTimeoutMs,
@@ -296,7 +288,8 @@ export class Controller implements ControllerPort {
     };
     const { workers, assignments, featureLevel } = this.#stored;
     const stored = { identity, workers, assignments, featureLevel };
-    return createCluster({ ...stored, settings: planSettings, nowMs: this.nowMs });
+    this.#state = createCluster({ ...stored, settings: planSettings, nowMs: this.nowMs });
+    return this.#state;
   }
 
   #check(): void {

@@ -3,17 +3,14 @@
 import { type Assignment, type ClusterIdentity, replicasOf } from "../api/assignment.ts";
 import { invariant } from "../base/invariant.ts";
 import {
-  type ClusterState,
+  ClusterState,
   type Liveness,
   nameOf,
-  type Partition,
   type PlanSettings,
   type StoredAssignment,
-  type Worker,
+  Worker,
   type WorkerRecord,
 } from "./cluster-state.ts";
-import { Ideals } from "./ideals.ts";
-import { MapLog } from "./map-log.ts";
 
 /** Builds the state from the store at startup. Every worker gets a full timeout to report. */
 export function createCluster(options: {
@@ -24,45 +21,14 @@ export function createCluster(options: {
   readonly featureLevel?: number;
   readonly nowMs: number;
 }): ClusterState {
-  const { identity, nowMs } = options;
-  const state: ClusterState = {
-    identity,
-    settings: options.settings,
-    startedMs: nowMs,
-    nowMs,
-    lastTickMs: nowMs,
-    firstHeartbeatMs: undefined,
-    lastJoinedMs: nowMs,
-    mapVersion: 0,
-    behind: undefined,
-    featureLevel: options.featureLevel ?? 0,
-    workers: [],
-    byId: new Map(),
-    partitions: Array.from({ length: identity.partitions }, (_, partition) =>
-      emptyPartition(partition, nowMs),
-    ),
-    ideals: new Ideals(identity.partitions, identity.replicas),
-    idealsStale: true,
-    unstored: new Set(),
-    mapLog: new MapLog(identity.partitions),
-    dirty: new Set(),
-    waiting: { repair: new Map(), rebalance: new Map(), handover: new Map() },
-    budgetFreed: false,
-    unplaced: new Set(Array.from({ length: identity.partitions }, (_, partition) => partition)),
-    learning: new Set(),
-    handingOver: new Set(),
-    retaining: new Set(),
-    avoiding: new Set(),
-    unserved: new Set(),
-    sinceMs: new Map(),
-    clusterChanges: [],
-  };
-  for (const record of [...options.workers].sort((one, other) => one.slot - other.slot)) {
+  const state = new ClusterState(options.identity, options.settings, options.nowMs);
+  state.featureLevel = options.featureLevel ?? 0;
+  for (const record of options.workers.toSorted((one, other) => one.slot - other.slot)) {
     addWorker(state, record, "unheard");
   }
-  const oldestFirst = [...options.assignments].sort((one, other) => {
-    return one.mapVersion - other.mapVersion;
-  });
+  const oldestFirst = options.assignments.toSorted(
+    (one, other) => one.mapVersion - other.mapVersion,
+  );
   for (const { assignment, mapVersion } of oldestFirst) {
     state.mapVersion = mapVersion;
     setAssignment(state, assignment);
@@ -70,43 +36,10 @@ export function createCluster(options: {
   return state;
 }
 
-function emptyPartition(partition: number, nowMs: number): Partition {
-  return {
-    partition,
-    assignment: undefined,
-    copies: [],
-    lead: undefined,
-    led: false,
-    waitingSinceMs: nowMs,
-    starvedSinceMs: undefined,
-    attempts: 0,
-    avoided: [],
-    lastFollowers: [],
-    lossReported: false,
-    bootstrapEpoch: 0,
-    possibleLosses: new Map(),
-  };
-}
-
 /** Adds a worker, whose slot must be the next one. */
 export function addWorker(state: ClusterState, record: WorkerRecord, liveness: Liveness): Worker {
   invariant(record.slot === state.workers.length, "worker slots are consecutive");
-  const worker: Worker = {
-    record,
-    liveness,
-    lastHeartbeatMs: state.nowMs,
-    instance: undefined,
-    formerInstances: [],
-    formerSender: undefined,
-    stopping: false,
-    featureLevelMax: 0,
-    mapVersion: 0,
-    reported: false,
-    reportedMs: state.nowMs,
-    partitions: new Set(),
-    memberships: 0,
-    primaries: 0,
-  };
+  const worker = new Worker(record, liveness, state.nowMs);
   state.workers.push(worker);
   state.byId.set(record.id, worker);
   state.idealsStale = true;
@@ -163,19 +96,13 @@ function countWorkers(state: ClusterState, assignment: Assignment, by: 1 | -1): 
 /** Records when each replica became a learner or retained. */
 function noteTimes(state: ClusterState, before: Assignment | undefined, after: Assignment): void {
   const kept = new Set([...after.learners, ...after.retained].map((copy) => copy.worker));
-  for (const copy of [...(before?.learners ?? []), ...(before?.retained ?? [])]) {
-    if (!kept.has(copy.worker)) {
-      state.sinceMs.delete(nameOf(after.partition, copy.worker));
+  for (const kind of ["learners", "retained"] as const) {
+    const were = before?.[kind].map((copy) => copy.worker) ?? [];
+    for (const worker of were.filter((one) => !kept.has(one))) {
+      state.sinceMs.delete(nameOf(after.partition, worker));
     }
-  }
-  for (const [kind, copies] of [
-    ["learners", after.learners],
-    ["retained", after.retained],
-  ] as const) {
-    for (const copy of copies) {
-      if (!before?.[kind].some((other) => other.worker === copy.worker)) {
-        state.sinceMs.set(nameOf(after.partition, copy.worker), state.nowMs);
-      }
+    for (const { worker } of after[kind].filter((copy) => !were.includes(copy.worker))) {
+      state.sinceMs.set(nameOf(after.partition, worker), state.nowMs);
     }
   }
 }

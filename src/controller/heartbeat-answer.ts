@@ -1,7 +1,7 @@
 /** Builds the parts of the response to a heartbeat. */
-import type { AssignedReplica, Assignment } from "../api/assignment.ts";
+import type { Assignment } from "../api/assignment.ts";
 import type { HeartbeatAnswer } from "../api/heartbeat.ts";
-import type { ClusterState, Partition } from "./cluster-state.ts";
+import type { ClusterState } from "./cluster-state.ts";
 import { isSynced, viewOf } from "./view.ts";
 
 /** The assignments that are newer than this version of the map. */
@@ -28,32 +28,22 @@ export function sparesOf(state: ClusterState): Pick<HeartbeatAnswer, "spares"> {
 export function hasSuccessors(state: ClusterState, id: string): boolean {
   const leaving = state.byId.get(id);
   if (leaving === undefined) return false;
+  const { writeQuorum } = state.identity;
   const stays = ({ worker }: { readonly worker: string }): boolean => {
     const other = state.byId.get(worker);
     return other !== leaving && other?.liveness === "up" && !other.stopping;
   };
   return [...leaving.partitions].some((number) => {
     const partition = state.partitions[number];
-    const { assignment, copies } = partition ?? {};
-    if (partition === undefined || assignment === undefined) return false;
-    const own = copies?.find(({ slot }) => slot === leaving.record.slot);
-    const leads = own?.report.leads !== undefined || assignment.primary === leaving.record.id;
-    if (leads) return [...assignment.members, ...assignment.learners].some(stays);
-    return isReliedOn({ state, partition, assignment, stays });
+    if (partition?.assignment === undefined) return false;
+    const { primary, members, learners } = partition.assignment;
+    const own = partition.copies.find(({ slot }) => slot === leaving.record.slot);
+    const leads = own?.report.leads !== undefined || primary === leaving.record.id;
+    if (leads) return [...members, ...learners].some(stays);
+    // Writes would fail without this member until a remaining one has caught up.
+    const view = viewOf(state, partition, partition.assignment);
+    const others = members.filter(stays);
+    const synced = others.filter((copy) => isSynced(view, copy));
+    return others.length >= writeQuorum && synced.length < writeQuorum;
   });
-}
-
-/** Whether writes would fail without this member until a remaining member has caught up. */
-function isReliedOn(of: {
-  readonly state: ClusterState;
-  readonly partition: Partition;
-  readonly assignment: Assignment;
-  readonly stays: (copy: AssignedReplica) => boolean;
-}): boolean {
-  const { state, partition, assignment, stays } = of;
-  const { writeQuorum } = state.identity;
-  const view = viewOf(state, partition, assignment);
-  const others = assignment.members.filter(stays);
-  const upToDate = others.filter((copy) => isSynced(view, copy));
-  return others.length >= writeQuorum && upToDate.length < writeQuorum;
 }

@@ -82,7 +82,8 @@ export class Ideals {
       const at = partition * this.#replicas;
       const last = at + this.#replicas - 1;
       const score = scoreOf(partitionSeed(partition), seed);
-      if (score > (this.#scores[last] as number) && !this.#has(partition, worker.slot)) {
+      // Recomputing the partition may already have chosen this worker.
+      if (score > (this.#scores[last] as number) && !this.of(partition).includes(worker.slot)) {
         insert({ slot: worker.slot, score }, last, {
           slots: this.#slots,
           scores: this.#scores,
@@ -91,11 +92,6 @@ export class Ideals {
         changed.add(partition);
       }
     }
-  }
-
-  /** True if recomputing the partition has already chosen this worker. */
-  #has(partition: number, slot: number): boolean {
-    return this.of(partition).includes(slot);
   }
 
   #choose(partition: number, candidates: Candidates): void {

@@ -4,9 +4,10 @@
  */
 
 import type { ClusterIdentity } from "../api/assignment.ts";
-import { type Heartbeat, keepsOtherData, WORKER_BUILD } from "../api/heartbeat.ts";
-import { type KvError, refusal } from "../base/errors.ts";
+import { type Heartbeat, keepsOtherData } from "../api/heartbeat.ts";
+import { refusal } from "../base/errors.ts";
 import { type Random, randomId } from "../base/random.ts";
+import { enablesHashTags } from "./legacy/hash-tags.ts";
 
 /** The cluster parameters in the controller's settings. Undefined accepts the cluster's value. */
 export interface ClusterSettings {
@@ -21,10 +22,7 @@ export interface ClusterSettings {
 
 /** The settings conflict with the stored cluster. The message says what to do. */
 export class ClusterSettingError extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = "ClusterSettingError";
-  }
+  override readonly name = "ClusterSettingError";
 }
 
 /** Throws a ClusterSettingError that names the first setting that differs from the stored value. */
@@ -35,9 +33,7 @@ export function checkSettings(stored: ClusterIdentity, configured: ClusterSettin
   refuseOther("WRITE_QUORUM", stored.writeQuorum, configured.writeQuorum);
 }
 
-type Value = string | number;
-
-function refuseOther(name: string, stored: Value, configured: Value | undefined): void {
+function refuseOther<Value>(name: string, stored: Value, configured: Value | undefined): void {
   if (configured === undefined || configured === stored) {
     return;
   }
@@ -74,7 +70,13 @@ export function identityOfFirst(
   heartbeat: Heartbeat,
   random: Random,
 ): ClusterIdentity {
-  refuseForeign(heartbeat, configured);
+  const { id, cluster, clusterId } = heartbeat;
+  if (cluster !== "" && cluster !== configured.cluster) {
+    throw refusal("not_member", hasOtherName(heartbeat, configured.cluster));
+  }
+  if (clusterId !== undefined) {
+    throw refusal("not_member", keepsOtherData({ id, clusterId }, undefined, configured.shared));
+  }
   const partitions = configured.partitions ?? heartbeat.settings.partitions;
   const replicas = configured.replicas ?? heartbeat.settings.replicas;
   const writeQuorum = configured.writeQuorum ?? heartbeat.settings.writeQuorum;
@@ -96,32 +98,9 @@ export function identityOfFirst(
   };
 }
 
-/** Whether this worker, as a cluster's first, permanently enables hash tags in keys. */
-export function enablesHashTags({ build = 1 }: Heartbeat): boolean {
-  return build >= WORKER_BUILD;
-}
-
-/**
- * Whether the worker is safe in a cluster with hash tags. A worker without an instance is not
- * kvnode but a program that uses the compatibility heartbeat, and it routes no keys.
- */
-export function supportsHashTags(heartbeat: Heartbeat): boolean {
-  return enablesHashTags(heartbeat) || heartbeat.instance === "";
-}
-
-function refuseForeign({ id, cluster, clusterId }: Heartbeat, configured: ClusterSettings): void {
-  const { cluster: name, shared } = configured;
-  if (cluster !== "" && cluster !== name) {
-    throw notMember(
-      `${id} has CLUSTER=${cluster}, but this controller has CLUSTER=${name}: correct the ` +
-        "worker's CLUSTER or CONTROLLER.",
-    );
-  }
-  if (clusterId !== undefined) {
-    throw notMember(keepsOtherData({ id, clusterId }, undefined, shared));
-  }
-}
-
-function notMember(message: string): KvError {
-  return refusal("not_member", message);
+export function hasOtherName({ id, cluster }: Heartbeat, name: string): string {
+  return (
+    `${id} has CLUSTER=${cluster}, but this controller has CLUSTER=${name}: correct the ` +
+    "worker's CLUSTER or CONTROLLER."
+  );
 }

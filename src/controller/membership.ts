@@ -2,15 +2,16 @@
  * Changes a partition's members. A new replica starts as a learner, becomes a member once the
  * primary reports it synced, and replaces an unwanted member. The member count never decreases.
  */
+
 import { type AssignedReplica, replicasOf } from "../api/assignment.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
 import {
-  hasData,
-  hasEnoughVotes,
+  canElect,
   inIdealOrder,
   isFit,
   isSynced,
-  nextEarlier,
+  livingMembers,
+  membersUp,
   type View,
   workerOf,
 } from "./view.ts";
@@ -79,10 +80,7 @@ export function addLearner(view: View): Step | undefined {
   if (slot === undefined || !mayChangeMembers(view)) {
     return undefined;
   }
-  const living = assignment.members.filter(
-    (copy) => workerOf(view, copy).liveness !== "down",
-  ).length;
-  const repair = living + assignment.learners.length < state.identity.replicas;
+  const repair = livingMembers(view) + assignment.learners.length < state.identity.replicas;
   if (!repair && assignment.learners.length > 0) {
     return undefined;
   }
@@ -101,14 +99,6 @@ export function addLearner(view: View): Step | undefined {
   };
 }
 
-/**
- * Whether fewer than REPLICAS members are up, so that a new learner is a repair, not a rebalance.
- */
-export function isShort(view: View): boolean {
-  const living = view.assignment.members.filter((copy) => workerOf(view, copy).liveness !== "down");
-  return living.length < view.state.identity.replicas;
-}
-
 function isWanted(view: View, copy: AssignedReplica): boolean {
   return workerOf(view, copy).liveness !== "down" && view.ideal.includes(copy.slot);
 }
@@ -125,12 +115,12 @@ function isMissing({ assignment, state }: View, slot: number): boolean {
  * few members are up for that, new members are the only way out, and the old ones stay in
  * `earlier`.
  */
-function mayChangeMembers({ assignment, lead, state }: View): boolean {
+function mayChangeMembers(view: View): boolean {
+  const { assignment, lead, state } = view;
   if (lead === undefined) {
     return false;
   }
-  const living = assignment.members.filter((copy) => state.workers[copy.slot]?.liveness === "up");
-  const stuck = living.length < state.identity.writeQuorum;
+  const stuck = membersUp(view) < state.identity.writeQuorum;
   return stuck || (lead.open && assignment.earlier.length === 0);
 }
 
@@ -162,10 +152,6 @@ function primaryOf(view: View, members: readonly AssignedReplica[]): AssignedRep
 
 /** Whether an election can succeed and enough of the new members are synced for a write quorum. */
 function canServe(view: View, members: readonly AssignedReplica[]): boolean {
-  const sets = [...nextEarlier(view).map((one) => one.members), members];
   const synced = members.filter((copy) => isSynced(view, copy));
-  return (
-    synced.length >= view.state.identity.writeQuorum &&
-    hasEnoughVotes(view, sets, (copy) => hasData(view, copy))
-  );
+  return synced.length >= view.state.identity.writeQuorum && canElect(view, { members });
 }

@@ -3,54 +3,42 @@
  * the cluster, so they are limited only per target worker. Rebalancing is limited across the
  * cluster, and waits for repairs.
  */
-import type { ClusterState, MoveKind, Partition } from "./cluster-state.ts";
-import { nameOf } from "./cluster-state.ts";
-import { isShort } from "./membership.ts";
-import type { Step } from "./step.ts";
-import { viewOf } from "./view.ts";
+import { type ClusterState, type MoveKind, type Partition, sinceMsOf } from "./cluster-state.ts";
+import { livingMembers, viewOf } from "./view.ts";
 
 export class MoveBudget {
   readonly #state: ClusterState;
   /** The number of repairs in progress, by target slot. */
   readonly #into = new Map<number, number>();
-  #rebalances = 0;
-  #handovers: number;
+  readonly #running = { rebalance: 0, handover: 0 };
 
   constructor(state: ClusterState) {
     this.#state = state;
-    this.#handovers = state.handingOver.size;
+    this.#running.handover = state.handingOver.size;
     for (const number of state.learning) {
       this.#count(state.partitions[number] as Partition);
     }
   }
 
   /** Whether a move of this kind may start. */
-  has(kind: MoveKind, into: number | undefined): boolean {
+  has(kind: MoveKind, into = -1): boolean {
     const { movesAtOnce } = this.#state.settings;
     switch (kind) {
       case "repair":
-        return (this.#into.get(into ?? -1) ?? 0) < movesAtOnce;
+        return (this.#into.get(into) ?? 0) < movesAtOnce;
       case "rebalance":
-        return this.#rebalances < movesAtOnce && this.#state.waiting.repair.size === 0;
+        return this.#running.rebalance < movesAtOnce && this.#state.waiting.repair.size === 0;
       case "handover":
-        return this.#handovers < movesAtOnce;
+        return this.#running.handover < movesAtOnce;
     }
   }
 
-  /** Charges a step that is about to be taken to the budget. */
-  take(step: Step): void {
-    switch (step.moveKind) {
-      case "repair":
-        this.#into.set(step.into ?? -1, (this.#into.get(step.into ?? -1) ?? 0) + 1);
-        break;
-      case "rebalance":
-        this.#rebalances += 1;
-        break;
-      case "handover":
-        this.#handovers += 1;
-        break;
-      case undefined:
-        break;
+  /** Charges a move that has started, or is about to, to the budget. */
+  take(kind: MoveKind, into = -1): void {
+    if (kind === "repair") {
+      this.#into.set(into, (this.#into.get(into) ?? 0) + 1);
+    } else {
+      this.#running[kind] += 1;
     }
   }
 
@@ -60,18 +48,13 @@ export class MoveBudget {
     if (assignment === undefined) {
       return;
     }
-    const { nowMs, settings, startedMs, sinceMs } = this.#state;
-    const short = isShort(viewOf(this.#state, partition, assignment));
+    const state = this.#state;
+    const isShort = livingMembers(viewOf(state, partition, assignment)) < state.identity.replicas;
     for (const { worker, slot } of assignment.learners) {
-      const since = sinceMs.get(nameOf(assignment.partition, worker)) ?? startedMs;
+      const forMs = state.nowMs - sinceMsOf(state, assignment.partition, worker);
       const reached = lead?.followers.some((one) => one.worker === worker && one.connected);
-      if (!reached && nowMs - since >= settings.heartbeatTimeoutMs) {
-        continue;
-      }
-      if (short) {
-        this.#into.set(slot, (this.#into.get(slot) ?? 0) + 1);
-      } else {
-        this.#rebalances += 1;
+      if (reached || forMs < state.settings.heartbeatTimeoutMs) {
+        this.take(isShort ? "repair" : "rebalance", slot);
       }
     }
   }

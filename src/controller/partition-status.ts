@@ -1,10 +1,22 @@
 /** The status of workers and partitions, as the API reports it. */
-import { type AssignedReplica, type Assignment, isFirst } from "../api/assignment.ts";
+
+import type { AssignedReplica } from "../api/assignment.ts";
 import type { MemberView, PartitionState, PartitionView, WorkerView } from "../api/status.ts";
+import { allWants, anyOf, list } from "../base/words.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
-import { nameOf } from "./cluster-state.ts";
-import { canElect, missingForElection } from "./primaries.ts";
-import { hasData, isSynced, reportsEmpty, type View, viewOf, workerOf } from "./view.ts";
+import {
+  canElect,
+  hasData,
+  isBootstrapping,
+  isCopy,
+  isSynced,
+  livingMembers,
+  missingForElection,
+  reportsEmpty,
+  type View,
+  viewOf,
+  workerOf,
+} from "./view.ts";
 
 export function partitionStatus(state: ClusterState, partition: Partition): PartitionView {
   const { assignment } = partition;
@@ -31,42 +43,25 @@ export function partitionStatus(state: ClusterState, partition: Partition): Part
 export function workerStatus(state: ClusterState, worker: Worker, nowMs: number): WorkerView {
   const { id, address, slot, draining } = worker.record;
   const alive = draining ? "draining" : "up";
-  const heartbeatMs = worker.instance === undefined ? undefined : worker.lastHeartbeatMs;
+  const ageMs = Math.round(Math.max(state.nowMs, nowMs) - worker.lastHeartbeatMs);
   return {
     id,
     address,
     slot,
     status: worker.liveness === "down" ? "down" : alive,
-    heartbeatAgeMs: heartbeatMs === undefined ? null : Math.max(state.nowMs, nowMs) - heartbeatMs,
+    heartbeatAgeMs: worker.instance === undefined ? null : ageMs,
     partitions: worker.memberships,
     primaries: worker.primaries,
     disk: worker.disk ?? null,
   };
 }
 
-/** The learners, and when each started to catch up, by the controller's clock. */
-export function moving(
-  state: ClusterState,
-): { readonly partition: number; readonly worker: string; readonly sinceMs: number }[] {
-  return [...state.learning].flatMap((partition) => {
-    const learners = state.partitions[partition]?.assignment?.learners ?? [];
-    return learners.map(({ worker }) => {
-      const sinceMs = state.sinceMs.get(nameOf(partition, worker)) ?? state.startedMs;
-      return { partition, worker, sinceMs };
-    });
-  });
-}
-
 function conditionOf(view: View): PartitionState {
   const { assignment, lead, ideal, state } = view;
-  const { replicas } = state.identity;
   if (lead?.open !== true) {
     return lead === undefined && isLost(view) ? "lost" : "taking over";
   }
-  const living = assignment.members.filter(
-    (copy) => workerOf(view, copy).liveness !== "down",
-  ).length;
-  if (living < replicas) {
+  if (livingMembers(view) < state.identity.replicas) {
     return assignment.learners.length > 0 ? "catching up" : "under-replicated";
   }
   if (assignment.members.some((copy) => !isSynced(view, copy))) {
@@ -79,12 +74,10 @@ function conditionOf(view: View): PartitionState {
 
 /** Whether no primary can be elected, and no outstanding report could change that. */
 function isLost(view: View): boolean {
-  const { assignment, partition } = view;
-  const bootstrapping = isFirst(assignment) && !partition.led;
-  if (bootstrapping && workerOf(view, primaryCopy(assignment)).liveness !== "down") {
+  if (isBootstrapping(view) && view.primary.liveness !== "down") {
     return false;
   }
-  const unknown = assignment.members.some((copy) => {
+  const unknown = view.assignment.members.some((copy) => {
     const { liveness, reported } = workerOf(view, copy);
     return liveness === "unheard" || (liveness === "up" && !reported);
   });
@@ -92,12 +85,11 @@ function isLost(view: View): boolean {
 }
 
 function missingOf(view: View): string[] {
-  const { assignment, partition } = view;
-  const bootstrapping = isFirst(assignment) && !partition.led;
+  const { assignment } = view;
   const copies = [assignment, ...assignment.earlier].flatMap((one) => one.members);
   const missing = copies.filter((copy) => {
     const { liveness } = workerOf(view, copy);
-    return liveness === "down" || (!bootstrapping && reportsEmpty(view, copy));
+    return liveness === "down" || (!isBootstrapping(view) && reportsEmpty(view, copy));
   });
   return [...new Set(missing.map((copy) => copy.worker))];
 }
@@ -133,9 +125,7 @@ function membersOf(view: View): MemberView[] {
 function memberOf(view: View, copy: AssignedReplica, role: MemberView["role"]): MemberView {
   const { lead } = view;
   const { id, address } = workerOf(view, copy).record;
-  const followed = lead?.followers.find((one) => {
-    return one.worker === copy.worker && one.copy === copy.copy;
-  });
+  const followed = lead?.followers.find((one) => isCopy(one, copy));
   const leads = role === "primary" && lead !== undefined;
   return {
     id,
@@ -156,6 +146,25 @@ function memberState(view: View, copy: AssignedReplica): MemberView["state"] {
   return view.lead !== undefined || hasData(view, copy) ? "catching up" : "unknown";
 }
 
-function primaryCopy(assignment: Assignment): AssignedReplica {
-  return assignment.members.find((copy) => copy.worker === assignment.primary) as AssignedReplica;
+/**
+ * Returns a sentence that names the workers to start so that all partitions accept writes again, or
+ * undefined if no action is needed. A worker that is up but has lost its data does not help.
+ */
+export function adviceOn(
+  partitions: readonly Pick<PartitionView, "missing" | "needed">[],
+  workers: readonly Pick<WorkerView, "id" | "status">[],
+): string | undefined {
+  const stuck = partitions.filter(({ needed }) => needed > 0);
+  if (stuck.length === 0) {
+    return undefined;
+  }
+  const down = new Set(workers.filter(({ status }) => status === "down").map(({ id }) => id));
+  const { missing, needed } = allWants(
+    stuck.map((each) => ({ ...each, missing: each.missing.filter((id) => down.has(id)) })),
+  );
+  if (missing.length > 0) {
+    return `Start ${anyOf(missing, needed)} with their existing data.`;
+  }
+  const { missing: blank } = allWants(stuck);
+  return `${list(blank)} lost their data: restart them with their original data directories.`;
 }

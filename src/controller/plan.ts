@@ -7,14 +7,12 @@ import type { Assignment } from "../api/assignment.ts";
 import { anyOf } from "../base/words.ts";
 import type { ClusterState, MoveKind, Partition, WorkerRecord } from "./cluster-state.ts";
 import { setAssignment } from "./create-cluster.ts";
-import { firstAssignment, isTimeToPlace } from "./first-placement.ts";
+import { type ClusterChange, eventsOf, type PlanEvent } from "./events.ts";
 import { MoveBudget } from "./move-budget.ts";
-import { type ClusterChange, eventsOf, type PlanEvent } from "./plan-events.ts";
-import { missingForElection } from "./primaries.ts";
 import type { Step } from "./step.ts";
-import { nextStep } from "./steps.ts";
-import { avoidedUntilMs } from "./timeouts.ts";
-import { viewOf } from "./view.ts";
+import { firstAssignment, isTimeToPlace, nextStep } from "./steps.ts";
+import { avoidedUntilMs } from "./tick.ts";
+import { missingForElection, viewOf } from "./view.ts";
 
 /** Must be stored atomically before they are published, and then passed to `apply`. */
 export interface Decisions {
@@ -50,8 +48,7 @@ export function plan(state: ClusterState, nowMs: number): Decisions {
   const considered = new Set(state.dirty);
   const steps = new Map<number, Step>();
   const lost: number[] = [];
-  const clusterChanges: ClusterChange[] = [];
-  place(state, steps, clusterChanges);
+  const placed = place(state, steps);
   let queued = false;
   for (const number of considered) {
     const verdict = nextStep(state, state.partitions[number] as Partition);
@@ -70,16 +67,22 @@ export function plan(state: ClusterState, nowMs: number): Decisions {
   }
   const unreported = lost.filter((number) => state.partitions[number]?.lossReported === false);
   const made = [...steps.values()];
-  return decisionsOf(state, {
-    considered,
+  const changes = [
+    ...state.clusterChanges,
+    ...placed,
+    ...made.flatMap((step) => step.change ?? []),
+    ...unreported.map((number) => lossOf(state, number)),
+  ];
+  return {
+    mapVersion: state.mapVersion + (made.length > 0 ? 1 : 0),
+    assignments: made.map((step) => step.assignment),
+    workers: [...state.unstored].flatMap((slot) => state.workers[slot]?.record ?? []),
+    events: eventsOf(changes),
     steps: made,
+    considered,
     lost: unreported,
-    clusterChanges: [
-      ...clusterChanges,
-      ...made.flatMap((step) => step.change ?? []),
-      ...unreported.map((number) => lossOf(state, number)),
-    ],
-  });
+    reportedChanges: state.clusterChanges.length,
+  };
 }
 
 function nothing({ mapVersion }: ClusterState): Decisions {
@@ -153,13 +156,9 @@ function refreshIdeals(state: ClusterState): void {
   }
 }
 
-function place(
-  state: ClusterState,
-  steps: Map<number, Step>,
-  clusterChanges: ClusterChange[],
-): void {
+function place(state: ClusterState, steps: Map<number, Step>): ClusterChange[] {
   if (state.unplaced.size === 0 || !isTimeToPlace(state)) {
-    return;
+    return [];
   }
   for (const number of state.unplaced) {
     const assignment = firstAssignment(state, number);
@@ -167,10 +166,8 @@ function place(
       steps.set(number, { assignment });
     }
   }
-  const workers = state.workers.filter(
-    (one) => one.liveness === "up" && !one.record.draining,
-  ).length;
-  clusterChanges.push({ type: "placed", detail: `${steps.size} partitions on ${workers} workers` });
+  const workers = state.workers.filter((one) => one.liveness === "up" && !one.record.draining);
+  return [{ type: "placed", detail: `${steps.size} partitions on ${workers.length} workers` }];
 }
 
 function useBudget(state: ClusterState, steps: Map<number, Step>): void {
@@ -188,7 +185,7 @@ function useBudget(state: ClusterState, steps: Map<number, Step>): void {
       }
       const verdict = nextStep(state, state.partitions[number] as Partition);
       if (verdict !== "lost" && verdict?.moveKind === kind && budget.has(kind, verdict.into)) {
-        budget.take(verdict);
+        budget.take(kind, verdict.into);
         steps.set(number, verdict);
       }
     }
@@ -203,32 +200,7 @@ function unqueue(state: ClusterState, partition: number): void {
 
 function lossOf(state: ClusterState, number: number): ClusterChange {
   const partition = state.partitions[number] as Partition;
-  const { assignment } = partition;
-  const { missing, needed } =
-    assignment === undefined
-      ? { missing: [], needed: 0 }
-      : missingForElection(viewOf(state, partition, assignment));
+  const view = viewOf(state, partition, partition.assignment as Assignment);
+  const { missing, needed } = missingForElection(view);
   return { type: "lost", partition: number, detail: anyOf(missing, needed) };
-}
-
-function decisionsOf(
-  state: ClusterState,
-  made: {
-    readonly considered: ReadonlySet<number>;
-    readonly steps: readonly Step[];
-    readonly lost: readonly number[];
-    readonly clusterChanges: readonly ClusterChange[];
-  },
-): Decisions {
-  const assignments = made.steps.map((step) => step.assignment);
-  return {
-    mapVersion: state.mapVersion + (assignments.length > 0 ? 1 : 0),
-    assignments,
-    workers: [...state.unstored].flatMap((slot) => state.workers[slot]?.record ?? []),
-    events: eventsOf([...state.clusterChanges, ...made.clusterChanges]),
-    steps: made.steps,
-    considered: made.considered,
-    lost: made.lost,
-    reportedChanges: state.clusterChanges.length,
-  };
 }

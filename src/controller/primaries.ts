@@ -1,23 +1,22 @@
 /** Replaces a partition's primary when it fails or is slow, and restores the ideal one later. */
 
-import { type AssignedReplica, isFirst } from "../api/assignment.ts";
+import type { AssignedReplica } from "../api/assignment.ts";
 import { isMuchFaster } from "../api/disk.ts";
-import type { Want } from "../base/words.ts";
 import { nextGeneration, type Step } from "./step.ts";
-import { isOverdue } from "./timeouts.ts";
+import { isOverdue } from "./tick.ts";
 import {
+  canElect,
   hasData,
-  hasEnoughVotes,
   inIdealOrder,
+  isBootstrapping,
   isFit,
   isSlow,
   isSynced,
   isUpToDate,
   lagOf,
-  missingVotes,
-  nextEarlier,
+  membersUp,
+  reportOf,
   reportsEmpty,
-  syncedGenerationOf,
   type View,
   workerOf,
 } from "./view.ts";
@@ -38,22 +37,17 @@ export function replacePrimary(view: View): Step | "lost" | undefined {
   if (trouble === undefined) {
     return undefined;
   }
+  const { primary } = view;
   const successor = successorOf(view, trouble);
   if (successor === undefined || !isWorthwhile(view, trouble)) {
     const leads = trouble === "starved" || trouble === "leaving";
-    return leads || isBootstrapping(view) || canElect(view) ? undefined : "lost";
+    const isStarting = isBootstrapping(view) && primary.liveness === "up";
+    return leads || isStarting || canElect(view) ? undefined : "lost";
   }
-  const { assignment, primary } = view;
-  return {
-    assignment: nextGeneration(view, { primary: successor.worker }),
-    change: {
-      type: trouble === "leaving" ? "handover" : "takeover",
-      worker: successor.worker,
-      partition: assignment.partition,
-      detail: assignment.primary,
-    },
-    ...(trouble === "idle" || trouble === "starved" ? { failed: primary.record.slot } : {}),
-  };
+  const step = newPrimary(view, successor, trouble === "leaving" ? "handover" : "takeover");
+  return trouble === "idle" || trouble === "starved"
+    ? { ...step, failed: primary.record.slot }
+    : step;
 }
 
 /**
@@ -70,7 +64,7 @@ export function relieveSlowPrimary(view: View): Step | undefined {
     const isFaster = isMuchFaster(workerOf(view, copy).disk, disk);
     return isFaster && isFit(view, copy) && isUpToDate(view, copy);
   });
-  return wanted === undefined || !canElect(view) ? undefined : handOver(view, wanted);
+  return wanted === undefined || !canElect(view) ? undefined : newPrimary(view, wanted, "handover");
 }
 
 /** Hands the partition over to its ideal primary, once no membership change is in progress. */
@@ -89,34 +83,20 @@ export function restoreIdealPrimary(view: View): Step | undefined {
   if (wanted === undefined || !canElect(view)) {
     return undefined;
   }
-  return { ...handOver(view, wanted), moveKind: "handover" };
+  return { ...newPrimary(view, wanted, "handover"), moveKind: "handover" };
 }
 
-function handOver(view: View, wanted: AssignedReplica): Step {
+function newPrimary(view: View, wanted: AssignedReplica, type: "handover" | "takeover"): Step {
   const { assignment } = view;
   return {
     assignment: nextGeneration(view, { primary: wanted.worker }),
     change: {
-      type: "handover",
+      type,
       worker: wanted.worker,
       partition: assignment.partition,
       detail: assignment.primary,
     },
   };
-}
-
-/** Whether enough members are up and have their data for an election to succeed. */
-export function canElect(view: View): boolean {
-  return hasEnoughVotes(view, setsOf(view), (copy) => hasData(view, copy));
-}
-
-/** The workers that must come back before an election can succeed. */
-export function missingForElection(view: View): Want {
-  return missingVotes(view, setsOf(view), (copy) => hasData(view, copy));
-}
-
-function setsOf(view: View): (readonly AssignedReplica[])[] {
-  return [...nextEarlier(view).map((one) => one.members), view.assignment.members];
 }
 
 function troubleOf(view: View): Trouble | undefined {
@@ -126,8 +106,12 @@ function troubleOf(view: View): Trouble | undefined {
   }
   const own = assignment.members.find((copy) => copy.worker === assignment.primary);
   // A bootstrapping primary starts empty, and its followers may report before it does.
-  const hadData = partition.led || !isFirst(assignment);
-  if (own !== undefined && lead === undefined && hadData && reportsEmpty(view, own)) {
+  if (
+    own !== undefined &&
+    lead === undefined &&
+    !isBootstrapping(view) &&
+    reportsEmpty(view, own)
+  ) {
     return "forgot";
   }
   if (isOverdue(state, partition)) {
@@ -159,7 +143,7 @@ function successorOf(view: View, trouble: Trouble): AssignedReplica | undefined 
 function costsOf(view: View, copy: AssignedReplica): readonly number[] {
   const lag = lagOf(view, copy);
   // A member's own report may be older than its primary's, so it decides only if that says nothing.
-  const age = Number.isFinite(lag) ? 0 : -syncedGenerationOf(view, copy);
+  const age = Number.isFinite(lag) ? 0 : -(reportOf(view, copy)?.synced ?? 0);
   return [Number(!isFit(view, copy)), lag, age, Number(isSlow(view, copy))];
 }
 
@@ -175,16 +159,10 @@ function isWorthwhile(view: View, trouble: Trouble): boolean {
     copy.worker !== assignment.primary && hasData(view, copy);
   if (trouble === "starved") {
     const reachable = assignment.members.filter(others).length;
-    return reachable >= state.identity.writeQuorum && hasEnoughVotes(view, setsOf(view), others);
+    return reachable >= state.identity.writeQuorum && canElect(view, { votes: others });
   }
   if (trouble === "idle") {
-    const living = assignment.members.filter((copy) => workerOf(view, copy).liveness === "up");
-    return living.length >= state.identity.writeQuorum && canElect(view);
+    return membersUp(view) >= state.identity.writeQuorum && canElect(view);
   }
   return canElect(view);
-}
-
-/** Whether the first primary is up but has not led yet, so that there is no data to lose. */
-function isBootstrapping({ assignment, partition, primary }: View): boolean {
-  return isFirst(assignment) && !partition.led && primary.liveness === "up";
 }

@@ -3,6 +3,7 @@
  * report about a generation counts only for that generation, and only the latest generation's
  * primary is trusted about the state of followers.
  */
+
 import type { Assignment } from "../api/assignment.ts";
 import type { DiskStatus } from "../api/disk.ts";
 import {
@@ -14,24 +15,11 @@ import {
 } from "../api/heartbeat.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
-import { supportsHashTags } from "./identity.ts";
+import { hasOtherName } from "./identity.ts";
+import { supportsHashTags } from "./legacy/hash-tags.ts";
+import type { Refusal } from "./refusals.ts";
 import { levelMaxOf } from "./upgrade.ts";
-
-export type RefusalCode =
-  | "other_protocol"
-  | "other_cluster"
-  | "id_taken"
-  | "address_taken"
-  | "superseded"
-  | "controller_behind"
-  | "upgrade_first";
-
-/** Why a heartbeat was refused. A refused heartbeat changes nothing. */
-export interface Refusal {
-  readonly code: RefusalCode;
-  /** One sentence that says what to do. */
-  readonly message: string;
-}
+import { isCopy } from "./view.ts";
 
 export type HeartbeatResult =
   | { readonly refused: Refusal }
@@ -56,7 +44,6 @@ export function receiveHeartbeat(
   updateWorker(state, worker, heartbeat);
   worker.lastHeartbeatMs = state.nowMs;
   worker.formerSender = undefined;
-  worker.mapVersion = heartbeat.mapVersion;
   worker.featureLevelMax = levelMaxOf(heartbeat);
   if (worker.stopping !== heartbeat.stopping) {
     worker.stopping = heartbeat.stopping;
@@ -76,7 +63,9 @@ export function receiveHeartbeat(
     forgetUnnamed(state, worker, heartbeat.copies);
   }
   for (const report of heartbeat.copies) {
-    receiveReport(state, worker, report);
+    if (worker.partitions.has(report.partition)) {
+      setReport(state, state.partitions[report.partition] as Partition, worker, report);
+    }
   }
   const old = state.nowMs - worker.reportedMs >= REPORT_ALL_MS;
   return { refused: undefined, wantsAll: !worker.reported || old };
@@ -109,7 +98,7 @@ export function forgetReports(state: ClusterState, worker: Worker): void {
 }
 
 /** Marks all of this worker's partitions for `plan` to reevaluate. */
-export function markAll(state: ClusterState, worker: Worker): void {
+function markAll(state: ClusterState, worker: Worker): void {
   for (const number of worker.partitions) {
     state.dirty.add(number);
   }
@@ -125,10 +114,7 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
     return { code: "other_protocol", message };
   }
   if (cluster !== "" && cluster !== identity.name) {
-    const message =
-      `${id} has CLUSTER=${cluster}, but this controller has CLUSTER=${identity.name}: ` +
-      "correct the worker's CLUSTER or CONTROLLER.";
-    return { code: "other_cluster", message };
+    return { code: "other_cluster", message: hasOtherName(heartbeat, identity.name) };
   }
   if (clusterId !== undefined && clusterId !== identity.id) {
     const message = keepsOtherData({ id, clusterId }, identity.id, state.settings.shared);
@@ -285,13 +271,6 @@ function forgetUnnamed(state: ClusterState, worker: Worker, named: readonly Repl
   }
 }
 
-function receiveReport(state: ClusterState, worker: Worker, report: ReplicaReport): void {
-  const partition = state.partitions[report.partition];
-  if (partition !== undefined && worker.partitions.has(report.partition)) {
-    setReport(state, partition, worker, report);
-  }
-}
-
 function setReport(
   state: ClusterState,
   partition: Partition,
@@ -391,13 +370,6 @@ function reachedMembers(partition: Partition, lead: LeadReport): number {
     return follower.connected && members.some((member) => isCopy(member, follower));
   });
   return reached.length + 1;
-}
-
-export function isCopy(
-  one: { readonly worker: string; readonly copy: number },
-  other: { readonly worker: string; readonly copy: number },
-): boolean {
-  return one.worker === other.worker && one.copy === other.copy;
 }
 
 /** The part of a leader's report that decisions depend on: all but the size of a lag. */

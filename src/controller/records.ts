@@ -18,13 +18,10 @@ export interface StoredCluster {
 
 export type Moved = "started" | "done";
 
-/** Earlier releases would ignore this record, so they must reject its file. */
+/** Releases 0.1 and 0.2 would ignore this record, so they must reject its file. */
 export function movedRecord(value: Moved): RecordChange {
   return { kind: "moved", id: "marker", value, since: 3 };
 }
-
-/** The ID of the only `cluster` record. */
-const IDENTITY = "identity";
 
 /**
  * Releases 0.1 and 0.2 would ignore the level, so they must reject its file. Release 0.3 takes any
@@ -41,7 +38,7 @@ export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
     (byKind.get(kind) ?? []).map(({ value }) => value as T);
   return {
     identity: valuesOf<ClusterIdentity>("cluster")[0],
-    workers: valuesOf<WorkerRecord>("worker").sort((one, other) => one.slot - other.slot),
+    workers: valuesOf<WorkerRecord>("worker"),
     assignments: valuesOf<StoredAssignment>("partition"),
     events: valuesOf<ClusterEvent>("event"),
     // Release 0.3 stores `true` for level 1.
@@ -52,7 +49,7 @@ export function fromRecords(records: Iterable<StoredRecord>): StoredCluster {
 
 export function identityRecord(identity: ClusterIdentity): RecordChange {
   const since = identity.hashTags ? { since: 2 } : {};
-  return { kind: "cluster", id: IDENTITY, value: identity, ...since };
+  return { kind: "cluster", id: "identity", value: identity, ...since };
 }
 
 /** The record changes for these decisions, excluding their events. */

@@ -3,9 +3,8 @@
 import type { RefusalView } from "../api/status.ts";
 import type { StorageError } from "../api/storage.ts";
 import { type ErrorCode, type KvError, refusal } from "../base/errors.ts";
-import type { Refusal, RefusalCode } from "./receive-heartbeat.ts";
 
-const CODES: Readonly<Record<RefusalCode, ErrorCode>> = {
+const CODES = {
   other_protocol: "invalid_request",
   other_cluster: "not_member",
   id_taken: "id_taken",
@@ -13,7 +12,14 @@ const CODES: Readonly<Record<RefusalCode, ErrorCode>> = {
   superseded: "id_taken",
   controller_behind: "unsafe",
   upgrade_first: "upgrade_first",
-};
+} satisfies Record<string, ErrorCode>;
+
+/** Why a heartbeat was refused. A refused heartbeat changes nothing. */
+export interface Refusal {
+  readonly code: keyof typeof CODES;
+  /** One sentence that says what to do. */
+  readonly message: string;
+}
 
 /** The error for a refused heartbeat. Its `reason` field has the more specific refusal code. */
 export function refused({ code: reason, message }: Refusal): KvError {
@@ -32,7 +38,6 @@ export function stopping(): KvError {
   );
 }
 
-/** The error for an unknown worker. It lists some of the known ones. */
 export function unknownWorker(id: string, known: readonly string[]): KvError {
   const named = known.slice(0, 20).join(", ");
   return refusal(
@@ -45,9 +50,7 @@ export function unknownWorker(id: string, known: readonly string[]): KvError {
 /** How many refused heartbeats are kept, so that unknown senders can't exhaust memory. */
 const KEPT = 20;
 
-/**
- * The latest refused heartbeat of each sender, so that operators can spot misconfigured workers.
- */
+/** The latest refused heartbeat of each sender, for spotting misconfigured workers. */
 export class Refusals {
   readonly #bySender = new Map<string, RefusalView>();
 

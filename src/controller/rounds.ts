@@ -20,15 +20,10 @@ export interface RoundsOptions {
   readonly run: () => void;
 }
 
-interface Waiting {
-  readonly resolve: () => void;
-  readonly reject: (error: KvError) => void;
-}
-
 export class Rounds {
   readonly #options: RoundsOptions;
   #failure: StorageError | undefined;
-  #waiting: Waiting[] = [];
+  #waiting: PromiseWithResolvers<void> | undefined;
   #scheduled = false;
   #stopped = false;
 
@@ -36,7 +31,6 @@ export class Rounds {
     this.#options = options;
   }
 
-  /** The current storage failure, if any. */
   get failure(): StorageError | undefined {
     return this.#failure;
   }
@@ -64,16 +58,13 @@ export class Rounds {
     if (this.#failure !== undefined) {
       return Promise.reject(storageFailed(this.#failure));
     }
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ resolve, reject });
-    });
+    this.#waiting ??= Promise.withResolvers();
+    return this.#waiting.promise;
   }
 
   stop(): void {
     this.#stopped = true;
-    for (const one of this.#takeWaiting()) {
-      one.reject(stopping());
-    }
+    this.#settle(stopping());
   }
 
   #run(): void {
@@ -94,9 +85,7 @@ export class Rounds {
       this.#failure = undefined;
       this.#options.logger.info("storage.recovered");
     }
-    for (const one of this.#takeWaiting()) {
-      one.resolve();
-    }
+    this.#settle();
   }
 
   #failed(error: StorageError): void {
@@ -104,15 +93,17 @@ export class Rounds {
       this.#options.logger.error("storage.failed", { reason: error.message });
     }
     this.#failure = error;
-    for (const one of this.#takeWaiting()) {
-      one.reject(storageFailed(error));
-    }
+    this.#settle(storageFailed(error));
     this.soon();
   }
 
-  #takeWaiting(): readonly Waiting[] {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    return waiting;
+  /** Settles the promise of everyone who waits for this round. */
+  #settle(error?: KvError): void {
+    if (error === undefined) {
+      this.#waiting?.resolve();
+    } else {
+      this.#waiting?.reject(error);
+    }
+    this.#waiting = undefined;
   }
 }

@@ -13,10 +13,9 @@ import type {
 } from "../api/status.ts";
 import { formatDuration } from "../base/duration.ts";
 import { refusal } from "../base/errors.ts";
-import { adviceOn } from "./advice.ts";
-import type { ClusterState, Worker } from "./cluster-state.ts";
+import { type ClusterState, sinceMsOf } from "./cluster-state.ts";
 import type { Controller } from "./controller.ts";
-import { moving, partitionStatus, workerStatus } from "./partition-status.ts";
+import { adviceOn, partitionStatus, workerStatus } from "./partition-status.ts";
 import { isAwaited } from "./upgrade.ts";
 
 export class ControllerView implements ControllerService {
@@ -59,7 +58,7 @@ export class ControllerView implements ControllerService {
       uptimeMs: Math.round(uptimeMs),
       workers,
       partitions,
-      moving: this.#moving(),
+      moving: state === undefined ? [] : this.#moving(state),
       refused: refusals.all,
       events,
       problem: this.problem() ?? null,
@@ -72,8 +71,8 @@ export class ControllerView implements ControllerService {
   }
 
   workers(): readonly WorkerView[] {
-    const { state } = this.#controller;
-    return state === undefined ? [] : state.workers.map((worker) => this.#worker(state, worker));
+    const { state, nowMs } = this.#controller;
+    return state?.workers.map((worker) => workerStatus(state, worker, nowMs)) ?? [];
   }
 
   partitionOf(key: string): PartitionView {
@@ -100,9 +99,7 @@ export class ControllerView implements ControllerService {
 
   partitions(): readonly PartitionView[] {
     const { state } = this.#controller;
-    return (state?.partitions ?? []).map((partition) =>
-      partitionStatus(state as ClusterState, partition),
-    );
+    return state?.partitions.map((partition) => partitionStatus(state, partition)) ?? [];
   }
 
   mapVersion(): number {
@@ -115,12 +112,7 @@ export class ControllerView implements ControllerService {
 
   async drain(id: string, draining: boolean): Promise<WorkerView> {
     await this.#controller.drain(id, draining);
-    const { state } = this.#controller;
-    const worker = state?.byId.get(id);
-    if (state === undefined || worker === undefined) {
-      throw new Error("the drained worker no longer exists");
-    }
-    return this.#worker(state, worker);
+    return this.workers().find((worker) => worker.id === id) as WorkerView;
   }
 
   addressOf(worker: string): string | undefined {
@@ -149,21 +141,13 @@ export class ControllerView implements ControllerService {
     return this.#controller.counters;
   }
 
-  #worker(state: ClusterState, worker: Worker): WorkerView {
-    const { heartbeatAgeMs, ...status } = workerStatus(state, worker, this.#controller.nowMs);
-    return {
-      ...status,
-      heartbeatAgeMs: heartbeatAgeMs === null ? null : Math.round(heartbeatAgeMs),
-    };
-  }
-
-  #moving(): readonly MoveView[] {
-    const { state } = this.#controller;
-    if (state === undefined) {
-      return [];
-    }
-    return moving(state).map(({ partition, worker, sinceMs }) => {
-      return { partition, worker, since: this.#controller.timeOf(sinceMs) };
+  #moving(state: ClusterState): readonly MoveView[] {
+    return [...state.learning].flatMap((partition) => {
+      const learners = state.partitions[partition]?.assignment?.learners ?? [];
+      return learners.map(({ worker }) => {
+        const since = this.#controller.timeOf(sinceMsOf(state, partition, worker));
+        return { partition, worker, since };
+      });
     });
   }
 }

@@ -1,7 +1,7 @@
 /** One change to a partition's assignment, and helpers for the rules that produce it. */
 import type { AssignedReplica, Assignment } from "../api/assignment.ts";
 import type { MoveKind } from "./cluster-state.ts";
-import type { ClusterChange } from "./plan-events.ts";
+import type { ClusterChange } from "./events.ts";
 import { nextEarlier, type View, workerOf } from "./view.ts";
 
 export interface Step {

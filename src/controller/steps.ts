@@ -2,17 +2,16 @@
  * The rules that choose a partition's next step, in priority order. Each step is safe on its own,
  * and the next one waits until the workers have reported its result.
  */
-import type { AssignedReplica } from "../api/assignment.ts";
+
+import type { AssignedReplica, Assignment } from "../api/assignment.ts";
 import type { ClusterState, Partition } from "./cluster-state.ts";
 import { addLearner, promote, withoutLearners } from "./membership.ts";
-import { canElect, relieveSlowPrimary, replacePrimary, restoreIdealPrimary } from "./primaries.ts";
+import { relieveSlowPrimary, replacePrimary, restoreIdealPrimary } from "./primaries.ts";
 import { isWorthKeeping, nextGeneration, revise, type Step } from "./step.ts";
-import { isRetainedTooLong } from "./timeouts.ts";
-import { type View, viewOf, workerOf } from "./view.ts";
+import { isRetainedTooLong } from "./tick.ts";
+import { canElect, type View, viewOf, workerOf } from "./view.ts";
 
-/**
- * Returns the partition's next step, if any, or `lost` if it needs a primary but can't elect one.
- */
+/** Returns `lost` if the partition needs a primary but can't elect one. */
 export function nextStep(state: ClusterState, partition: Partition): Step | "lost" | undefined {
   const { assignment } = partition;
   if (assignment === undefined) {
@@ -92,4 +91,50 @@ function withoutRetained(view: View): Step | undefined {
   return retained.length === assignment.retained.length
     ? undefined
     : { assignment: revise(view, { retained }) };
+}
+
+/**
+ * Whether to place the partitions now. The controller waits for the expected workers, so that
+ * nothing has to move right after placement. After one heartbeat timeout, it uses those it has.
+ */
+export function isTimeToPlace(state: ClusterState): boolean {
+  const { identity, nowMs, settings, workers } = state;
+  const { expected } = settings;
+  if (state.firstHeartbeatMs === undefined || workers.some((one) => one.liveness === "unheard")) {
+    return false;
+  }
+  const up = workers.filter((one) => one.liveness === "up" && !one.record.draining);
+  if (up.length < identity.writeQuorum) {
+    return false;
+  }
+  if (nowMs - state.firstHeartbeatMs >= settings.heartbeatTimeoutMs) {
+    return true;
+  }
+  const addresses = new Set(up.map((one) => one.record.address));
+  return expected.length > 0
+    ? up.length >= expected.length || expected.every((address) => addresses.has(address))
+    : up.length >= identity.replicas && nowMs - state.lastJoinedMs >= settings.checkIntervalMs;
+}
+
+/** A partition's first assignment, or undefined if there are too few workers for a write quorum. */
+export function firstAssignment(state: ClusterState, partition: number): Assignment | undefined {
+  const members = state.ideals.of(partition).map((slot): AssignedReplica => {
+    const { id, address } = state.workers[slot]?.record ?? { id: "", address: "" };
+    return { worker: id, address, slot, copy: 1 };
+  });
+  const [primary] = members;
+  if (primary === undefined || members.length < state.identity.writeQuorum) {
+    return undefined;
+  }
+  return {
+    partition,
+    generation: state.settings.firstGeneration,
+    revision: 1,
+    primary: primary.worker,
+    members,
+    earlier: [],
+    learners: [],
+    retained: [],
+    begun: false,
+  };
 }

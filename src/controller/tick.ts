@@ -1,7 +1,9 @@
-/** Applies the passage of time: marks workers as down and detects expired timeouts. */
-import type { ClusterState, Partition } from "./cluster-state.ts";
+/** The passage of time: how long the controller waits for workers, primaries and absent members. */
+import { type ClusterState, type Partition, sinceMsOf } from "./cluster-state.ts";
 import { forgetReports } from "./receive-heartbeat.ts";
-import { isOverdue, isRetainedTooLong } from "./timeouts.ts";
+
+/** The timeout doubles with each failed primary, up to 32 heartbeat timeouts. */
+const DOUBLINGS_MAX = 5;
 
 /**
  * Call this every `checkIntervalMs`, followed by `plan`. If the controller itself was paused
@@ -65,4 +67,25 @@ function expireAvoided(state: ClusterState): void {
       state.avoiding.delete(number);
     }
   }
+}
+
+/** Whether the assigned primary has failed to lead for so long that another should try. */
+export function isOverdue(state: ClusterState, partition: Partition): boolean {
+  const { nowMs, settings } = state;
+  const timeoutMs = settings.heartbeatTimeoutMs * 2 ** Math.min(partition.attempts, DOUBLINGS_MAX);
+  if (partition.lead === undefined) {
+    return nowMs - partition.waitingSinceMs >= timeoutMs;
+  }
+  const { starvedSinceMs } = partition;
+  return starvedSinceMs !== undefined && nowMs - starvedSinceMs >= timeoutMs;
+}
+
+export function isRetainedTooLong(state: ClusterState, partition: number, worker: string): boolean {
+  return state.nowMs - sinceMsOf(state, partition, worker) >= state.settings.retainMs;
+}
+
+/** Until when a failed primary is avoided, so that it is not chosen again right away. */
+export function avoidedUntilMs(state: ClusterState, partition: Partition): number {
+  const doublings = Math.min(partition.attempts + 1, DOUBLINGS_MAX + 1);
+  return state.nowMs + state.settings.heartbeatTimeoutMs * 2 ** doublings;
 }

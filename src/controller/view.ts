@@ -1,10 +1,14 @@
 /** One partition, with everything that the rules need to know about it. */
 
-import type { AssignedReplica, Assignment, Configuration } from "../api/assignment.ts";
-import type { LeadReport } from "../api/heartbeat.ts";
+import {
+  type AssignedReplica,
+  type Assignment,
+  type Configuration,
+  isFirst,
+} from "../api/assignment.ts";
+import type { LeadReport, ReplicaReport } from "../api/heartbeat.ts";
 import { allWants, type Want } from "../base/words.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
-import { votesNeeded } from "./cluster-state.ts";
 
 export interface View {
   readonly state: ClusterState;
@@ -16,7 +20,6 @@ export interface View {
   readonly ideal: readonly number[];
 }
 
-/** Builds the view of a partition that has an assignment. */
 export function viewOf(state: ClusterState, partition: Partition, assignment: Assignment): View {
   const primary = state.byId.get(assignment.primary) as Worker;
   const ideal = state.ideals.of(partition.partition);
@@ -27,20 +30,42 @@ export function workerOf(view: View, copy: AssignedReplica): Worker {
   return view.state.workers[copy.slot] as Worker;
 }
 
+/** What the replica's own worker last reported about this partition, whatever its copy number. */
+export function reportOf({ partition }: View, copy: AssignedReplica): ReplicaReport | undefined {
+  return partition.copies.find(({ slot }) => slot === copy.slot)?.report;
+}
+
+export function isCopy(
+  one: { readonly worker: string; readonly copy: number },
+  other: { readonly worker: string; readonly copy: number },
+): boolean {
+  return one.worker === other.worker && one.copy === other.copy;
+}
+
+/** How many members are not known to be down. */
+export function livingMembers(view: View): number {
+  return view.assignment.members.filter((copy) => workerOf(view, copy).liveness !== "down").length;
+}
+
+/** How many members are known to be up. */
+export function membersUp(view: View): number {
+  return view.assignment.members.filter((copy) => workerOf(view, copy).liveness === "up").length;
+}
+
+/** Whether the first primary has not led yet, so that there is no data to lose. */
+export function isBootstrapping({ assignment, partition }: View): boolean {
+  return isFirst(assignment) && !partition.led;
+}
+
 /** Whether the worker is up and has reported this replica, with this copy number, as not empty. */
 export function hasData(view: View, copy: AssignedReplica): boolean {
-  const report = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
-  return (
-    workerOf(view, copy).liveness === "up" &&
-    report !== undefined &&
-    report.copy === copy.copy &&
-    !report.blank
-  );
+  const report = reportOf(view, copy);
+  return workerOf(view, copy).liveness === "up" && report?.copy === copy.copy && !report.blank;
 }
 
 /** Whether the worker has reported that it has no data for this copy number. */
 export function reportsEmpty(view: View, copy: AssignedReplica): boolean {
-  const report = view.partition.copies.find(({ slot }) => slot === copy.slot)?.report;
+  const report = reportOf(view, copy);
   return report === undefined
     ? workerOf(view, copy).reported
     : report.copy < copy.copy || (report.copy === copy.copy && report.blank);
@@ -53,9 +78,7 @@ export function isSynced(view: View, copy: AssignedReplica): boolean {
   }
   return (
     copy.worker === view.assignment.primary ||
-    view.lead.followers.some((one) => {
-      return one.worker === copy.worker && one.copy === copy.copy && one.connected && one.synced;
-    })
+    view.lead.followers.some((one) => isCopy(one, copy) && one.connected && one.synced)
   );
 }
 
@@ -69,21 +92,13 @@ export function isUpToDate(view: View, copy: AssignedReplica): boolean {
  * in flight do not count. Infinity means that it may have to fetch everything.
  */
 export function lagOf({ partition }: View, copy: AssignedReplica): number {
-  const report = partition.lastFollowers.find((one) => {
-    return one.worker === copy.worker && one.copy === copy.copy;
-  });
+  const report = partition.lastFollowers.find((one) => isCopy(one, copy));
   if (report?.synced !== true) {
     return Number.POSITIVE_INFINITY;
   }
   return report.connected && report.lagging !== true ? 0 : report.lagEntries;
 }
 
-/** The generation that this replica's state comes from, according to its own worker. */
-export function syncedGenerationOf({ partition }: View, copy: AssignedReplica): number {
-  return partition.copies.find(({ slot }) => slot === copy.slot)?.report.synced ?? 0;
-}
-
-/** Whether this replica's worker reports a slow disk. */
 export function isSlow(view: View, copy: AssignedReplica): boolean {
   return workerOf(view, copy).disk?.slow === true;
 }
@@ -98,44 +113,39 @@ export function nextEarlier({ assignment, lead }: View): readonly Configuration[
   if (assignment.earlier.length === 0 || lead?.open === true) {
     return [own];
   }
-  return [...assignment.earlier.filter((one) => !sameMembers(one.members, members)), own];
+  const hasSameMembers = (earlier: Configuration) =>
+    earlier.members.length === members.length &&
+    earlier.members.every((one) => members.some((other) => isCopy(one, other)));
+  return [...assignment.earlier.filter((one) => !hasSameMembers(one)), own];
 }
 
-function sameMembers(
-  some: readonly AssignedReplica[],
-  others: readonly AssignedReplica[],
-): boolean {
-  return (
-    some.length === others.length &&
-    some.every((one) => others.some((o) => o.worker === one.worker && o.copy === one.copy))
-  );
+/** An election for these members, in which the replicas that pass `votes` take part. */
+interface Ballot {
+  readonly members?: readonly AssignedReplica[];
+  readonly votes?: (copy: AssignedReplica) => boolean;
 }
 
-/** Whether enough members of each set can vote for an election to succeed. */
-export function hasEnoughVotes(
-  view: View,
-  sets: readonly (readonly AssignedReplica[])[],
-  counts: (copy: AssignedReplica) => boolean,
-): boolean {
-  const { writeQuorum } = view.state.identity;
-  return sets.every((members) => {
-    return members.filter(counts).length >= votesNeeded(members.length, writeQuorum);
+/** By default, whether enough of the current members are up and have their data. */
+export function canElect(view: View, ballot: Ballot = {}): boolean {
+  return shortfalls(view, ballot).length === 0;
+}
+
+/** The workers that must come back, with their data, before an election can succeed. */
+export function missingForElection(view: View): Want {
+  return allWants(shortfalls(view, {}));
+}
+
+/**
+ * The generations that lack votes. Some voter holds each acknowledged write as long as fewer than
+ * a write quorum of each generation's members are missing.
+ */
+function shortfalls(view: View, ballot: Ballot): Want[] {
+  const { members = view.assignment.members, votes = (copy) => hasData(view, copy) } = ballot;
+  return [...nextEarlier(view).map((one) => one.members), members].flatMap((set) => {
+    const missing = set.filter((copy) => !votes(copy)).map(({ worker }) => worker);
+    const needed = missing.length - view.state.identity.writeQuorum + 1;
+    return needed > 0 ? { missing, needed } : [];
   });
-}
-
-/** The workers that must come back, with their data, before each set has enough votes. */
-export function missingVotes(
-  view: View,
-  sets: readonly (readonly AssignedReplica[])[],
-  counts: (copy: AssignedReplica) => boolean,
-): Want {
-  const { writeQuorum } = view.state.identity;
-  const wants = sets.map((members) => {
-    const missing = members.filter((copy) => !counts(copy)).map(({ worker }) => worker);
-    const there = members.length - missing.length;
-    return { missing, needed: votesNeeded(members.length, writeQuorum) - there };
-  });
-  return allWants(wants.filter(({ needed }) => needed > 0));
 }
 
 /**
@@ -155,5 +165,5 @@ export function inIdealOrder(view: View, copies: readonly AssignedReplica[]): As
     const index = view.ideal.indexOf(copy.slot);
     return index < 0 ? view.ideal.length : index;
   };
-  return [...copies].sort((one, other) => place(one) - place(other));
+  return copies.toSorted((one, other) => place(one) - place(other));
 }

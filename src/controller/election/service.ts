@@ -33,7 +33,6 @@ export class ElectedController implements ControllerService {
     });
   }
 
-  /** See Election. */
   start(): Promise<void> {
     return this.#election.start();
   }

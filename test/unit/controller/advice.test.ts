@@ -1,6 +1,6 @@
 /** The advice on which workers to start when partitions are not writable. */
 import { expect, test } from "bun:test";
-import { adviceOn } from "../../../src/controller/advice.ts";
+import { adviceOn } from "../../../src/controller/partition-status.ts";
 
 const workers = (...down: readonly string[]) =>
   ["w1", "w2", "w3", "w4"].map((id) => {
