@@ -22,7 +22,7 @@ export const BODY_ROWS: RowFormat<Uint8Array> = {
     const bodyEnd = writeBodyOf(entry, bytes, bodyStart);
     return { content: view(bytes, bodyStart, bodyEnd), checksum: crc32(view(bytes, 0, bodyEnd)) };
   },
-  decode(side, [key, body, epoch, sequence, checksum]) {
+  decode(side, { key, content: body, epoch, sequence, checksum }) {
     const version = { epoch, sequence };
     const bytes = bufferFor(key, body.length);
     const bodyStart = writeHead(bytes, side, key, version);

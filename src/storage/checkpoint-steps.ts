@@ -4,8 +4,40 @@
  * when it is reached. Adjacent keys share pages, so a million random keys cost a fifth as much to
  * write in sorted order as in arrival order.
  */
+
+import type { Entry } from "../entries/entry.ts";
 import { sizeOf } from "../entries/packed-entry.ts";
-import type { CheckpointBacklog, Rows } from "./checkpoint-backlog.ts";
+import type { LoggedChange } from "./log-record.ts";
+
+/** Entries by key. Undefined means that the key was removed. */
+type Rows = Map<string, Entry | undefined>;
+
+/**
+ * The changes in a log span that the tables lack: each key's last entry and each group's record.
+ * Packed entries stay packed. The messages that they keep alive are about as large as the span.
+ */
+export class CheckpointBacklog {
+  /** By side. */
+  readonly rows = new Map<number, Rows>();
+  /** Group records as JSON, by group. */
+  readonly records = new Map<number, string>();
+
+  /** Whether there is nothing to checkpoint. */
+  get empty(): boolean {
+    return this.rows.size === 0 && this.records.size === 0;
+  }
+
+  /** Adds a change. Later changes replace earlier ones. */
+  add({ group, side, forgotten, entries, record }: LoggedChange): void {
+    if (forgotten.length + entries.length > 0) {
+      const rows: Rows = this.rows.get(side) ?? new Map();
+      this.rows.set(side, rows);
+      for (const key of forgotten) rows.set(key, undefined);
+      for (const entry of entries) rows.set(entry.key, entry);
+    }
+    if (record !== undefined) this.records.set(group, record);
+  }
+}
 
 export interface CheckpointStep {
   readonly side: number;
@@ -35,7 +67,7 @@ export function checkpointWeight({ rows }: CheckpointBacklog): number {
 export function* checkpointSteps({ rows }: CheckpointBacklog): Generator<CheckpointStep> {
   for (const [side, bySide] of rows) {
     const keys = [...bySide.keys()];
-    const bounds = boundsOf(keys, bucketsFor(keys.length));
+    const bounds = boundsOf(keys, Math.ceil(keys.length / BUCKET_KEYS));
     const buckets = Array.from({ length: bounds.length + 1 }, (): string[] => []);
     for (let distributed = 0; distributed < keys.length; distributed += DISTRIBUTED_KEYS) {
       const some = keys.slice(distributed, distributed + DISTRIBUTED_KEYS);
@@ -65,10 +97,6 @@ function* parts(keys: readonly string[], rows: Rows): Generator<string[]> {
     }
   }
   if (part.length > 0) yield part;
-}
-
-function bucketsFor(keys: number): number {
-  return Math.ceil(keys / BUCKET_KEYS);
 }
 
 /** Returns `buckets - 1` ascending boundaries. Keys below the first go into bucket 0. */

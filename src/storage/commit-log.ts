@@ -3,12 +3,14 @@
  * n + 2 overwrites span n. Files are preallocated and only ever overwritten, so a commit has to
  * sync only its own bytes and no metadata.
  */
+
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { StorageError } from "../api/storage.ts";
-import { logPathsOf, syncDirectory } from "./data-directory.ts";
+import { logPathsOf } from "./data-directory.ts";
 import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
 import { DamagedRow, RECOVERY_ADVICE } from "./disk-error.ts";
+import { syncPath } from "./drive.ts";
 import {
   findRecord,
   type LoggedChange,
@@ -31,7 +33,7 @@ interface LogFile {
 
 export class CommitLog {
   readonly salt: number;
-  readonly #files: readonly LogFile[];
+  readonly #files: LogFile[] = [];
   readonly #writer = new RecordWriter();
   #span = 0;
   /** The number of the last record. */
@@ -43,8 +45,17 @@ export class CommitLog {
   /** Creates or truncates the files. `salt` must differ from that of every earlier log. */
   constructor(databasePath: string, salt: number) {
     this.salt = salt;
-    this.#files = createAll(logPathsOf(databasePath));
-    syncDirectory(dirname(databasePath));
+    try {
+      for (const path of logPathsOf(databasePath)) {
+        const file = { disk: new DirectFile(path), bytes: 0 };
+        this.#files.push(file);
+        grow(file);
+      }
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+    syncPath(dirname(databasePath));
   }
 
   /** Where recovery starts if the tables have everything before the current span. */
@@ -120,7 +131,7 @@ export class CommitLog {
 
   /** Closes the files without removing them. */
   close(): void {
-    closeAll(this.#files);
+    for (const { disk } of this.#files) disk.close();
   }
 
   /** The current span's file. */
@@ -179,25 +190,6 @@ function checkEnd(bytes: Buffer, end: number, spanId: SpanId): void {
 /** Removes the log files. Call it only when the tables have everything. */
 export function removeLog(databasePath: string): void {
   for (const path of logPathsOf(databasePath)) rmSync(path, { force: true });
-}
-
-function createAll(paths: readonly string[]): LogFile[] {
-  const files: LogFile[] = [];
-  try {
-    for (const path of paths) {
-      const file = { disk: new DirectFile(path), bytes: 0 };
-      files.push(file);
-      grow(file);
-    }
-    return files;
-  } catch (error) {
-    closeAll(files);
-    throw error;
-  }
-}
-
-function closeAll(files: readonly LogFile[]): void {
-  for (const { disk } of files) disk.close();
 }
 
 function grow(file: LogFile): void {

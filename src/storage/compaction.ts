@@ -58,7 +58,6 @@ export class Compaction {
     this.#limits = parts.limits ?? LIMITS;
   }
 
-  /** See `Storage.compacting`. */
   *pass(liveBytes: number | undefined): Compacting {
     const { logged, connected, path } = this.#parts;
     const { keptBytes } = this.#limits;

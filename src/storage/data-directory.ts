@@ -3,27 +3,18 @@
  * A missing, empty or foreign file aborts startup, because starting empty would silently lose data
  * that the operator believes is stored.
  */
+
 import { Database } from "bun:sqlite";
-import {
-  close,
-  closeSync,
-  existsSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  rmSync,
-  statSync,
-} from "node:fs";
+import { close, existsSync, mkdirSync, openSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { StorageError } from "../api/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import { toOpeningError } from "./disk-error.ts";
-import { syncFile } from "./drive.ts";
-import { adviceFor, checkAccess } from "./refused-access.ts";
+import { syncPath } from "./drive.ts";
+import { checkAccess, withAdvice } from "./refused-access.ts";
 import { migrate, NODE_SCHEMA, type Schema } from "./schema.ts";
 import { removeWal } from "./wal.ts";
 
-/** The database's name in a node's directory. */
 export const DATABASE_FILE = "kvnode.db";
 
 /** The paths of a database's commit log files (see commit-log.ts). */
@@ -39,29 +30,25 @@ export function storedBytes(directory: string): number {
   }, 0);
 }
 
-export interface DataDirectory {
-  readonly lock: DirectoryLock;
-  /** The path of the database, which exists. */
-  readonly path: string;
-}
-
 /** Creates and locks the directory, and ensures that it contains a database with this schema. */
 export function openDataDirectory(
   directory: string,
   nodeId: string,
   schema = NODE_SCHEMA,
-): DataDirectory {
-  makeDirectory(directory);
+): { readonly lock: DirectoryLock; readonly path: string } {
+  const attempt = <T>(what: string, step: () => T) => withAdvice(step, { directory, what });
+  attempt(`The directory ${directory} can't be created`, () => makeDirectory(directory));
   checkAccess(directory);
   const lock = lockDirectory(directory, nodeId);
   try {
     const path = join(directory, DATABASE_FILE);
     if (existsSync(path)) {
-      checkFile(path, schema);
-      removeLeftovers(path);
+      attempt(`${path} can't be read`, () => checkFile(path, schema));
+      // A crash may have left a part of a rewrite.
+      attempt(`${unfinishedPathOf(path)} can't be removed`, () => removeUnfinished(path));
     } else {
       checkNoRemains(path, schema);
-      createDatabase(path, schema);
+      attempt(`${path} can't be created`, () => createDatabase(path, schema));
     }
     return { lock, path };
   } catch (error) {
@@ -71,34 +58,23 @@ export function openDataDirectory(
 }
 
 function makeDirectory(directory: string): void {
-  try {
-    const first = mkdirSync(directory, { recursive: true });
-    if (first === undefined) return;
-    // A new directory survives a power failure only if its parent has been synced.
-    for (let made = directory; made.length >= first.length; made = dirname(made)) {
-      syncDirectory(dirname(made));
-    }
-  } catch (error) {
-    throw fileError(error, directory, `The directory ${directory} can't be created`);
+  const first = mkdirSync(directory, { recursive: true });
+  if (first === undefined) return;
+  // A new directory survives a power failure only if its parent has been synced.
+  for (let made = directory; made.length >= first.length; made = dirname(made)) {
+    syncPath(dirname(made));
   }
 }
 
 function checkFile(path: string, schema: Schema): void {
-  const { size } = stat(path);
-  if (size > 0) return;
+  const found = statSync(path);
+  if (!found.isFile()) {
+    throw new StorageError(`${path} is not a file; move it away, or choose another DATA_DIR.`);
+  }
+  if (found.size > 0) return;
   throw new StorageError(
     `${path} is empty, so it was truncated or replaced; ${schema.recoveryAdvice}.`,
   );
-}
-
-function stat(path: string): { readonly size: number } {
-  try {
-    const found = statSync(path);
-    if (found.isFile()) return found;
-  } catch (error) {
-    throw fileError(error, dirname(path), `${path} can't be read`);
-  }
-  throw new StorageError(`${path} is not a file; move it away, or choose another DATA_DIR.`);
 }
 
 /** A WAL or log without a database means that the database was lost. They are useless alone. */
@@ -124,10 +100,9 @@ function createDatabase(path: string, schema: Schema): void {
       database.close(true);
     }
     renameSync(unfinished, path);
-    syncDirectory(dirname(path));
+    syncPath(dirname(path));
   } catch (error) {
-    const known = toOpeningError(error, path, schema.recoveryAdvice);
-    throw fileError(known, dirname(path), `${path} can't be created`);
+    throw toOpeningError(error, path, schema.recoveryAdvice);
   }
 }
 
@@ -136,20 +111,10 @@ export function unfinishedPathOf(path: string): string {
   return `${path}.new`;
 }
 
-/** Removes a database that was being built. */
 export function removeUnfinished(path: string): void {
   for (const suffix of ["", "-journal", "-wal"]) {
     const file = `${unfinishedPathOf(path)}${suffix}`;
     if (existsSync(file)) freeingInBackground(file, () => rmSync(file));
-  }
-}
-
-/** Removes what a crash left of a rewrite. */
-function removeLeftovers(path: string): void {
-  try {
-    removeUnfinished(path);
-  } catch (error) {
-    throw fileError(error, dirname(path), `${unfinishedPathOf(path)} can't be removed`);
   }
 }
 
@@ -160,7 +125,7 @@ function removeLeftovers(path: string): void {
 export function replaceDatabase(path: string): void {
   removeWal(path);
   // The old WAL must never reappear beside the new file.
-  syncDirectory(dirname(path));
+  syncPath(dirname(path));
   freeingInBackground(path, () => renameSync(unfinishedPathOf(path), path));
 }
 
@@ -176,22 +141,4 @@ function freeingInBackground(path: string, unlink: () => void): void {
   } finally {
     if (handle !== undefined) close(handle, () => {});
   }
-}
-
-/** Makes the creation and renaming of files in the directory durable. */
-export function syncDirectory(directory: string): void {
-  const handle = openSync(directory, "r");
-  try {
-    syncFile(handle);
-  } finally {
-    closeSync(handle);
-  }
-}
-
-/** Wraps a file system error in a StorageError with advice. Other errors are returned unchanged. */
-function fileError(error: unknown, directory: string, what: string): unknown {
-  const code = (error as { code?: unknown } | null)?.code;
-  if (error instanceof StorageError || typeof code !== "string") return error;
-  const advice = adviceFor(code, directory) ?? "check the path in DATA_DIR and the disk";
-  return new StorageError(`${what} (${code}); ${advice}.`, { cause: error });
 }

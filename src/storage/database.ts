@@ -1,10 +1,10 @@
 /** Opens the database file and checks its owner, version and integrity. */
+
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
 import { StorageError } from "../api/storage.ts";
-import { syncDirectory } from "./data-directory.ts";
 import { oneLine, toOpeningError } from "./disk-error.ts";
-import { FLUSHES_DRIVE } from "./drive.ts";
+import { FLUSHES_DRIVE, syncPath } from "./drive.ts";
 import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "./schema.ts";
 import { CHECKPOINT_PAGES } from "./transactions.ts";
 import { rewriteWal } from "./wal.ts";
@@ -13,7 +13,6 @@ import { rewriteWal } from "./wal.ts";
 const WAL_BYTES_MAX = 2 * CHECKPOINT_PAGES * 4_096;
 
 export interface DatabaseOptions {
-  /** Defaults to NODE_SCHEMA. */
   readonly schema?: Schema;
   /** Limits the file's size, so that tests can simulate a full disk. */
   readonly pagesMax?: number;
@@ -21,6 +20,13 @@ export interface DatabaseOptions {
   readonly checkpointPages?: number;
   /** Whether this process has already checked the file. If so, the slow check is skipped. */
   readonly checked?: boolean;
+}
+
+export interface DirectoryOptions extends DatabaseOptions {
+  /** Created if it does not exist. */
+  readonly directory: string;
+  /** Named in the error that another node gets when it tries to use the same directory. */
+  readonly nodeId: string;
 }
 
 /**
@@ -49,7 +55,7 @@ export function openDatabase(path: string, options: DatabaseOptions = {}): Datab
     if (pagesMax !== undefined) database.run(`PRAGMA max_page_count = ${pagesMax}`);
     migrate(database, schema);
     // Make the new WAL file durable. SQLite also tries this, but ignores a failure.
-    syncDirectory(dirname(path));
+    syncPath(dirname(path));
     return database;
   } catch (error) {
     database?.close(true);

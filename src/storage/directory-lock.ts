@@ -38,28 +38,24 @@ export function lockDirectory(directory: string, nodeId: string): DirectoryLock 
 
 function refusalOf(error: unknown, path: string, database: Database | undefined): unknown {
   const code = (error instanceof SQLiteError && error.code) || "";
-  if (code.startsWith("SQLITE_BUSY")) return inUse(dirname(path), database);
+  if (code.startsWith("SQLITE_BUSY")) {
+    return new StorageError(
+      `The directory ${dirname(path)} is in use${holderIn(database)}; stop that node, or give ` +
+        "this one its own DATA_DIR.",
+    );
+  }
   if (code === "SQLITE_NOTADB" || code.startsWith("SQLITE_CORRUPT")) {
     return new StorageError(`${path} is not a kvnode lock file; remove it.`, { cause: error });
   }
   return toOpeningError(error, path);
 }
 
-function inUse(directory: string, database: Database | undefined): StorageError {
-  const holder = holderIn(database);
-  const by = holder === undefined ? "" : ` by the node ${holder.node} (process ${holder.process})`;
-  return new StorageError(
-    `The directory ${directory} is in use${by}; stop that node, or give this one its own ` +
-      "DATA_DIR.",
-  );
-}
-
-/** Returns undefined if the holder is still writing its name. */
-function holderIn(database: Database | undefined): { node: string; process: number } | undefined {
+/** Returns nothing if the holder is still writing its name. */
+function holderIn(database: Database | undefined): string {
   try {
     const holder = database?.prepare("SELECT node, process FROM holder").values()[0];
-    return holder && { node: String(holder[0]), process: Number(holder[1]) };
+    return holder === undefined ? "" : ` by the node ${holder[0]} (process ${holder[1]})`;
   } catch {
-    return undefined;
+    return "";
   }
 }

@@ -1,11 +1,11 @@
 /** Files that a node writes for its operator. Each gets its name only when it is complete. */
+
 import { closeSync, mkdtempSync, openSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { type CreateFile, type DraftFile, StorageError } from "../api/storage.ts";
-import { syncDirectory } from "./data-directory.ts";
-import { own, syncFile } from "./drive.ts";
-import { adviceFor } from "./refused-access.ts";
+import type { CreateFile, DraftFile } from "../api/storage.ts";
+import { own, syncFile, syncPath } from "./drive.ts";
+import { withAdvice } from "./refused-access.ts";
 
 /** Creates files in the data directory, or else in a private temporary one. */
 export function filesIn(dataDirectory: string | undefined): CreateFile {
@@ -34,7 +34,7 @@ function openDraft(directory: string, name: string): DraftFile {
     finish: () =>
       attempt(directory, () => {
         renameSync(unfinished, path);
-        syncDirectory(directory);
+        syncPath(directory);
         return path;
       }),
     close() {
@@ -49,13 +49,6 @@ function openDraft(directory: string, name: string): DraftFile {
 }
 
 function attempt<T>(directory: string, step: () => T): T {
-  try {
-    return step();
-  } catch (error) {
-    const code = (error as { code?: unknown } | null)?.code;
-    if (typeof code !== "string") throw error;
-    const advice = adviceFor(code, directory) ?? "check the disk and its free space";
-    const message = `A file can't be written in ${directory} (${code}); ${advice}.`;
-    throw new StorageError(message, { cause: error });
-  }
+  const what = `A file can't be written in ${directory}`;
+  return withAdvice(step, { directory, what, otherwise: "check the disk and its free space" });
 }

@@ -3,8 +3,9 @@
  * cache, and Apple's SQLite treats `fullfsync` as a barrier that orders writes without waiting for
  * them. So on macOS kvnode flushes the drive's cache itself, also after each SQLite commit.
  */
+
 import { dlopen } from "bun:ffi";
-import { fsyncSync, writeSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
 
 /** Whether fsync alone is not enough on this system. */
 export const FLUSHES_DRIVE = process.platform === "darwin";
@@ -25,6 +26,16 @@ export function syncFile(handle: number): void {
     throw Object.assign(new Error("F_FULLFSYNC failed"), { code: "EIO", syscall: "fcntl" });
   } else {
     fsyncSync(handle);
+  }
+}
+
+/** Syncs a file. For a directory, this makes the creation and renaming of its files durable. */
+export function syncPath(path: string, flags = "r"): void {
+  const handle = openSync(path, flags);
+  try {
+    syncFile(handle);
+  } finally {
+    closeSync(handle);
   }
 }
 

@@ -11,7 +11,6 @@ export const ROW_BYTES = 64;
 
 /** The entries of a node file, by side and key. */
 export interface EntryRows {
-  /** Stores an entry, replacing any existing one. */
   put(side: number, key: string, entry: Entry): void;
   /** Stores an entry, unless a newer one is already there. */
   putUnlessNewer(side: number, key: string, entry: Entry): void;
@@ -32,21 +31,15 @@ export interface EntryRows {
 type Content = Uint8Array | string | null;
 
 /** The columns of a row after its side. */
-export type Row<Stored> = [
-  key: string,
-  content: Stored,
-  epoch: number,
-  sequence: number,
-  checksum: number,
-];
-
-interface NamedRow<Stored> {
+interface Row<Stored> {
   readonly key: string;
   readonly content: Stored;
   readonly epoch: number;
   readonly sequence: number;
   readonly checksum: number;
 }
+
+type PutColumns = [number, string, Content, number, number, number];
 
 /** How a table holds its entries. */
 export interface RowFormat<Stored extends Content> {
@@ -62,10 +55,10 @@ export interface RowFormat<Stored extends Content> {
 export class EntryTable<Stored extends Content> implements EntryRows {
   readonly #format: RowFormat<Stored>;
   // Created with `query`, so that closing the database finalizes them.
-  readonly #put: Statement<void, [number, ...Row<Content>]>;
-  readonly #putUnlessNewer: Statement<void, [number, ...Row<Content>]>;
+  readonly #put: Statement<void, PutColumns>;
+  readonly #putUnlessNewer: Statement<void, PutColumns>;
   readonly #remove: Statement<void, [number, string]>;
-  readonly #page: Statement<NamedRow<Stored>, [number, string]>;
+  readonly #page: Statement<Row<Stored>, [number, string]>;
   readonly #keyAt: Statement<{ key: string }, [number, number]>;
   readonly #sweepTo: Statement<void, [number, string]>;
   readonly #sweepAll: Statement<void, [number]>;
@@ -126,9 +119,9 @@ export class EntryTable<Stored extends Content> implements EntryRows {
     const page: Entry[] = [];
     let bytes = 0;
     for (const row of this.#page.iterate(side, after ?? "")) {
-      const { key, content, epoch, sequence, checksum } = row;
+      const { key } = row;
       if (key === after) continue;
-      const entry = this.#format.decode(side, [key, content, epoch, sequence, checksum]);
+      const entry = this.#format.decode(side, row);
       if (entry === undefined) throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
       page.push(entry);
       bytes += sizeOf(entry) + ROW_BYTES;

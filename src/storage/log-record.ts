@@ -44,12 +44,6 @@ export interface RecordHeader extends SpanId {
   readonly sealed: boolean;
 }
 
-export interface FoundRecord {
-  readonly number: number;
-  /** The offset of the next record. */
-  readonly end: number;
-}
-
 const HEADER_BYTES = 24;
 /** The length that encodes an absent string. */
 const NONE = 0xffffffff;
@@ -74,7 +68,7 @@ export class RecordWriter {
     this.#uint32(changes.length + (sealed ? 0 : HAS_BODIES));
     for (const change of changes) this.#change(change, sealed);
     this.#reserve(BLOCK_BYTES);
-    const length = wholeBlocks(this.#length);
+    const length = Math.ceil(this.#length / BLOCK_BYTES) * BLOCK_BYTES;
     const buffer = this.#buffer;
     buffer.fill(0, this.#length, length);
     buffer.writeUInt32LE(length, 4);
@@ -162,7 +156,7 @@ export function findRecord(
   bytes: Buffer,
   at: number,
   { salt, span }: SpanId,
-): FoundRecord | undefined {
+): { readonly number: number; readonly end: number } | undefined {
   const found = spanIdAt(bytes, at);
   if (found?.salt !== salt || found.span !== span) return undefined;
   const end = at + bytes.readUInt32LE(at + 4);
@@ -234,8 +228,4 @@ class RecordReader {
     this.#at += 4;
     return value;
   }
-}
-
-function wholeBlocks(length: number): number {
-  return Math.ceil(length / BLOCK_BYTES) * BLOCK_BYTES;
 }

@@ -9,8 +9,12 @@
  */
 import { randomBytes } from "node:crypto";
 import type { Entry } from "../entries/entry.ts";
-import { CheckpointBacklog } from "./checkpoint-backlog.ts";
-import { type CheckpointStep, checkpointSteps, checkpointWeight } from "./checkpoint-steps.ts";
+import {
+  CheckpointBacklog,
+  type CheckpointStep,
+  checkpointSteps,
+  checkpointWeight,
+} from "./checkpoint-steps.ts";
 import { CommitLog, readLog, removeLog } from "./commit-log.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { BODY_VERSION } from "./schema.ts";
@@ -38,15 +42,10 @@ interface Checkpoint {
   weightDone: number;
 }
 
-export interface LoggedCommitsOptions {
-  readonly tables: Tables;
-  readonly databasePath: string;
-  /** The maximum size of a span. 0 disables the log. */
-  readonly spanBytesMax: number;
-}
-
 export class LoggedCommits {
-  readonly #options: Omit<LoggedCommitsOptions, "tables">;
+  readonly #databasePath: string;
+  /** The upper limit of `#spanBytesMax`. 0 disables the log. */
+  readonly #spanBytesLimit: number;
   #tables: Tables;
   /** Created at the first commit. */
   #log: CommitLog | undefined;
@@ -62,9 +61,10 @@ export class LoggedCommits {
   #failed = false;
   #appendedBytes = 0;
 
-  constructor(options: LoggedCommitsOptions) {
-    this.#options = options;
-    this.#tables = options.tables;
+  constructor(tables: Tables, databasePath: string, spanBytesLimit: number) {
+    this.#tables = tables;
+    this.#databasePath = databasePath;
+    this.#spanBytesLimit = spanBytesLimit;
   }
 
   /**
@@ -76,12 +76,11 @@ export class LoggedCommits {
    */
   *replay(): Generator<undefined> {
     const tables = this.#tables;
-    const { databasePath } = this.#options;
     const start = tables.log;
     if (start !== undefined) {
       const found = new CheckpointBacklog();
       let last: readonly LoggedChange[] = [];
-      for (const commit of readLog(databasePath, start)) {
+      for (const commit of readLog(this.#databasePath, start)) {
         for (const change of last) found.add(change);
         last = commit;
         yield;
@@ -99,13 +98,12 @@ export class LoggedCommits {
       };
       tables.transaction(rest, { synced: true });
     }
-    removeLog(databasePath);
+    removeLog(this.#databasePath);
   }
 
   /** Returns false if the commit must go to the tables: it is too large, or the log is unusable. */
   append(changes: readonly LoggedChange[]): boolean {
-    const { spanBytesMax } = this.#options;
-    if (spanBytesMax === 0 || this.#failed) return false;
+    if (this.#spanBytesLimit === 0 || this.#failed) return false;
     this.#log ??= this.#begin();
     const log = this.#log;
     // Checkpoint before appending, so that a failure is attributed to this commit.
@@ -148,7 +146,6 @@ export class LoggedCommits {
     return this.#appendedBytes;
   }
 
-  /** The size of the log's files. */
   get fileBytes(): number {
     return this.#log?.fileBytes ?? 0;
   }
@@ -206,7 +203,6 @@ export class LoggedCommits {
   close(): void {
     const log = this.#log;
     if (log === undefined) return;
-    const { databasePath } = this.#options;
     this.#log = undefined;
     const all = () => {
       this.#checkpointAll();
@@ -214,7 +210,7 @@ export class LoggedCommits {
     };
     try {
       this.#tables.transaction(all, { synced: true });
-      removeLog(databasePath);
+      removeLog(this.#databasePath);
     } finally {
       log.close();
     }
@@ -222,7 +218,7 @@ export class LoggedCommits {
 
   #begin(): CommitLog {
     const tables = this.#tables;
-    const log = new CommitLog(this.#options.databasePath, randomBytes(4).readUInt32LE());
+    const log = new CommitLog(this.#databasePath, randomBytes(4).readUInt32LE());
     try {
       const note = () => {
         tables.log = log.start;
@@ -258,7 +254,7 @@ export class LoggedCommits {
    */
   #measure(): void {
     const bytes = Math.max(SPAN_BYTES_MIN, this.#tables.bytes / 2);
-    this.#spanBytesMax = Math.min(bytes, this.#options.spanBytesMax);
+    this.#spanBytesMax = Math.min(bytes, this.#spanBytesLimit);
   }
 
   /** Advances the checkpoint as far as is due when the current span has `spanBytes` bytes. */

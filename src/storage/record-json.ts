@@ -10,12 +10,10 @@ const STORED_NAMES = new Map([
 ]);
 const CODE_NAMES = new Map([...STORED_NAMES].map(([name, stored]) => [stored, name]));
 
-/** Encodes a record for the `groups` table and the commit log. */
 export function recordToJson(record: GroupRecord): string {
   return JSON.stringify(renameFields(record, STORED_NAMES));
 }
 
-/** Decodes what `recordToJson` has written, in this release or an earlier one. */
 export function recordFromJson(text: string): GroupRecord {
   const record = renameFields(JSON.parse(text), CODE_NAMES) as GroupRecord;
   // JSON omits the undefined identity of an empty node.

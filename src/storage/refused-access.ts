@@ -24,9 +24,7 @@ export function adviceFor(code: string, directory: string): string | undefined {
   return code === "EACCES" || code === "EPERM" ? permissionAdvice(directory) : ADVICE[code];
 }
 
-/**
- * Uses numeric IDs, because a container's user may have no name and the directory is the host's.
- */
+/** Uses numeric IDs: a container's user may have no name, and the directory is the host's. */
 function permissionAdvice(directory: string): string {
   const user = process.getuid?.();
   if (user === undefined) return `grant access to the user that kvnode runs as, ${ELSEWHERE}`;
@@ -54,24 +52,31 @@ function ownerOf(directory: string): number | undefined {
 /** Throws StorageError unless this process can read and write the directory and kvnode's files. */
 export function checkAccess(directory: string): void {
   const { R_OK, W_OK, X_OK } = constants;
-  check(directory, R_OK | W_OK | X_OK, directory);
-  for (const name of attempt(directory, directory, () => readdirSync(directory))) {
-    if (name.startsWith("kvnode.")) check(join(directory, name), R_OK | W_OK, directory);
+  const check = <T>(path: string, access: () => T) =>
+    withAdvice(access, {
+      directory,
+      what: `${path} is not readable and writable`,
+      otherwise: `check its disk, ${ELSEWHERE}`,
+    });
+  check(directory, () => accessSync(directory, R_OK | W_OK | X_OK));
+  for (const name of check(directory, () => readdirSync(directory))) {
+    const path = join(directory, name);
+    if (name.startsWith("kvnode.")) check(path, () => accessSync(path, R_OK | W_OK));
   }
 }
 
-function check(path: string, mode: number, directory: string): void {
-  attempt(path, directory, () => accessSync(path, mode));
-}
-
-function attempt<T>(path: string, directory: string, access: () => T): T {
+/** Runs `step`, and turns a file system error into a StorageError that says what to do. */
+export function withAdvice<T>(
+  step: () => T,
+  failure: { readonly directory: string; readonly what: string; readonly otherwise?: string },
+): T {
   try {
-    return access();
+    return step();
   } catch (error) {
-    const code = String((error as { code?: unknown }).code);
-    const advice = adviceFor(code, directory) ?? `check its disk, ${ELSEWHERE}`;
-    throw new StorageError(`${path} is not readable and writable (${code}); ${advice}.`, {
-      cause: error,
-    });
+    const { directory, what, otherwise = "check the path in DATA_DIR and the disk" } = failure;
+    const code = (error as { code?: unknown } | null)?.code;
+    if (error instanceof StorageError || typeof code !== "string") throw error;
+    const advice = adviceFor(code, directory) ?? otherwise;
+    throw new StorageError(`${what} (${code}); ${advice}.`, { cause: error });
   }
 }

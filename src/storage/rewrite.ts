@@ -5,13 +5,14 @@
  * files; any other is picked up later. So the copy ends however fast the node writes. The new file
  * is not trusted until it is complete and synced. It has no journal, and any failure discards it.
  */
+
 import { Database } from "bun:sqlite";
-import { chmodSync, closeSync, openSync, statSync } from "node:fs";
+import { chmodSync, statSync } from "node:fs";
 import type { Entry } from "../entries/entry.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import { sizeOf } from "../entries/packed-entry.ts";
 import { removeUnfinished, unfinishedPathOf } from "./data-directory.ts";
-import { syncFile } from "./drive.ts";
+import { syncPath } from "./drive.ts";
 import { type EntryRows, ROW_BYTES } from "./entry-table.ts";
 import { NODE_SCHEMA, raise } from "./schema.ts";
 import { type Mirror, rowsOf, type Tables } from "./tables.ts";
@@ -106,12 +107,7 @@ export class Rewrite implements Mirror {
     // Switching later would need a rollback journal under the database's own name.
     database.run("PRAGMA journal_mode = WAL");
     this.#end();
-    const handle = openSync(unfinishedPathOf(this.#sourcePath), "r+");
-    try {
-      syncFile(handle);
-    } finally {
-      closeSync(handle);
-    }
+    syncPath(unfinishedPathOf(this.#sourcePath), "r+");
   }
 
   /** Removes the new file, unless it has been renamed. It never throws. */

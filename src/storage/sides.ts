@@ -2,8 +2,9 @@
  * Tracks which side of the `entries` table holds each group's live (`current`) state and staged
  * (`incoming`) snapshot; see schema.ts. A rollback also discards the changes made here.
  */
+
 import type { Database, Statement } from "bun:sqlite";
-import { sideChecksum } from "./checksum.ts";
+import { crc32 } from "node:zlib";
 import { DamagedRow } from "./disk-error.ts";
 import type { Tables } from "./tables.ts";
 
@@ -159,11 +160,8 @@ export class Sides {
 
   #of(group: number): GroupSides {
     const { groups } = this.#now();
-    let sides = groups.get(group);
-    if (sides === undefined) {
-      sides = {};
-      groups.set(group, sides);
-    }
+    const sides = groups.get(group) ?? {};
+    groups.set(group, sides);
     return sides;
   }
 
@@ -184,4 +182,8 @@ export class Sides {
   #set(group: number, side: number, state: SideState): void {
     this.#change.run(state, sideChecksum(side, group, state), side);
   }
+}
+
+function sideChecksum(side: number, group: number, state: string): number {
+  return crc32(`${side} ${group} ${state}`);
 }

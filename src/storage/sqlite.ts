@@ -16,27 +16,23 @@ import type { Entry } from "../entries/entry.ts";
 import { passesCheck } from "./check-thread.ts";
 import { Compaction, type CompactionLimits } from "./compaction.ts";
 import { openDataDirectory, replaceDatabase } from "./data-directory.ts";
-import { type DatabaseOptions, openDatabase } from "./database.ts";
+import { type DirectoryOptions, openDatabase } from "./database.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { toOpeningError, toStorageError } from "./disk-error.ts";
 import { FLUSHES_DRIVE } from "./drive.ts";
 import { BATCH_VERSION, needsBatchFormat } from "./legacy/batch-format.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
-import { type Connected, Reconnecting } from "./reconnecting.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
 import { BODY_VERSION } from "./schema.ts";
 import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
+import { Reconnecting, type Transactions } from "./transactions.ts";
 
 /** A storage with all the optional methods. */
 export type DiskStorage = Required<Storage>;
 
-export interface SqliteOptions extends DatabaseOptions {
-  /** Created if it does not exist. */
-  readonly directory: string;
-  /** Named in the error that another node gets when it tries to use the same directory. */
-  readonly nodeId: string;
+export interface SqliteOptions extends DirectoryOptions {
   /** Limits the size of each of the two log files, for tests. 0 disables the log. */
   readonly spanBytesMax?: number;
   /** MAX_MEMORY, which lowers the default of `spanBytesMax`. */
@@ -98,7 +94,8 @@ interface Opened {
 }
 
 /** The objects that use one database connection. */
-interface NodeTables extends Connected {
+interface NodeTables {
+  readonly transactions: Transactions;
   readonly sides: Sides;
   readonly tables: Tables;
 }
@@ -117,7 +114,7 @@ class SqliteStorage implements Storage {
     this.#opened = opened;
     this.#connection = new Reconnecting((before) => connect(opened, before));
     const { tables } = this.#connection.get();
-    this.#logged = new LoggedCommits({ tables, databasePath, spanBytesMax });
+    this.#logged = new LoggedCommits(tables, databasePath, spanBytesMax);
     this.#compaction = new Compaction({
       path: databasePath,
       logged: this.#logged,

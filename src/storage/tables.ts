@@ -1,7 +1,14 @@
-/** Reads and writes the rows of a node's database. */
+/**
+ * Reads and writes the rows of a node's database.
+ *
+ * Every row has a checksum. SQLite checks its own structure and its WAL frames, but not the bytes
+ * of a row in the database file, so a value with a flipped bit would be served as if a client had
+ * written it. The checksum is zlib's CRC-32, so any tool can recompute it.
+ */
+
 import type { Database, SQLQueryBindings, Statement } from "bun:sqlite";
+import { crc32 } from "node:zlib";
 import { BODY_ROWS } from "./body-rows.ts";
-import { logChecksum, recordChecksum } from "./checksum.ts";
 import { DamagedRow } from "./disk-error.ts";
 import { type EntryRows, EntryTable } from "./entry-table.ts";
 import { hasSealedRows, sealedRows, withSealedRows } from "./legacy/sealed-rows.ts";
@@ -70,7 +77,6 @@ export class Tables {
     }
   }
 
-  /** The file's format version. */
   get version(): number {
     this.#version ??= versionOf(this.#database);
     return this.#version;
@@ -82,7 +88,6 @@ export class Tables {
     raise(this.#database, NODE_SCHEMA, version);
   }
 
-  /** The entries, in the format of the file's version. */
   get rows(): EntryRows {
     this.#rows ??= rowsOf(this.#database);
     return this.#rows;
@@ -109,14 +114,13 @@ export class Tables {
     this.mirror?.cancel();
   }
 
-  /** Stores a group record's JSON. */
   putRecord(group: number, text: string): void {
-    this.#putRecord.run(group, text, recordChecksum(group, text));
+    this.#putRecord.run(group, text, crc32(text, group));
   }
 
   *records(): Generator<{ readonly group: number; readonly text: string }> {
     for (const [group, text, checksum] of this.#records.values() as RecordColumns[]) {
-      if (recordChecksum(group, text) !== checksum) {
+      if (crc32(text, group) !== checksum) {
         throw new DamagedRow(`the record of group ${group}`);
       }
       yield { group, text };
@@ -141,12 +145,10 @@ export class Tables {
     }
   }
 
-  /** The size of the database file in bytes. */
   get bytes(): number {
     return this.#bytesOf("page_count");
   }
 
-  /** The size of the file's free pages. */
   get freeBytes(): number {
     return this.#bytesOf("freelist_count");
   }
@@ -155,4 +157,8 @@ export class Tables {
     const read = (pragma: string) => Number(readPragma(this.#database, pragma));
     return read(pages) * read("page_size");
   }
+}
+
+function logChecksum({ salt, span, number }: LogStart): number {
+  return crc32(`log ${salt} ${span} ${number}`);
 }

@@ -5,8 +5,9 @@
  * are chained by checksums. Recovery reads up to the first invalid frame and keeps everything up to
  * the last commit before it.
  */
+
 import { closeSync, existsSync, openSync, readSync, rmSync, statSync, truncateSync } from "node:fs";
-import { own, syncFile } from "./drive.ts";
+import { own, syncFile, syncPath } from "./drive.ts";
 
 const HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
@@ -41,12 +42,7 @@ export function rewriteWal(databasePath: string): void {
 
 /** Returns once the whole WAL is durable. */
 export function syncWal(databasePath: string): void {
-  const handle = openSync(walOf(databasePath), "r");
-  try {
-    syncFile(handle);
-  } finally {
-    closeSync(handle);
-  }
+  syncPath(walOf(databasePath));
 }
 
 /** The size of the WAL file, or 0 if there is none. */

@@ -1,9 +1,7 @@
 /** The messages of etcd's JSON gateway. Bytes are in Base64, and 64-bit integers are strings. */
 
 export interface KeyValue {
-  readonly key: string;
   readonly value?: string;
-  readonly mod_revision: string;
 }
 
 /** The gateway omits fields that are empty, zero or false. */

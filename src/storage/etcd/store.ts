@@ -14,12 +14,6 @@ import {
   type TxnResponse,
 } from "./requests.ts";
 
-/** The values of the leader key and the head key. */
-interface Seen {
-  readonly leaderText: string | undefined;
-  readonly headText: string | undefined;
-}
-
 export class EtcdStore implements SharedStore {
   readonly endpoints: readonly string[];
   readonly #urls: readonly string[];
@@ -81,7 +75,7 @@ export class EtcdStore implements SharedStore {
   }
 
   async #acquire(
-    { leaderText: before, headText }: Seen,
+    { leaderText: before, headText }: Record<"leaderText" | "headText", string | undefined>,
     leader: LeaderRecord,
     leaseMs: number,
   ): Promise<Leadership | undefined> {

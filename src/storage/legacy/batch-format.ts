@@ -1,5 +1,5 @@
 /**
- * Detects data that the first release would misread: batches, sealed values and internal keys. The
+ * Detects data that release 0.1 would misread: batches, sealed values and internal keys. The
  * first commit with such data raises the node file to version 3, which that release rejects.
  */
 import type { GroupChange } from "../../api/storage.ts";
@@ -10,7 +10,6 @@ import { isSealed, sealedValueOf } from "../../entries/legacy/sealed-value.ts";
 /** The first file version that may contain such data. */
 export const BATCH_VERSION = 3;
 
-/** Whether these changes contain such data. */
 export function needsBatchFormat(changes: readonly GroupChange[]): boolean {
   return changes.some(({ entries, incoming }) => hasNewData(entries) || hasNewData(incoming));
 }

@@ -1,8 +1,8 @@
 /**
- * The rows of node files 2 and 3, which hold sealed values. Version 4 keeps their table as
- * `sealed_entries`, because converting millions of rows would pause the node. A key is in only one
- * of the two tables, and moves to the new one when it is next written, or when the file is
- * rewritten in the background (src/storage/compaction.ts).
+ * The rows of node files 2 and 3 (releases 0.1 and 0.2), which hold sealed values. Version 4 keeps
+ * their table as `sealed_entries`, because converting millions of rows would pause the node. A key
+ * is in only one of the two tables, and moves to the new one when it is next written, or when the
+ * file is rewritten in the background (src/storage/compaction.ts).
  */
 import type { Database, Statement } from "bun:sqlite";
 import { crc32 } from "node:zlib";
@@ -91,8 +91,8 @@ function formatOf(table: string): RowFormat<string | null> {
         checksum: checksumOf(side, { key, value, epoch, sequence }),
       };
     },
-    decode(side, [key, value, epoch, sequence, checksum]) {
-      const entry = { key, value: value ?? undefined, epoch, sequence };
+    decode(side, { key, content, epoch, sequence, checksum }) {
+      const entry = { key, value: content ?? undefined, epoch, sequence };
       return checksumOf(side, entry) === checksum ? fromSealed(entry) : undefined;
     },
   };

@@ -1,8 +1,8 @@
 /** How a checkpoint sorts rows into B-tree order, a few at a time. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { CheckpointBacklog } from "../../../src/storage/checkpoint-backlog.ts";
 import {
+  CheckpointBacklog,
   type CheckpointStep,
   checkpointSteps,
   checkpointWeight,
