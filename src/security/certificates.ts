@@ -6,9 +6,7 @@ import { TRUST_INTERMEDIATES } from "../base/tls-failure.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 
 const HOUR_MS = 3_600_000;
-/**
- * Warn during the last tenth of a certificate's validity, but at most two weeks before it expires.
- */
+/** Warn during the last tenth of a certificate's validity, but for at most two weeks. */
 const WARNING = { share: 0.1, msMax: 14 * 24 * HOUR_MS };
 
 /** File paths by setting name. TLS_CERT and TLS_KEY are always set together. */
@@ -23,7 +21,6 @@ export interface TlsMaterial {
   readonly clientAuthority?: string | undefined;
 }
 
-/** The TLS options of a listener. */
 export interface ServerTls {
   readonly cert: string;
   readonly key: string;
@@ -65,7 +62,6 @@ export class Certificates implements Disposable {
     return { ...own, ...TRUST_INTERMEDIATES, ca, requestCert: true, rejectUnauthorized: true };
   }
 
-  /** Registers a callback for certificate changes. */
   onRenewal(renew: (tls: ServerTls) => void): void {
     this.#listeners.push(renew);
   }

@@ -29,7 +29,6 @@ export function derive(
   return mac(secret, JSON.stringify(["kvnode peer 1", purpose, challenge, nonce, target, overTls]));
 }
 
-/** Returns the HMAC-SHA256 in base64url. */
 export function mac(key: string, text: string): string {
   return createHmac("sha256", key).update(text).digest("base64url");
 }

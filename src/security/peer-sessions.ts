@@ -3,9 +3,13 @@
  * is identified by its remote address and port. No state is kept until a connection has proved the
  * secret.
  */
+
 import { randomUUID } from "node:crypto";
+import { lookup } from "node:dns/promises";
+import { networkInterfaces } from "node:os";
 import type { Clock } from "../base/clock.ts";
 import { type KvError, refusal } from "../base/errors.ts";
+import { hostnameOf, isSamePlace } from "../base/loopback.ts";
 import { derive, isSameProof, mac } from "./peer-proof.ts";
 
 const CHALLENGE_MS = 10_000;
@@ -51,7 +55,7 @@ export class PeerSessions {
 
   /** Step 2: verifies the dialing node's message and returns this node's proof. Throws KvError. */
   async admit(connection: string, message: string): Promise<string> {
-    const { secrets, overTls, clock, isOwnAddress } = this.#options;
+    const { secrets, overTls, clock } = this.#options;
     const [challenge = "", nonce = "", target = "", ...proofs] = message.split(" ", 5);
     const transcript = { challenge, nonce, target, overTls };
     const challengedMs = Number.parseFloat(challenge);
@@ -62,7 +66,7 @@ export class PeerSessions {
       proofs.some((proof) => isSameProof(proof, derive(each, "dialler", transcript))),
     );
     if (!isFresh || secret === undefined) throw notProved();
-    if (!(await isOwnAddress(target))) {
+    if (!(await this.#options.isOwnAddress(target))) {
       throw refusal(
         "unauthenticated",
         `The proof was made for ${target.slice(0, 300)}; if that is this node, set ADDRESS ` +
@@ -108,4 +112,35 @@ export function notProved(): KvError {
     "This endpoint is only for nodes that know the secret; set the same PEER_SECRET on all " +
       "nodes.",
   );
+}
+
+interface OwnPlace {
+  /** The values of ADDRESS, HOST and PORT. */
+  readonly address: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+/**
+ * True for the node's ADDRESS, and for its port on any name that resolves to where it listens. A
+ * proof that was made for any other address has been relayed.
+ */
+export async function isOwnAddress(own: OwnPlace, target: string): Promise<boolean> {
+  if (isSamePlace(own.address, target)) return true;
+  const url = URL.parse(target);
+  if (url === null || Number(url.port || 80) !== own.port) return false;
+  const isEverywhere = own.host === "0.0.0.0" || own.host === "::";
+  const listening = isEverywhere ? interfaceAddresses() : await addressesOf(own.host);
+  return (await addressesOf(hostnameOf(target))).some(
+    (ip) => listening.includes(ip) || (isEverywhere && ip.startsWith("127.")),
+  );
+}
+
+function interfaceAddresses(): string[] {
+  return Object.values(networkInterfaces()).flatMap((all = []) => all.map((one) => one.address));
+}
+
+async function addressesOf(name: string): Promise<string[]> {
+  const found = await lookup(name, { all: true }).catch(() => []);
+  return found.map(({ address }) => address);
 }

@@ -35,7 +35,6 @@ export function checkScope(token: Token, key: string): string {
   throw beyondPrefix(token);
 }
 
-/** The error for a request outside the token's prefix. */
 export function beyondPrefix({ name, prefix }: Grant): KvError {
   return refusal(
     "forbidden",

@@ -29,17 +29,15 @@ const LINE = /^(\S+)\s+(\S+)\s+("(?:[^"\\]|\\.)*"|\S+)\s+(\S+)(?:\s+#.*)?$/;
 const HASH = /^sha256:[\da-f]{64}$/;
 const BARE_PREFIX = /^[^\s"'*\p{C}]+$/u;
 
-/** Creates a token. The prefix lets secret scanners recognize it. */
+/** The prefix lets secret scanners recognize it. */
 export function createToken(): string {
   return `kvn_${randomBytes(32).toString("base64url")}`;
 }
 
-/** Returns the hash that is stored in the file. */
 export function hashOfToken(token: string): string {
   return `sha256:${hash("sha256", token)}`;
 }
 
-/** Whether `role` has all permissions of `needed`. */
 export function includesRole(role: TokenRole, needed: TokenRole): boolean {
   return TOKEN_ROLES.indexOf(role) >= TOKEN_ROLES.indexOf(needed);
 }
@@ -50,7 +48,7 @@ export function formatTokenLine({ name, role, prefix, hash }: TokenLine): string
   return `${name} ${role} ${prefix === "" ? "*" : written} ${hash}`;
 }
 
-/** Parses a tokens file. Throws TokensFileError for the first invalid line. */
+/** Throws TokensFileError for the first invalid line. */
 export function parseTokens(text: string): TokenLine[] {
   const tokens: TokenLine[] = [];
   const seen = new Set<string>();

@@ -8,8 +8,7 @@ import type { CommonSettings } from "../config/settings.ts";
 import type { Access } from "../security/access.ts";
 import { AuthFailures } from "../security/auth-failures.ts";
 import { Certificates } from "../security/certificates.ts";
-import { isOwnAddress } from "../security/own-address.ts";
-import { PeerSessions } from "../security/peer-sessions.ts";
+import { isOwnAddress, PeerSessions } from "../security/peer-sessions.ts";
 import { SecureDialler } from "../security/secure-dialler.ts";
 import { Tokens } from "../security/tokens.ts";
 

@@ -7,9 +7,8 @@ import { silentLogger } from "../../../src/base/log.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { securityWarnings } from "../../../src/config/security.ts";
 import { AuthFailures } from "../../../src/security/auth-failures.ts";
-import { isOwnAddress } from "../../../src/security/own-address.ts";
 import { derive, mac } from "../../../src/security/peer-proof.ts";
-import { PeerSessions } from "../../../src/security/peer-sessions.ts";
+import { isOwnAddress, PeerSessions } from "../../../src/security/peer-sessions.ts";
 import { formatTokenLine, hashOfToken, parseTokens } from "../../../src/security/tokens-file.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
