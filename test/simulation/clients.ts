@@ -1,38 +1,40 @@
 /**
- * The simulated clients of a group. Each sends one request at a time: a write of a unique value, a
- * delete, or a linearizable read. It usually contacts the node that it believes to be the leader,
- * and sometimes a random one. It follows leader hints, times out when no response arrives, and
- * never retries a request.
+ * The plain clients of a group or cluster. Each sends one request at a time: a write of a unique
+ * value, a delete, or a linearizable read. It usually contacts its preferred node, and sometimes a
+ * random one. It times out when no response arrives, and never retries a request.
  */
-
-import { KvError } from "../../src/base/errors.ts";
 import type { Random } from "../../src/base/random.ts";
 import type { OperationOutcome } from "../../src/lab/linearizability/history.ts";
-import { deleteAt, putAt, type WriteAnswer } from "../support/writes.ts";
-import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
+import { chance, createStream, pick, untilNextMs } from "./draw.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
-import { isSame } from "./invariants/state-watch.ts";
-import type { SimulatedProcess } from "./world/member.ts";
-import type { World } from "./world/world.ts";
+import type { Rule } from "./invariants/violation.ts";
+import type { NodeMachine } from "./world/machine.ts";
+import { type CallEnd, callNode } from "./world/node-call.ts";
+import type { ProcessOf, SimulatedWorld } from "./world/simulated-world.ts";
 
-/** How long a client waits for a response. This is longer than any timeout in a node. */
-const TIMEOUT_MS = 3_000;
-/** The maximum time that a request takes to reach its node. */
-const LATENCY_MS_MAX = 2;
+/** The interval at which the final checks repeat a failed request. */
+export const RETRY_EVERY_MS = 100;
 
-export class Clients {
-  readonly #world: World;
-  readonly #random: Random;
-  /** For each client, the slot that it believes to be the leader. */
-  readonly #leaderGuesses: number[];
+export interface ClientRequest {
+  /** By default, an extra client for schedules and final checks. */
+  readonly client?: number;
+  readonly slot: number;
+  readonly kind: LoggedOperation["kind"];
+  readonly key: string;
+  readonly done?: (operation: LoggedOperation) => void;
+}
+
+export abstract class Clients<M extends NodeMachine = NodeMachine> {
+  protected readonly random: Random;
+  /** The slot that each client usually contacts. */
+  protected abstract readonly preferred: number[];
+  readonly #world: SimulatedWorld<M>;
   #working = true;
   #inFlight = 0;
 
-  constructor(world: World) {
-    const { seed, clients } = world.parameters;
+  constructor(world: SimulatedWorld<M>) {
     this.#world = world;
-    this.#random = createStream(seed, "clients");
-    this.#leaderGuesses = new Array(clients.count).fill(0);
+    this.random = createStream(world.parameters.seed, "clients");
   }
 
   /** The number of requests that have neither completed nor timed out. */
@@ -41,8 +43,8 @@ export class Clients {
   }
 
   start(): void {
-    for (const client of this.#leaderGuesses.keys()) {
-      this.#later(client);
+    for (const client of this.preferred.keys()) {
+      this.later(client);
     }
   }
 
@@ -52,157 +54,128 @@ export class Clients {
   }
 
   /** Sends one request without retries. Returns its log entry, which later receives the outcome. */
-  ask(options: {
-    readonly client: number;
-    readonly slot: number;
-    readonly kind: LoggedOperation["kind"];
-    readonly key: string;
-    readonly done?: (operation: LoggedOperation) => void;
-  }): LoggedOperation {
-    const { log, clock, parameters, trace } = this.#world;
-    const { client, slot, kind, key } = options;
-    const operation = log.invoked({ client, kind, key, length: parameters.clients.valueLength });
+  ask(request: ClientRequest): LoggedOperation {
+    const world = this.#world;
+    const { count, valueLength } = world.parameters.clients;
+    const { client = count, slot, kind, key } = request;
+    const operation = world.log.invoked({ client, kind, key, length: valueLength });
     this.#inFlight += 1;
-    const finish = (outcome: OperationOutcome, value?: string) => {
-      if (operation.outcome !== undefined) {
-        return;
-      }
-      cancel();
-      this.#inFlight -= 1;
-      log.returned(operation, outcome, value);
-      const what = kind === "delete" ? "(tombstone)" : nameOf(operation.value);
-      trace.log(`client ${client}: ${kind} ${key} ${what} at node${slot}: ${outcome}`);
-      if (outcome === "refused" && kind === "write") {
-        this.#world.watch.refused(operation);
-      }
-      options.done?.(operation);
-    };
-    const cancel = clock.after(TIMEOUT_MS, () => finish("unknown"));
-    clock.after(this.#random.next() * LATENCY_MS_MAX, () => {
-      const { process } = this.#world.member(slot);
-      if (process === undefined) {
-        finish("refused");
-      } else {
-        this.#call({ process, operation, finish });
-      }
+    callNode(world, {
+      slot,
+      latency: this.random.next(),
+      perform: (process) => this.perform(process, operation),
+      ended: (end) => {
+        const { outcome, value, why } = resultOf(end, operation);
+        this.#inFlight -= 1;
+        world.log.returned(operation, outcome, value);
+        const what = kind === "delete" ? "(tombstone)" : nameOf(operation.value);
+        const how = why === undefined ? outcome : `${outcome} (${why})`;
+        world.trace.log(
+          `client ${client}: ${kind} ${key} ${what} at ${world.machine(slot).id}: ${how}`,
+        );
+        if (outcome === "refused" && kind === "write") {
+          world.watchOf(key).refused(operation);
+        }
+        request.done?.(operation);
+      },
     });
     return operation;
   }
 
-  #later(client: number): void {
+  /** Repeats a request for each key until it has succeeded, and returns the values by key. */
+  untilAnswered(options: {
+    readonly kind: "write" | "read";
+    readonly keys: readonly string[];
+    /** Where to send the next request. Undefined waits. */
+    readonly slot: () => number | undefined;
+    /** The invariant that is violated after `timeoutMs`. */
+    readonly rule: Rule;
+    readonly timeoutMs: number;
+  }): ReadonlyMap<string, string | undefined> {
+    const { kind, keys, rule, timeoutMs } = options;
+    const { clock } = this.#world;
+    const asked = new Map<string, LoggedOperation>();
+    const open = () => keys.filter((key) => asked.get(key)?.outcome !== "ok");
+    let askAtMs = clock.nowMs();
+    const answered = this.#world.pollUntil(() => {
+      if (clock.nowMs() >= askAtMs) {
+        for (const key of open().filter((each) => !isInFlight(asked.get(each)))) {
+          const slot = options.slot();
+          if (slot === undefined) return false;
+          asked.set(key, this.ask({ slot, kind, key }));
+        }
+        askAtMs = clock.nowMs() + RETRY_EVERY_MS;
+      }
+      return open().length === 0;
+    }, timeoutMs);
+    if (!answered) {
+      const missing = open().join(", ");
+      this.#world.broken(rule, `no ${kind} of ${missing} succeeded within ${timeoutMs} ms`);
+    }
+    return new Map([...asked].map(([key, { value }]) => [key, value]));
+  }
+
+  /** Runs in the node's process. Resolves with the value that a read has found. */
+  protected abstract perform(
+    process: ProcessOf<M>,
+    operation: LoggedOperation,
+  ): Promise<string | undefined>;
+
+  /** Called when a client's request to this slot has failed. It may then prefer another node. */
+  protected failed(client: number, _slot: number): void {
+    if (chance(this.random, 0.5)) {
+      this.preferred[client] = this.anySlot();
+    }
+  }
+
+  protected anySlot(): number {
+    return pick(this.random, this.#world.machines).slot;
+  }
+
+  protected later(client: number): void {
     const { clock, parameters } = this.#world;
-    const waitMs = untilNextMs(this.#random, 1_000 / parameters.clients.thinkMs);
-    clock.after(waitMs, () => {
+    const { thinkMs, wrongNodeShare } = parameters.clients;
+    clock.after(untilNextMs(this.random, 1_000 / thinkMs), () => {
       if (this.#working) {
-        this.#next(client);
+        const strays = chance(this.random, wrongNodeShare);
+        this.next(client, strays ? this.anySlot() : (this.preferred[client] ?? 0));
       }
     });
   }
 
-  #next(client: number): void {
-    const { parameters, clientKeys, members } = this.#world;
-    const { readShare, removeShare, wrongNodeShare } = parameters.clients;
-    const random = this.#random;
-    const wrong = chance(random, wrongNodeShare);
-    const slot = wrong
-      ? between(random, 0, members.length - 1)
-      : (this.#leaderGuesses[client] ?? 0);
+  /** Sends a random request, and schedules the one after it. */
+  protected next(client: number, slot: number): void {
+    const { random } = this;
+    const { readShare, removeShare } = this.#world.parameters.clients;
     const kind = chance(random, readShare)
       ? "read"
       : chance(random, removeShare)
         ? "delete"
         : "write";
-    const done = (operation: LoggedOperation) => {
-      if (
-        operation.outcome !== "ok" &&
-        this.#leaderGuesses[client] === slot &&
-        chance(random, 0.5)
-      ) {
-        this.#leaderGuesses[client] = between(random, 0, members.length - 1);
-      }
-      this.#later(client);
+    const done = ({ outcome }: LoggedOperation) => {
+      if (outcome !== "ok") this.failed(client, slot);
+      this.later(client);
     };
-    this.ask({ client, slot, kind, key: pick(random, clientKeys), done });
+    this.ask({ client, slot, kind, key: pick(random, this.#world.clientKeys), done });
   }
+}
 
-  #call(call: {
-    process: SimulatedProcess;
-    operation: LoggedOperation;
-    finish(outcome: OperationOutcome, value?: string): void;
-  }): void {
-    const { process, operation, finish } = call;
-    const died = () => finish("unknown");
-    process.unanswered.add(died);
-    const fail = (error: unknown) => {
-      process.unanswered.delete(died);
-      if (process.gate.alive) {
-        finish(this.#outcomeOf(error, process, operation));
-      }
-    };
-    process.gate.run(() => {
-      this.#perform(process, operation).then(({ value }) => {
-        process.unanswered.delete(died);
-        if (process.gate.alive) {
-          finish("ok", value);
-        }
-      }, fail);
-    });
-  }
+export function isInFlight(operation: LoggedOperation | undefined): boolean {
+  return operation !== undefined && operation.outcome === undefined;
+}
 
-  /** Async, so that a synchronous exception from the service becomes a rejection. */
-  async #perform(
-    process: SimulatedProcess,
-    operation: LoggedOperation,
-  ): Promise<{ value?: string | undefined }> {
-    const service = this.#world.serviceOf(process);
-    const { key, kind, value } = operation;
-    if (kind === "read") {
-      return { value: (await service.readLinearizable(key))?.value };
-    }
-    if (kind === "write") {
-      const answer = await putAt(service, key, value as string);
-      this.#acknowledged(process, operation, answer);
-      return {};
-    }
-    const before = process.service.readLocal(key);
-    const removal = deleteAt(service, key);
-    const after = process.service.readLocal(key);
-    if (after !== undefined && !isSame(after, before) && after.value === undefined) {
-      this.#world.watch.removed(operation, after);
-    }
-    const { existed, entry, acks, required } = await removal;
-    if (existed && entry !== undefined) {
-      this.#world.watch.removed(operation, entry);
-      this.#acknowledged(process, operation, { entry, acks, required });
-    }
-    return {};
+/** The outcome that HTTP would report (see ERROR_STATUS). */
+function resultOf(
+  end: CallEnd<string | undefined>,
+  { kind }: LoggedOperation,
+): { outcome: OperationOutcome; value?: string | undefined; why?: string } {
+  if (typeof end === "string") {
+    return { outcome: end === "no-process" ? "refused" : "unknown", why: end };
   }
-
-  #acknowledged(process: SimulatedProcess, operation: LoggedOperation, answer: WriteAnswer): void {
-    // A dead process cannot respond, even if its pending code still runs.
-    if (process.gate.alive && operation.outcome === undefined) {
-      this.#world.acknowledgements.came(process.name, operation, answer);
-    }
+  if ("answer" in end) {
+    return { outcome: "ok", value: end.answer };
   }
-
-  /** The outcome that HTTP would report (see ERROR_STATUS). Any error but a KvError is a bug. */
-  #outcomeOf(
-    error: unknown,
-    process: SimulatedProcess,
-    { client, kind }: LoggedOperation,
-  ): OperationOutcome {
-    if (!(error instanceof KvError) || error.status === 500) {
-      this.#world.unexpectedError(process.name, error);
-      return "unknown";
-    }
-    const { leader } = error.details;
-    const hinted = this.#world.members.findIndex(({ address }) => address === leader);
-    if (hinted >= 0) {
-      this.#leaderGuesses[client] = hinted;
-    }
-    if (kind !== "read" && error.outcome === "indeterminate") {
-      return "unknown";
-    }
-    return error.status === 504 ? "unknown" : "refused";
-  }
+  const { outcome, status, code } = end.error;
+  const isUnknown = status === 504 || (kind !== "read" && outcome === "indeterminate");
+  return { outcome: isUnknown ? "unknown" : "refused", why: code };
 }

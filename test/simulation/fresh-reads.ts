@@ -11,7 +11,7 @@ import type { Entry } from "../../src/entries/entry.ts";
 import { compareVersions, formatVersion } from "../../src/entries/version.ts";
 import { between, chance, createStream, pick } from "./draw.ts";
 import type { AcknowledgedWrite } from "./invariants/acknowledgements.ts";
-import type { SimulatedProcess } from "./world/member.ts";
+import type { Member, SimulatedProcess } from "./world/member.ts";
 import { callNode } from "./world/node-call.ts";
 import { readShown, type World } from "./world/world.ts";
 
@@ -156,7 +156,7 @@ export class FreshReads {
 
   /** Calls `check` if the node serves the read as fresh. */
   #read(slot: number, key: string, check: (read: FreshRead) => void): void {
-    callNode<FreshRead | undefined>(this.#world, {
+    callNode<FreshRead | undefined, Member>(this.#world, {
       slot,
       latency: this.#random.next() ** 4,
       perform: (process) => readFresh(process, key),
@@ -169,7 +169,7 @@ export class FreshReads {
   }
 
   #anySlot(): number {
-    return between(this.#random, 0, this.#world.members.length - 1);
+    return between(this.#random, 0, this.#world.machines.length - 1);
   }
 }
 

@@ -65,7 +65,7 @@ export class FullMemory {
 
   #fillNode(): void {
     const world = this.#world;
-    const { process } = world.member(between(this.#random, 0, world.members.length - 1));
+    const { process } = world.machine(between(this.#random, 0, world.machines.length - 1));
     const excess = pick(this.#random, EXCESS);
     if (process !== undefined) {
       const { memory } = process.node;

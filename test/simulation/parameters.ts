@@ -3,12 +3,12 @@
  * rate of each fault. Rates are log-uniform and many are zero in any one run, because a few
  * frequent faults find more bugs than a little of everything.
  */
+
 import { defaultWriteQuorum } from "../../src/base/default-quorum.ts";
 import type { Random } from "../../src/base/random.ts";
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { between, chance, createStream, logUniform, pick } from "./draw.ts";
-import { FAULTS, type FaultName } from "./faults/names.ts";
-import { FEATURES } from "./features.ts";
+import { FAULTS, type FaultKind, type FaultName } from "./faults/names.ts";
 
 export interface NetworkParameters {
   /** The typical delay of a message. */
@@ -72,43 +72,47 @@ export interface MembershipParameters {
   readonly defaultQuorum: boolean;
 }
 
-export interface Parameters {
+/** What runs of groups and clusters have in common. */
+export interface RunParameters<Fault extends string = string> {
   readonly seed: number;
+  /** Whether nodes or workers have disks. Without one, a crash loses their data. */
+  readonly durable: boolean;
+  /** How long faults are injected before they all heal. */
+  readonly faultsMs: number;
+  readonly replicationTimeoutMs: number;
+  readonly linkQueueBytes: number;
+  /** The limit on writes that are waiting for their quorum. */
+  readonly pendingBytes: number;
+  /** The maximum deviation of a process's clock speed, as a fraction. */
+  readonly clockDrift: number;
+  readonly limits: LimitParameters;
+  readonly network: NetworkParameters;
+  readonly clients: ClientParameters;
+  readonly collections: CollectionParameters;
+  /** The rate of each fault per second; 0 disables it. */
+  readonly rates: Readonly<Record<Fault, number>>;
+  /** Scales the probability that a trigger message is followed by a targeted fault. */
+  readonly targeting: number;
+  /** The scripted schedule that runs before the random faults, or "none". */
+  readonly schedule: string;
+}
+
+export interface Parameters extends RunParameters<FaultName> {
   /** How many members the group is created with. */
   readonly nodes: number;
   /** Undefined if the members are fixed. */
   readonly membership?: MembershipParameters | undefined;
   readonly writeQuorum: number;
-  /** Whether nodes have disks. Without one, a node loses its data when it crashes. */
-  readonly durable: boolean;
-  /** How long faults are injected before they all heal. */
-  readonly faultsMs: number;
-  readonly replicationTimeoutMs: number;
   /** The timeout for automatic failover. If undefined, an operator has to promote a node. */
   readonly failoverMs?: number | undefined;
-  readonly linkQueueBytes: number;
-  /** The limit on writes that are waiting for their quorum. */
-  readonly pendingBytes: number;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
-  /** The maximum deviation of a node's clock speed, as a fraction. */
-  readonly clockDrift: number;
   /** The links of this many nodes use protocol 3. */
   readonly oldProtocolNodes: number;
-  readonly limits: LimitParameters;
-  readonly network: NetworkParameters;
-  readonly clients: ClientParameters;
   readonly transactions: TransactionParameters;
   readonly hotKeys: HotKeyParameters;
-  readonly collections: CollectionParameters;
   /** Whether a client reads behind read barriers; see fresh-reads.ts. */
   readonly freshReads: boolean;
-  /** The rate of each fault per second; 0 disables it. */
-  readonly rates: Readonly<Record<FaultName, number>>;
-  /** Scales the probability that a trigger message is followed by a targeted fault. */
-  readonly targeting: number;
-  /** The scripted schedule that runs before the random faults, or "none". */
-  readonly schedule: string;
 }
 
 /** The parameters for this seed, without a scripted schedule. */
@@ -116,7 +120,7 @@ export function drawFreely(seed: number): Parameters {
   const random = createStream(seed, "parameters");
   const nodes = between(random, 3, 7);
   const writeQuorum = between(random, 0, nodes - 1);
-  const durable = FEATURES.disk && chance(random, 0.5);
+  const durable = chance(random, 0.5);
   const maxDelayMs = chance(random, 0.6) ? 0 : logUniform(random, 0.1, 50);
   return {
     seed,
@@ -140,7 +144,7 @@ export function drawFreely(seed: number): Parameters {
     freshReads: chance(createStream(seed, "fresh reads"), 0.5),
     hotKeys: drawHotKeys(createStream(seed, "hot key parameters")),
     collections: drawCollections(seed),
-    rates: drawRates(random, durable),
+    rates: drawRates(random, FAULTS, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
   };
@@ -203,7 +207,7 @@ export function drawClients(random: Random): ClientParameters {
 }
 
 function drawFailover(random: Random): number | undefined {
-  return FEATURES.election && chance(random, 0.4) ? logUniform(random, 1_000, 4_000) : undefined;
+  return chance(random, 0.4) ? logUniform(random, 1_000, 4_000) : undefined;
 }
 
 function drawTransactions(random: Random): TransactionParameters {
@@ -226,39 +230,44 @@ function drawOldNodes(random: Random, nodes: number): number {
 }
 
 /** Enables about half of the faults that are possible in this run. */
-function drawRates(random: Random, durable: boolean): Record<FaultName, number> {
-  const rates = {} as Record<FaultName, number>;
-  for (const [name, { needs, perSecond }] of Object.entries(FAULTS)) {
-    const possible = needs.every((need) => (need === "durable" ? durable : FEATURES[need]));
+export function drawRates<Fault extends string>(
+  random: Random,
+  faults: Readonly<Record<Fault, FaultKind>>,
+  durable: boolean,
+): Record<Fault, number> {
+  const rates = {} as Record<Fault, number>;
+  for (const [name, { needsDisk, perSecond }] of Object.entries<FaultKind>(faults)) {
     const happens = chance(random, 0.5);
     const rate = logUniform(random, perSecond / 10, perSecond * 2);
-    rates[name as FaultName] = possible && happens ? rate : 0;
+    rates[name as Fault] = happens && (durable || !needsDisk) ? rate : 0;
   }
   return rates;
 }
 
 /** One line per section. Times are in ms and rates are per second. */
-export function formatParameters(parameters: Parameters): string[] {
-  const { network, clients, transactions, hotKeys, rates, limits, ...others } = parameters;
-  const { membership, collections, ...rest } = others;
-  const on = Object.entries(rates).filter(([, rate]) => rate > 0);
+export function formatParameters({ rates, ...parameters }: RunParameters): string[] {
+  const isSection = (value: unknown): value is object => typeof value === "object";
+  const all: [string, unknown][] = Object.entries(parameters);
   return [
-    `run      ${fields({ ...rest, ...membership })}`,
-    `network  ${fields({ ...network })}`,
-    `clients  ${fields({ ...clients })}`,
-    `txns     ${fields({ ...transactions })}`,
-    `hot keys ${fields({ ...hotKeys })}`,
-    `colls    ${fields({ ...collections })}`,
-    `limits   ${fields({ ...limits })}`,
-    `rates    ${fields(Object.fromEntries(on))}`,
+    formatLine(
+      "run",
+      all.filter(([, value]) => !isSection(value)),
+    ),
+    ...all.flatMap(([name, value]) =>
+      isSection(value) ? formatLine(name, Object.entries(value)) : [],
+    ),
+    formatLine(
+      "rates",
+      Object.entries(rates).filter(([, rate]) => rate > 0),
+    ),
   ];
 }
 
-/** Formats values as `name=value`, with numbers rounded. */
-export function fields(values: Record<string, unknown>): string {
-  return Object.entries(values)
-    .map(([name, value]) => `${name}=${typeof value === "number" ? short(value) : value}`)
-    .join(" ");
+function formatLine(section: string, values: readonly [string, unknown][]): string {
+  const fields = values.map(([name, value]) => {
+    return `${name}=${typeof value === "number" ? short(value) : value}`;
+  });
+  return `${section.padEnd(12)} ${fields.join(" ")}`;
 }
 
 function short(value: number): string {

@@ -1,19 +1,17 @@
 /** The liveness checks: a group must form, and must recover and converge after faults heal. */
+
 import type { KvError } from "../../src/base/errors.ts";
 import { lastOf } from "../support/last-of.ts";
-import type { Clients } from "./clients.ts";
+import { type Clients, isInFlight, RETRY_EVERY_MS } from "./clients.ts";
 import { createStream } from "./draw.ts";
+import { GroupVictims } from "./faults/group-victims.ts";
 import { Operators } from "./faults/operators.ts";
-import { Victims } from "./faults/victims.ts";
-import { FEATURES } from "./features.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
 import type { SimulatedProcess } from "./world/member.ts";
 import { PROBE_KEY, readShown, type World } from "./world/world.ts";
 
 /** How long the group may be without a leader before an operator promotes a node. */
 const PROMOTE_AFTER_MS = 8_000;
-/** The retry interval for failed requests. */
-const RETRY_EVERY_MS = 100;
 /** How often the operator tries to promote another node. */
 const PROMOTE_EVERY_MS = 2_000;
 /** A write must succeed within this time after the faults heal. */
@@ -30,13 +28,13 @@ export class Recovery {
     this.#world = world;
     this.#clients = clients;
     const random = createStream(world.parameters.seed, "recovery");
-    this.#operators = new Operators(world, random, new Victims(world, random));
+    this.#operators = new Operators(world, random, new GroupVictims(world, random));
   }
 
   /** Waits until the first leader accepts writes and every follower is synced. */
   untilFormed(timeoutMs: number): boolean {
     return this.#world.pollUntil(() => {
-      const status = this.#world.member(0).process?.service.status();
+      const status = this.#world.machine(0).process?.service.status();
       const synced = status?.followers.filter((each) => each.connected && each.synced) ?? [];
       return status?.epoch !== 0 && synced.length === this.#world.parameters.nodes - 1;
     }, timeoutMs);
@@ -61,8 +59,8 @@ export class Recovery {
       if (leader !== undefined && !isInFlight(written) && clock.nowMs() >= writeAtMs) {
         writeAtMs = clock.nowMs() + RETRY_EVERY_MS;
         reason = `node${leader.slot} is the leader but accepts no writes`;
-        written = this.#ask(leader, "write", PROBE_KEY);
-      } else if (leader === undefined && clock.nowMs() >= promoteAtMs && FEATURES.election) {
+        written = this.#clients.ask({ slot: leader.slot, kind: "write", key: PROBE_KEY });
+      } else if (leader === undefined && clock.nowMs() >= promoteAtMs) {
         promoteAtMs = clock.nowMs() + PROMOTE_EVERY_MS;
         const { processes } = this.#world;
         const candidate = processes[next++ % processes.length] as SimulatedProcess;
@@ -106,29 +104,13 @@ export class Recovery {
    * retried because an earlier operator request may still take effect in the meantime.
    */
   readAll(): ReadonlyMap<string, string | undefined> {
-    const { clock, keys } = this.#world;
-    const reads = new Map<string, LoggedOperation>();
-    let askAtMs = clock.nowMs();
-    const answered = this.#world.pollUntil(() => {
-      const open = keys.filter((key) => reads.get(key)?.outcome !== "ok");
-      const { leader } = this.#world;
-      if (leader !== undefined && clock.nowMs() >= askAtMs) {
-        askAtMs = clock.nowMs() + RETRY_EVERY_MS;
-        for (const key of open.filter((each) => !isInFlight(reads.get(each)))) {
-          reads.set(key, this.#ask(leader, "read", key));
-        }
-      }
-      return open.length === 0;
-    }, PROGRESS_MS);
-    if (!answered) {
-      this.#world.broken("progress", `linearizable reads did not succeed within ${PROGRESS_MS} ms`);
-    }
-    return new Map([...reads].map(([key, { value }]) => [key, value]));
-  }
-
-  #ask(process: SimulatedProcess, kind: "write" | "read", key: string): LoggedOperation {
-    const client = this.#world.parameters.clients.count;
-    return this.#clients.ask({ client, slot: process.slot, kind, key });
+    return this.#clients.untilAnswered({
+      kind: "read",
+      keys: this.#world.keys,
+      slot: () => this.#world.leader?.slot,
+      rule: "progress",
+      timeoutMs: PROGRESS_MS,
+    });
   }
 
   #digests(): string[] {
@@ -154,8 +136,4 @@ export class Recovery {
       return new Set(shown).size > 1 ? [`${key}: ${names.join(", ")}`] : [];
     });
   }
-}
-
-function isInFlight(operation: LoggedOperation | undefined): boolean {
-  return operation !== undefined && operation.outcome === undefined;
 }

@@ -1,7 +1,9 @@
 /** The result of a run, for groups and clusters alike, and the final checks on its history. */
+
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import { findLoss } from "./invariants/final-state.ts";
 import type { Violation } from "./invariants/violation.ts";
+import { formatParameters } from "./parameters.ts";
 import type { TraceLine } from "./trace.ts";
 import type { SimulatedWorld } from "./world/simulated-world.ts";
 
@@ -40,18 +42,17 @@ const CHECK_STEPS_MAX = 300_000;
 /** Builds the result of a finished run. */
 export function resultOf(
   world: SimulatedWorld,
-  run: Pick<SimulatedRun, "seed" | "described"> &
-    Pick<RunSums, "faults" | "undecided"> &
+  run: Pick<RunSums, "faults" | "undecided"> &
     Partial<Pick<RunSums, "sharedBatches" | "changedGroups">>,
 ): SimulatedRun {
-  const { seed, described, faults, undecided, sharedBatches = 0, changedGroups = 0 } = run;
-  const { violation, trace, log, clock, steps } = world;
+  const { faults, undecided, sharedBatches = 0, changedGroups = 0 } = run;
+  const { parameters, violation, trace, log, clock, steps } = world;
   const count = (outcome: string) => {
     return log.operations.filter((each) => each.outcome === outcome).length;
   };
   return {
-    seed,
-    described,
+    seed: parameters.seed,
+    described: formatParameters(parameters),
     violation,
     hash: trace.hash,
     lines: trace.lines,

@@ -6,18 +6,20 @@
  * A run stops at the first violated invariant. It is a single synchronous call and is deterministic
  * for its seed.
  */
-import { Clients } from "./clients.ts";
+
+import type { Clients } from "./clients.ts";
 import { CollectionClients } from "./collections/clients.ts";
 import { playOutages } from "./downtime/rounds.ts";
 import { pick } from "./draw.ts";
 import { drawParameters } from "./draw-parameters.ts";
-import { Faults } from "./faults/faults.ts";
+import { GroupFaults } from "./faults/group-faults.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import { FullMemory } from "./full-memory.ts";
+import { GroupClients } from "./group-clients.ts";
 import { HotKeyClients } from "./hot-keys/clients.ts";
 import { watchCommittedQuorums } from "./members/committed-quorums.ts";
 import { concludeChanges, haveMembersChanged } from "./members/conclusion.ts";
-import { formatParameters, type Parameters } from "./parameters.ts";
+import type { Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
 import { restoreDisks } from "./rollback/restores.ts";
@@ -55,14 +57,13 @@ export function runSeed(options: RunOptions): RunResult {
   const plain = schedule === undefined ? { schedule: "none", membership: undefined } : {};
   const parameters: Parameters = change === undefined ? drawn : { ...drawn, ...plain, ...change };
   const world = new World({ parameters, keepsTrace, sabotage });
-  const clients = new Clients(world);
-  const faults = new Faults(world);
+  const clients = new GroupClients(world);
+  const faults = new GroupFaults(world);
   const hotKeys = new HotKeyClients(world);
   const undecided = simulate({ world, clients, hotKeys, faults });
-  const described = formatParameters(parameters);
   const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };
   const changedGroups = Number(haveMembersChanged(world));
-  const result = resultOf(world, { seed, described, changedGroups, ...sums });
+  const result = resultOf(world, { changedGroups, ...sums });
   return { ...result, parameters };
 }
 
@@ -70,7 +71,7 @@ interface Parts {
   readonly world: World;
   readonly clients: Clients;
   readonly hotKeys: HotKeyClients;
-  readonly faults: Faults;
+  readonly faults: GroupFaults;
 }
 
 /** Returns the number of histories that the checker could not decide. */
@@ -81,7 +82,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const freshReads = new FreshReads(world);
   const collections = new CollectionClients(world);
   const fullMemory = new FullMemory(world);
-  for (const member of world.members) {
+  for (const member of world.machines) {
     member.start();
   }
   if (!recovery.untilFormed(FORMING_MS)) {
@@ -126,10 +127,9 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   stopLooking();
   const unjudged = judge(world, world.keys, values);
   stopReviving();
-  const sites = world.members.filter(({ counts, retired }) => counts && !retired);
+  const sites = world.machines.filter(({ counts, retired }) => counts && !retired);
   restoreDisks({
     world,
-    seed: parameters.seed,
     sites,
     keyOf: (name) => name,
     running: ({ process }) =>

@@ -98,7 +98,7 @@ describe("a run", () => {
     });
     const printed = await new Response(child.stdout).text();
     expect(printed).toContain(`(trace ${runSeed({ seed: 4 }).hash})`);
-    expect(printed).toMatch(/^run {6}seed=4 nodes=\d writeQuorum=\d/m);
+    expect(printed).toMatch(/^run +seed=4 nodes=\d writeQuorum=\d/m);
     expect(await child.exited).toBe(0);
   });
 });

@@ -5,9 +5,9 @@
  */
 import type { RedisCall } from "../../../src/api/operations.ts";
 import type { TransactionAnswer } from "../../../src/api/transaction.ts";
-import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
+import { isClientError } from "../world/node-call.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
 import { call, requestOf } from "./workload.ts";
 
@@ -128,7 +128,7 @@ export class BlockedClients {
         if (sent.does !== "push") sent.elements = elementsIn(answer);
       } catch (error) {
         if (!gate.alive) return;
-        const isExpected = error instanceof KvError && error.status !== 500;
+        const isExpected = isClientError(error);
         sent.outcome = isExpected && error.outcome === "refused" ? "refused" : "unknown";
         if (!isExpected) this.#world.unexpectedError(name, error);
       }

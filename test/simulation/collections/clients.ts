@@ -2,10 +2,11 @@
  * The collection clients of a group or partition. They send bursts of Redis commands, like a
  * pipeline. The replies are recorded at the engines (history.ts).
  */
+
 import type { Transaction } from "../../../src/api/transaction.ts";
-import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { between, createStream, untilNextMs } from "../draw.ts";
+import { isClientError } from "../world/node-call.ts";
 import { BlockedClients } from "./blocked-clients.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
 import { drawRequest, readAll } from "./workload.ts";
@@ -112,7 +113,7 @@ export class CollectionClients {
         await service.execute(request);
         return gate.alive;
       } catch (error) {
-        const isExpected = error instanceof KvError && error.status !== 500;
+        const isExpected = isClientError(error);
         if (!isExpected && gate.alive) world.unexpectedError(name, error);
         return false;
       }

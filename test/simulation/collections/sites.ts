@@ -6,7 +6,6 @@ import { pick } from "../draw.ts";
 import type { ProcessGate } from "../world/process-gate.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { CollectionChecks } from "./checks.ts";
-import type { CollectionParameters } from "./workload.ts";
 
 /** A running process. */
 export interface Site {
@@ -19,7 +18,6 @@ export interface Site {
 }
 
 export interface CollectionWorld extends SimulatedWorld {
-  readonly parameters: { readonly seed: number; readonly collections: CollectionParameters };
   readonly collections: CollectionChecks;
   readonly sites: readonly Site[];
 }

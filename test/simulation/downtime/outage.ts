@@ -9,7 +9,7 @@ export const YEAR_MS = 365 * 24 * HOUR_MS;
 
 /** Kills every node and skips up to an hour. Returns the members that were running. */
 export function switchOff(world: World, random: Random): Member[] {
-  const running = world.members.filter(({ process }) => process !== undefined);
+  const running = world.machines.filter(({ process }) => process !== undefined);
   const downMs = Math.round(logUniform(random, chance(random, 0.5) ? 100 : 100_000, HOUR_MS));
   for (const member of running) member.kill("machine");
   world.skippedMs += downMs;
@@ -20,7 +20,7 @@ export function switchOff(world: World, random: Random): Member[] {
 /** Sets a wall clock ahead, back, or right. It is the same machine's throughout a run. */
 export function stepWallClock(world: World, random: Random): void {
   const { seed, nodes } = world.parameters;
-  const member = world.member(between(createStream(seed, "wrong wall clock"), 0, nodes - 1));
+  const member = world.machine(between(createStream(seed, "wrong wall clock"), 0, nodes - 1));
   const errorMs = Math.round(logUniform(random, 1_000, 10 * YEAR_MS));
   const to1970Ms = -Math.floor(world.clock.timeOfDayMs() + world.skippedMs);
   member.wallErrorMs = pick(random, [errorMs, errorMs, errorMs, -errorMs, to1970Ms, 0]);

@@ -27,7 +27,7 @@ export function playOutages(world: World, parts: { recovery: Recovery; faults: F
   // A single voter has no second opinion on the time, and trusts its own clock.
   const voters = world.leader?.node.group.roster.voterAddresses.length ?? 0;
   const hasWrongClock = chance(random, 0.6) && voters !== 1;
-  for (const member of world.members) member.wallErrorMs = 0;
+  for (const member of world.machines) member.wallErrorMs = 0;
   world.events.delete(WRONG_CLOCK);
   world.events.delete("clock.unconfirmed");
   for (let round = between(random, 2, 4); round > 0 && !world.violation; round--) {
@@ -37,7 +37,7 @@ export function playOutages(world: World, parts: { recovery: Recovery; faults: F
     if (hasWrongClock) stepWallClock(world, random);
     // Some nodes miss the election, and stay away for the round if the others can write.
     faults.keptDown.clear();
-    for (const member of world.members) {
+    for (const member of world.machines) {
       if (chance(random, 0.35)) faults.keptDown.add(member);
     }
     if (!world.pollUntil(() => world.leader?.node.group.leader?.open === true, ELECTION_MS)) {

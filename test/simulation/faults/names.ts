@@ -3,69 +3,67 @@
  * run draws each rate log-uniformly between a tenth and twice the nominal one. Each fault is
  * disabled in half of the runs.
  */
-import type { Feature } from "../features.ts";
 
 export interface FaultKind {
-  /** Required node features; "durable" means that the nodes of this run have disks. */
-  readonly needs: readonly (Feature | "durable")[];
   readonly perSecond: number;
+  readonly needsDisk?: true;
 }
 
 export const FAULTS = {
   /** A process crashes. Without a disk it loses its data. */
-  crash: { needs: [], perSecond: 1.5 },
+  crash: { perSecond: 1.5 },
   /** Like crash, but the machine goes down too, so peers get no connection reset. */
-  powerCut: { needs: [], perSecond: 0.7 },
+  powerCut: { perSecond: 0.7 },
   /** A process shuts down gracefully and restarts. */
-  restart: { needs: [], perSecond: 0.7 },
+  restart: { perSecond: 0.7 },
   /** A process crashes just before, during or just after its next commit. */
-  crashAtCommit: { needs: ["durable"], perSecond: 2 },
+  crashAtCommit: { perSecond: 2, needsDisk: true },
   /** A process crashes and loses its disk. */
-  diskLoss: { needs: ["durable"], perSecond: 1 },
-  diskFull: { needs: ["durable"], perSecond: 0.5 },
-  slowDisk: { needs: ["durable"], perSecond: 0.5 },
+  diskLoss: { perSecond: 1, needsDisk: true },
+  diskFull: { perSecond: 0.5, needsDisk: true },
+  slowDisk: { perSecond: 0.5, needsDisk: true },
   /** SIGSTOP, then SIGCONT. */
-  pause: { needs: [], perSecond: 1 },
+  pause: { perSecond: 1 },
   /** One node's clock jumps forward or changes speed. */
-  clockJump: { needs: [], perSecond: 1 },
+  clockJump: { perSecond: 1 },
   /** Some links close, and one end notices late. */
-  breakLinks: { needs: [], perSecond: 2 },
+  breakLinks: { perSecond: 2 },
   /** The network splits into two sides. */
-  cutHalves: { needs: [], perSecond: 1 },
+  cutHalves: { perSecond: 1 },
   /** Random pairs of nodes cannot reach each other. */
-  cutPairs: { needs: [], perSecond: 1 },
+  cutPairs: { perSecond: 1 },
   /** Random routes are cut in one direction only. */
-  cutOneWay: { needs: [], perSecond: 1 },
+  cutOneWay: { perSecond: 1 },
   /** Leaders and candidates cannot reach each other, but can reach the followers. */
-  cutRivals: { needs: ["election"], perSecond: 2 },
+  cutRivals: { perSecond: 2 },
   /** One node is cut off from all others. */
-  cutOff: { needs: [], perSecond: 1 },
+  cutOff: { perSecond: 1 },
   /** An operator promotes a random node, regardless of its state. */
-  promote: { needs: ["election"], perSecond: 3 },
+  promote: { perSecond: 3 },
   /** Two operators promote two nodes at once. */
-  promoteTwo: { needs: ["election"], perSecond: 1 },
+  promoteTwo: { perSecond: 1 },
   /** See scenarios.ts. */
-  lostVote: { needs: ["election"], perSecond: 1 },
-  isolateLeader: { needs: ["election"], perSecond: 1 },
-  laggingFailover: { needs: ["election"], perSecond: 0.5 },
-  slowLeader: { needs: ["election", "durable"], perSecond: 0.3 },
-  wrongAddress: { needs: [], perSecond: 1 },
-  changeQuorum: { needs: ["quorumEntry"], perSecond: 1 },
-  changeDelay: { needs: [], perSecond: 0.5 },
+  lostVote: { perSecond: 1 },
+  isolateLeader: { perSecond: 1 },
+  laggingFailover: { perSecond: 0.5 },
+  slowLeader: { perSecond: 0.3, needsDisk: true },
+  wrongAddress: { perSecond: 1 },
+  changeQuorum: { perSecond: 1 },
+  changeDelay: { perSecond: 0.5 },
   /** Some routes drop large messages but deliver small ones. */
-  dropLargeMessages: { needs: [], perSecond: 0.7 },
+  dropLargeMessages: { perSecond: 0.7 },
   /** All machines go down at once, for up to an hour. */
-  outage: { needs: ["durable", "election"], perSecond: 0.3 },
+  outage: { perSecond: 0.3, needsDisk: true },
   /** One machine's wall clock is set to a wrong time, or corrected. */
-  wrongWallClock: { needs: [], perSecond: 0.5 },
+  wrongWallClock: { perSecond: 0.5 },
   /** A disk is copied, and later restored if the other nodes know that it has confirmed more. */
-  rollback: { needs: ["durable"], perSecond: 2 },
+  rollback: { perSecond: 2, needsDisk: true },
   /** See members/member-operators.ts. These do nothing in a run whose members are fixed. */
-  addMember: { needs: [], perSecond: 4 },
-  addReadOnly: { needs: [], perSecond: 1 },
-  removeMember: { needs: [], perSecond: 4 },
-  replaceMember: { needs: [], perSecond: 3 },
-  moveMember: { needs: ["durable"], perSecond: 1 },
+  addMember: { perSecond: 4 },
+  addReadOnly: { perSecond: 1 },
+  removeMember: { perSecond: 4 },
+  replaceMember: { perSecond: 3 },
+  moveMember: { perSecond: 1, needsDisk: true },
 } as const satisfies Record<string, FaultKind>;
 
 export type FaultName = keyof typeof FAULTS;

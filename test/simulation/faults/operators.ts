@@ -1,17 +1,19 @@
 /** Simulated operators, who promote nodes and change the quorum and delays during faults. */
-import { KvError } from "../../../src/base/errors.ts";
+
+import type { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { between, logUniform, pick } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";
+import { isClientError } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
-import type { Victims } from "./victims.ts";
+import type { GroupVictims } from "./group-victims.ts";
 
 export class Operators {
   readonly #world: World;
   readonly #random: Random;
-  readonly #victims: Victims;
+  readonly #victims: GroupVictims;
 
-  constructor(world: World, random: Random, victims: Victims) {
+  constructor(world: World, random: Random, victims: GroupVictims) {
     this.#world = world;
     this.#random = random;
     this.#victims = victims;
@@ -92,7 +94,7 @@ export class Operators {
           done();
         },
         (error) => {
-          if (!(error instanceof KvError) || error.status === 500) {
+          if (!isClientError(error)) {
             this.#world.unexpectedError(process.name, error);
           } else {
             trace.log(`operator: ${what} at ${process.name} refused: ${error.message}`);

@@ -15,26 +15,23 @@
  *   its own name, as when an IP address is reused. Before this is fixed, the leader may lose other
  *   followers, so that writes have to wait.
  */
+
 import type { Random } from "../../../src/base/random.ts";
-import { between, chance, logUniform, pick } from "../draw.ts";
-import { type Route, routesBetween } from "../world/cuts.ts";
-import type { Death, Member } from "../world/member.ts";
+import { between, chance, logUniform, pick, shuffled } from "../draw.ts";
+import { routesBetween } from "../world/cuts.ts";
+import type { Member } from "../world/member.ts";
 import { NOWHERE } from "../world/names.ts";
 import type { World } from "../world/world.ts";
+import type { GroupVictims } from "./group-victims.ts";
+import type { FaultInjector } from "./injector.ts";
 import type { Operators } from "./operators.ts";
-import type { Victims } from "./victims.ts";
 
 export interface ScenarioParts {
   readonly world: World;
   readonly random: Random;
-  readonly victims: Victims;
+  readonly victims: GroupVictims;
   readonly operators: Operators;
-  die(member: Member, death: Death): void;
-  wipe(member: Member): void;
-  /** Cuts routes for `forMs`. The returned function heals them early. */
-  cut(routes: readonly Route[], what: string, forMs: number): () => void;
-  /** Calls `end` after `forMs`, or earlier if all faults heal. */
-  lasting(forMs: number, end: () => void): void;
+  readonly injector: FaultInjector<Member>;
 }
 
 /** The state of a lost-vote scenario in progress. */
@@ -57,7 +54,7 @@ export class Scenarios {
   }
 
   loseVote(): void {
-    const { world, random, operators, cut } = this.#parts;
+    const { world, random, operators, injector } = this.#parts;
     const leader = this.#leader();
     const others = world.processes.filter(
       ({ slot, gate, service }) => slot !== leader && gate.running && !service.status().blank,
@@ -67,7 +64,11 @@ export class Scenarios {
     }
     const process = pick(random, others);
     const forMs = logUniform(random, 500, 5_000);
-    cut(routesBetween([process.slot], [leader]), "candidate cut off from the leader", forMs);
+    injector.cut(
+      routesBetween([process.slot], [leader]),
+      "candidate cut off from the leader",
+      forMs,
+    );
     this.#lostVote = {
       candidate: process.slot,
       leader,
@@ -80,71 +81,74 @@ export class Scenarios {
   }
 
   isolateLeader(): void {
-    const { world, random, operators, victims, cut, die } = this.#parts;
+    const { world, random, operators, victims, injector } = this.#parts;
     const leader = this.#leader();
     if (leader === undefined) {
       return;
     }
-    const slots = world.members.map(({ slot }) => slot);
+    const slots = world.machines.map(({ slot }) => slot);
     const few = between(random, 0, Math.max(0, world.parameters.writeQuorum - 1));
-    const companions = this.#shuffled(slots.filter((slot) => slot !== leader)).slice(0, few);
+    const companions = shuffled(
+      random,
+      slots.filter((slot) => slot !== leader),
+    ).slice(0, few);
     const isolated = [leader, ...companions];
     const rest = slots.filter((slot) => !isolated.includes(slot));
     const forMs = logUniform(random, 2_000, 6_000);
-    cut(routesBetween(isolated, rest), "leader isolated", forMs);
+    injector.cut(routesBetween(isolated, rest), "leader isolated", forMs);
     const successors = world.processes.filter(({ slot }) => rest.includes(slot));
     if (successors.length > 0) {
       operators.promote(pick(random, successors));
     }
     world.clock.after(forMs * random.next() * 0.7, () => {
-      const member = world.member(leader);
+      const member = world.machine(leader);
       // No node may be killed after the faults have healed.
       const lasts = rest.some((other) => world.network.cuts.isCut(leader, other));
       if (lasts && world.violation === undefined && victims.mayDie(member)) {
-        die(member, "process");
+        injector.die(member, "process");
       }
     });
   }
 
   laggingFailover(): void {
-    const { world, random, victims, cut, die } = this.#parts;
+    const { world, random, victims, injector } = this.#parts;
     const leader = this.#leader();
     if (leader === undefined) {
       return;
     }
-    const others = world.members.filter(({ slot }) => slot !== leader);
+    const others = world.machines.filter(({ slot }) => slot !== leader);
     const { slot: laggard } = pick(random, others);
     const forMs = logUniform(random, 1_000, 6_000);
-    cut(routesBetween([laggard], [leader]), "follower left behind", forMs);
+    injector.cut(routesBetween([laggard], [leader]), "follower left behind", forMs);
     world.clock.after(forMs * 0.9, () => {
-      const member = world.member(leader);
+      const member = world.machine(leader);
       // No node may be killed after the faults have healed.
       const lasts = world.network.cuts.isCut(leader, laggard);
       if (lasts && world.violation === undefined && victims.mayDie(member)) {
-        die(member, "process");
+        injector.die(member, "process");
       }
     });
   }
 
   slowLeader(): void {
-    const { world, random, lasting } = this.#parts;
+    const { world, random, injector } = this.#parts;
     const leader = this.#leader();
-    const conditions = leader === undefined ? undefined : world.member(leader).disk?.conditions;
+    const conditions = leader === undefined ? undefined : world.machine(leader).disk?.conditions;
     if (conditions !== undefined) {
       conditions.syncMs = logUniform(random, 100, 1_000);
       world.trace.log(`the leader's disk takes ${conditions.syncMs.toFixed(0)} ms per commit`);
-      lasting(logUniform(random, 4_000, 8_000), () => {
+      injector.lasting(logUniform(random, 4_000, 8_000), () => {
         conditions.syncMs = 0;
       });
     }
   }
 
   wrongAddress(): void {
-    const { world, random, cut, die, lasting } = this.#parts;
+    const { world, random, injector } = this.#parts;
     const { network, trace } = world;
     const spared = chance(random, 0.8) ? this.#leader() : undefined;
-    const slots = world.members.map(({ slot }) => slot).filter((slot) => slot !== spared);
-    const [missed, found, ...others] = this.#shuffled(slots).map((slot) => world.member(slot));
+    const slots = world.machines.map(({ slot }) => slot).filter((slot) => slot !== spared);
+    const [missed, found, ...others] = shuffled(random, slots).map((slot) => world.machine(slot));
     if (missed === undefined || found === undefined) {
       return;
     }
@@ -167,7 +171,7 @@ export class Scenarios {
     }
     trace.log(`the hostname of node${missed.slot} resolves to node${found.slot}`);
     if (chance(random, 0.7)) {
-      die(missed, "machine");
+      injector.die(missed, "machine");
     }
     redial();
     const forMs = logUniform(random, 200, 5_000);
@@ -178,11 +182,11 @@ export class Scenarios {
       const routes = cutOff.flatMap(({ slot }) => routesBetween([spared], [slot]));
       world.clock.after(forMs * random.next(), () => {
         if (wrong) {
-          cut(routes, "leader left one follower short", forMs);
+          injector.cut(routes, "leader left one follower short", forMs);
         }
       });
     }
-    lasting(forMs, () => {
+    injector.lasting(forMs, () => {
       wrong = false;
       for (const member of aliased) member.aliases -= 1;
       for (const correct of corrects) {
@@ -213,15 +217,15 @@ export class Scenarios {
 
   /** Lets the vote request reach only `first` for now, and the others one by one later. */
   #delayVoteRequests(lostVote: LostVote, first: number): void {
-    const { world, random, cut } = this.#parts;
+    const { world, random, injector } = this.#parts;
     const { candidate, leader, shut, untilMs } = lostVote;
     const leftMs = untilMs - world.clock.nowMs();
-    const later = world.members
+    const later = world.machines
       .map(({ slot }) => slot)
       .filter((slot) => slot !== candidate && slot !== leader && slot !== first);
     let atMs = logUniform(random, 20, 1_500);
-    for (const slot of this.#shuffled(later)) {
-      const open = cut([{ from: candidate, to: slot }], "vote request delayed", leftMs);
+    for (const slot of shuffled(random, later)) {
+      const open = injector.cut([{ from: candidate, to: slot }], "vote request delayed", leftMs);
       shut.set(slot, open);
       world.clock.after(atMs, open);
       atMs += logUniform(random, 20, 1_500);
@@ -230,18 +234,22 @@ export class Scenarios {
 
   /** Wipes or kills the first voter. Later voters keep their votes but lose the leader. */
   #promised(lostVote: LostVote, voter: number): void {
-    const { world, random, die, wipe, cut } = this.#parts;
-    const member = world.member(voter);
+    const { world, random, injector } = this.#parts;
+    const member = world.machine(voter);
     if (!lostVote.voteLost) {
       lostVote.voteLost = true;
       if (chance(random, 0.5)) {
-        wipe(member);
+        injector.wipe(member);
       } else {
-        die(member, "process");
+        injector.die(member, "process");
       }
     } else {
       const leftMs = Math.max(1, lostVote.untilMs - world.clock.nowMs());
-      cut(routesBetween([voter], [lostVote.leader]), "voter cut off from the leader", leftMs);
+      injector.cut(
+        routesBetween([voter], [lostVote.leader]),
+        "voter cut off from the leader",
+        leftMs,
+      );
     }
   }
 
@@ -250,13 +258,5 @@ export class Scenarios {
       ({ service }) => service.status().role === "leader",
     );
     return leaders.length === 0 ? undefined : pick(this.#parts.random, leaders).slot;
-  }
-
-  #shuffled(slots: readonly number[]): number[] {
-    const { random } = this.#parts;
-    return slots
-      .map((slot) => ({ slot, at: random.next() }))
-      .sort((one, other) => one.at - other.at)
-      .map(({ slot }) => slot);
   }
 }

@@ -2,78 +2,63 @@
  * Injects faults at the worst moment, because uniformly random faults rarely expose some bugs. Just
  * after a node sends a message that others will rely on, it is killed, wiped, paused or cut off.
  */
+
+import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { chance, createStream, pick } from "../draw.ts";
-import { type Route, routesBetween } from "../world/cuts.ts";
-import type { Death, Member } from "../world/member.ts";
-import type { World } from "../world/world.ts";
-import type { Victims } from "./victims.ts";
+import { routesBetween } from "../world/cuts.ts";
+import type { NodeMachine } from "../world/machine.ts";
+import type { FaultInjector } from "./injector.ts";
 
-export interface FaultActions {
-  readonly victims: Victims;
-  die(member: Member, death: Death): void;
-  wipe(member: Member): void;
-  pause(member: Member): void;
-  cut(routes: readonly Route[], what: string): void;
+export interface Targeting {
+  /** The election and admission messages that trigger a fault, with a weight on `targeting`. */
+  readonly triggers: Readonly<Partial<Record<PeerMessage["type"], number>>>;
+  /** The triggers whose sender also becomes a likelier victim of the random faults. */
+  readonly noted: readonly PeerMessage["type"][];
+  /** What happens to the sender. An action that is listed twice is twice as likely. */
+  readonly actions: readonly ("die" | "wipe" | "pause" | "cut")[];
 }
 
-/** The election and admission messages that trigger a fault, each with a weight on `targeting`. */
-const TRIGGERS: Readonly<Record<string, number>> = {
-  vote: 0.5,
-  requestVote: 0.1,
-  fetched: 0.2,
-  incarnationRecorded: 0.2,
-  recordIncarnation: 0.1,
-  campaign: 0.5,
-  announce: 0.2,
-  compared: 0.1,
-  state: 0.05,
-  lead: 0.05,
-  page: 0.05,
-};
-
-export class TargetedFaults {
-  readonly #world: World;
-  readonly #actions: FaultActions;
+export class TargetedFaults<M extends NodeMachine> {
+  readonly #injector: FaultInjector<M>;
+  readonly #targeting: Targeting;
   readonly #random: Random;
 
-  constructor(world: World, actions: FaultActions) {
-    this.#world = world;
-    this.#actions = actions;
-    this.#random = createStream(world.parameters.seed, "ambush");
+  constructor(injector: FaultInjector<M>, targeting: Targeting) {
+    this.#injector = injector;
+    this.#targeting = targeting;
+    this.#random = createStream(injector.world.parameters.seed, "ambush");
   }
 
-  /** Called when a message of this type is sent. */
-  sent(type: string, from: number, to: number): void {
-    const weight = TRIGGERS[type];
+  sent({ type }: PeerMessage, from: number, to: number): void {
+    const { triggers, noted } = this.#targeting;
+    const weight = triggers[type];
     if (weight === undefined) {
       return;
     }
-    if (type === "vote") {
-      this.#actions.victims.voted(from);
+    if (noted.includes(type)) {
+      this.#injector.victims.note(from);
     }
-    if (chance(this.#random, weight * this.#world.parameters.targeting)) {
-      // Wait until after the sending step, so that the message itself is already in flight.
-      this.#world.clock.after(this.#random.next() * 5, () => this.#inject(from, to));
+    this.perhaps(weight, () => this.#inject(from, to));
+  }
+
+  /** The fault comes after the current step, so that what it has sent is already in flight. */
+  perhaps(weight: number, inject: (random: Random) => void): void {
+    const { clock, parameters } = this.#injector.world;
+    if (this.#injector.working && chance(this.#random, weight * parameters.targeting)) {
+      clock.after(this.#random.next() * 5, () => inject(this.#random));
     }
   }
 
   #inject(from: number, to: number): void {
-    const { die, wipe, pause, cut } = this.#actions;
-    const sender = this.#world.member(from);
-    const action = pick(this.#random, ["die", "wipe", "wipe", "wipe", "pause", "cut"] as const);
-    switch (action) {
-      case "die":
-        die(sender, "process");
-        return;
-      case "wipe":
-        wipe(sender);
-        return;
-      case "pause":
-        pause(sender);
-        return;
-      case "cut":
-        cut(routesBetween([from], [to]), "cut right after a message");
-    }
+    const injector = this.#injector;
+    const sender = injector.world.machine(from);
+    const actions = {
+      die: () => injector.die(sender, "process"),
+      wipe: () => injector.wipe(sender),
+      pause: () => injector.pause(sender),
+      cut: () => injector.cut(routesBetween([from], [to]), "cut right after a message"),
+    };
+    actions[pick(this.#random, this.#targeting.actions)]();
   }
 }

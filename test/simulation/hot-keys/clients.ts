@@ -5,13 +5,13 @@
 
 import type { Operation } from "../../../src/api/operations.ts";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
-import { KvError } from "../../../src/base/errors.ts";
+import type { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { mayWrite } from "../../../src/engine/operations/table.ts";
 import { formatVersion } from "../../../src/entries/version.ts";
 import { between, createStream, pick, untilNextMs } from "../draw.ts";
 import type { SimulatedProcess } from "../world/member.ts";
-import { callNode } from "../world/node-call.ts";
+import { callNode, isClientError } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 import { resultText, valueText } from "./model.ts";
 import { type Arrival, type End, findEarlyAnswer, replay } from "./replay.ts";
@@ -137,7 +137,7 @@ export class HotKeyClients {
       const answer = await this.#world.serviceOf(process).execute(transaction);
       if (process.gate.alive) arrival.end = this.#answered(transaction, answer);
     } catch (error) {
-      if (!(error instanceof KvError) || error.status === 500) throw error;
+      if (!isClientError(error)) throw error;
       if (process.gate.alive) arrival.end = this.#rejected(error);
     }
   }

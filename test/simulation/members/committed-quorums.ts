@@ -22,7 +22,7 @@ export function watchCommittedQuorums(world: World): void {
   if (membership === undefined) return;
   const leaders = new Map<number, { all: Configuration[]; committed: () => number }>();
   /** The slots that each machine has had. */
-  const slots = world.members.map(({ slot }) => new Set(slot < nodes ? [slot] : []));
+  const slots = world.machines.map(({ slot }) => new Set(slot < nodes ? [slot] : []));
   const noteCommits = (epoch: number) => {
     const { all = [], committed } = leaders.get(epoch) ?? {};
     for (const each of all.filter(({ committedAtMs }) => committedAtMs === NEVER)) {

@@ -28,7 +28,7 @@ export function concludeChanges(
     return;
   }
   const members = world.leader?.node.group.roster.members ?? [];
-  for (const machine of world.members) {
+  for (const machine of world.machines) {
     const member = members.find(({ address }) => machineAt(address) === machine.slot);
     machine.counts = member?.role === "voter";
     machine.retired = member === undefined;

@@ -44,28 +44,28 @@ export class Interruptions {
   }
 
   #inject(process: SimulatedProcess, membership: Membership): void {
-    const { world, random, die, wipe } = this.#parts;
-    const leader = world.member(process.slot);
+    const { world, random, injector } = this.#parts;
+    const leader = world.machine(process.slot);
     const changing = changingMember(membership) ?? pick(random, membership.members);
-    const changed = world.member(machineAt(changing.address));
+    const changed = world.machine(machineAt(changing.address));
     const split = () => this.#split(process);
     pick(random, [
       ...[split, split, split, split],
-      () => die(leader, pick(random, ["process", "machine"])),
-      () => wipe(leader),
-      () => die(changed, "process"),
-      () => wipe(changed),
+      () => injector.die(leader, pick(random, ["process", "machine"])),
+      () => injector.wipe(leader),
+      () => injector.die(changed, "process"),
+      () => injector.wipe(changed),
       () => this.#operators.remove(process),
     ])();
   }
 
   /** The leader keeps some nodes and may get another request. The others try to replace it. */
   #split(process: SimulatedProcess): void {
-    const { world, random, operators, cut } = this.#parts;
-    const slots = world.members.map(({ slot }) => slot);
+    const { world, random, operators, injector } = this.#parts;
+    const slots = world.machines.map(({ slot }) => slot);
     const near = slots.filter((slot) => slot === process.slot || chance(random, 0.4));
     const far = slots.filter((slot) => !near.includes(slot));
-    cut(routesBetween(near, far), "split during a change", logUniform(random, 500, 5_000));
+    injector.cut(routesBetween(near, far), "split during a change", logUniform(random, 500, 5_000));
     if (chance(random, 0.5)) this.#operators.remove(process);
     const rivals = world.processes.filter(
       ({ slot, node }) => far.includes(slot) && !node.group.blank,

@@ -44,7 +44,7 @@ export class MemberOperators {
   add({ readOnly }: { readonly readOnly: boolean }, added?: () => void): void {
     const { world, random } = this.#parts;
     const process = this.#leader();
-    const outside = world.members.filter((member) => process && !lists(process, member));
+    const outside = world.machines.filter((member) => process && !lists(process, member));
     if (process === undefined || outside.length === 0) return;
     const member = pick(random, outside);
     if (chance(random, 0.9)) this.#recycle(member);
@@ -74,11 +74,11 @@ export class MemberOperators {
    * Restarts a node with its disk at a new address. Two that move at once may not find each other.
    */
   move(): void {
-    const { world, random, die } = this.#parts;
-    const member = pick(random, world.members);
+    const { world, random, injector } = this.#parts;
+    const member = pick(random, world.machines);
     const mayMove = member.disk !== undefined && !member.blank && member.process !== undefined;
-    if (!this.#working || !mayMove || world.members.some(({ moving }) => moving)) return;
-    die(member, "process");
+    if (!this.#working || !mayMove || world.machines.some(({ moving }) => moving)) return;
+    injector.die(member, "process");
     member.moving = true;
     member.address = `http://node${member.slot}-${++this.#moves}`;
     world.trace.log(`node${member.slot} moves to ${member.address}`);
@@ -112,25 +112,25 @@ export class MemberOperators {
     const count = (voters: number) => others.filter((other) => other.voters === voters).length;
     const fewest = members.filter(({ role }) => role === "voter").length - count(-1);
     const most = members.filter((one) => isVoter(one) || one.role === "joining").length + count(1);
-    return [Math.min(most, world.members.length), Math.max(1, fewest)].every((voters) =>
+    return [Math.min(most, world.machines.length), Math.max(1, fewest)].every((voters) =>
       victims.allowsVoters(voters, unmoved?.defaultQuorum === true),
     );
   }
 
   /** Erases a removed node, unless another node may still count on it. */
   #recycle(member: Member): void {
-    const { world, wipe } = this.#parts;
+    const { world, injector } = this.#parts;
     const isForgotten = this.#allOthers(member, (process) => !lists(process, member));
     // An empty ROLE=leader may be looking for empty nodes to create a group with.
-    const mayBootstrap = member.slot > 0 && world.member(0).blank && !world.member(0).recycled;
+    const mayBootstrap = member.slot > 0 && world.machine(0).blank && !world.machine(0).recycled;
     if (!isForgotten || mayBootstrap || member.aliases > 0) return;
     const isClean = member.blank && !member.counts;
     Object.assign(member, { counts: false, moving: false, recycled: true });
-    if (!isClean) wipe(member);
+    if (!isClean) injector.wipe(member);
   }
 
   #reviewMoves(): void {
-    for (const member of this.#parts.world.members.filter(({ moving }) => moving)) {
+    for (const member of this.#parts.world.machines.filter(({ moving }) => moving)) {
       const isStored = ({ node }: SimulatedProcess) =>
         node.group.roster.unmoved?.members.some(({ address }) => address === member.address) ===
         true;
@@ -144,7 +144,7 @@ export class MemberOperators {
 
   /** Whether this holds for every other node that has data and believes that it is a member. */
   #allOthers(member: Member, holds: (process: SimulatedProcess) => boolean): boolean {
-    return this.#parts.world.members.every((other) => {
+    return this.#parts.world.machines.every((other) => {
       const { process, blank, disk } = other;
       if (other === member || (blank && !disk?.isCopy)) return true;
       return process !== undefined && (process.node.group.roster.removed || holds(process));

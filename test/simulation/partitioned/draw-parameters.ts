@@ -41,7 +41,7 @@ export function drawClusterParameters(
   const drawn = drawFreely(seed);
   const names = Object.keys(CLUSTER_SCHEDULES) as ClusterScheduleName[];
   const random = createStream(seed, "which schedule");
-  if (requested === undefined && (names.length === 0 || !chance(random, SCHEDULED))) {
+  if (requested === undefined && !chance(random, SCHEDULED)) {
     return drawn;
   }
   const schedule = requested ?? pick(random, names);

@@ -2,17 +2,16 @@
  * The parameters of a cluster run, all drawn from its seed: workers and partitions, replicas and
  * quorum, heartbeats, the network, the clients and the rate of each fault.
  */
+
 import type { Random } from "../../../src/base/random.ts";
-import { type CollectionParameters, drawCollections } from "../collections/workload.ts";
+import { drawCollections } from "../collections/workload.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 import {
-  type ClientParameters,
   drawClients,
   drawLimits,
   drawNetwork,
-  fields,
-  type LimitParameters,
-  type NetworkParameters,
+  drawRates,
+  type RunParameters,
 } from "../parameters.ts";
 import { FAULTS, type FaultName } from "./faults/names.ts";
 
@@ -30,8 +29,7 @@ export interface CallParameters {
   readonly duplication: number;
 }
 
-export interface ClusterParameters {
-  readonly seed: number;
+export interface ClusterParameters extends RunParameters<FaultName> {
   readonly workers: number;
   /** How many of the workers join only while faults are being injected. */
   readonly lateWorkers: number;
@@ -41,27 +39,9 @@ export interface ClusterParameters {
   readonly writeQuorum: number;
   /** The maximum number of concurrent moves; see PlanSettings. */
   readonly movesAtOnce: number;
-  /** Whether workers have disks and so keep their data in a crash. The controller always does. */
-  readonly durable: boolean;
-  /** How long faults are injected before they all heal. */
-  readonly faultsMs: number;
-  readonly replicationTimeoutMs: number;
-  readonly linkQueueBytes: number;
-  readonly pendingBytes: number;
-  readonly limits: LimitParameters;
   /** The rate limit for copying data to learners. */
   readonly rebalanceBytesPerSecond: number;
-  readonly clockDrift: number;
   readonly calls: CallParameters;
-  readonly network: NetworkParameters;
-  readonly clients: ClientParameters;
-  readonly collections: CollectionParameters;
-  /** The rate of each fault per second; 0 disables it. */
-  readonly rates: Readonly<Record<FaultName, number>>;
-  /** Scales the probability that a trigger message is followed by a targeted fault. */
-  readonly targeting: number;
-  /** The scripted schedule that runs before the random faults, or "none". */
-  readonly schedule: string;
 }
 
 /** The parameters for this seed, without a scripted schedule. */
@@ -98,7 +78,7 @@ export function drawFreely(seed: number): ClusterParameters {
     network: { ...drawNetwork(random), delayMs: logUniform(random, 0.05, 10) },
     clients,
     collections: drawCollections(seed),
-    rates: drawRates(random, durable),
+    rates: drawRates(random, FAULTS, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
   };
@@ -119,30 +99,4 @@ function drawCalls(random: Random): CallParameters {
     late: often(),
     duplication: often(),
   };
-}
-
-/** Enables about half of the faults that are possible in this run. */
-function drawRates(random: Random, durable: boolean): Record<FaultName, number> {
-  const rates = {} as Record<FaultName, number>;
-  for (const [name, { needsDisk, perSecond }] of Object.entries(FAULTS)) {
-    const happens = chance(random, 0.5);
-    const rate = logUniform(random, perSecond / 10, perSecond * 2);
-    rates[name as FaultName] = happens && (durable || !needsDisk) ? rate : 0;
-  }
-  return rates;
-}
-
-/** One line per section. Times are in ms and rates are per second. */
-export function formatClusterParameters(parameters: ClusterParameters): string[] {
-  const { calls, network, clients, collections, rates, limits, ...rest } = parameters;
-  const on = Object.entries(rates).filter(([, rate]) => rate > 0);
-  return [
-    `run      ${fields(rest)}`,
-    `calls    ${fields({ ...calls })}`,
-    `network  ${fields({ ...network })}`,
-    `clients  ${fields({ ...clients })}`,
-    `colls    ${fields({ ...collections })}`,
-    `limits   ${fields({ ...limits })}`,
-    `rates    ${fields(Object.fromEntries(on))}`,
-  ];
 }

@@ -3,15 +3,13 @@
  * accept writes, move every replica to its preferred worker, converge, and keep working without the
  * controller.
  */
+
+import type { Clients } from "../clients.ts";
 import { createStream, pick } from "../draw.ts";
-import type { LoggedOperation } from "../invariants/operation-log.ts";
 import type { Rule } from "../invariants/violation.ts";
-import type { Clients } from "./clients.ts";
 import { findMisplaced } from "./invariants/placement.ts";
 import type { ClusterWorld } from "./world/cluster-world.ts";
 
-/** The retry interval for failed requests. */
-const RETRY_EVERY_MS = 100;
 /**
  * The time limits after the faults heal: for each partition to accept a write, and then for all
  * replicas to be in place.
@@ -115,31 +113,10 @@ export class Recovery {
     rule: Rule,
     timeoutMs: number,
   ): ReadonlyMap<string, string | undefined> {
-    const { clock, parameters } = this.#world;
-    const client = parameters.clients.count;
-    const asked = new Map<string, LoggedOperation>();
-    let askAtMs = clock.nowMs();
-    const isOpen = (key: string) => asked.get(key)?.outcome !== "ok";
-    const answered = this.#world.pollUntil(() => {
-      if (clock.nowMs() >= askAtMs) {
-        askAtMs = clock.nowMs() + RETRY_EVERY_MS;
-        for (const key of keys.filter(isOpen)) {
-          const last = asked.get(key);
-          if (last === undefined || last.outcome !== undefined) {
-            const { machines, processes } = this.#world;
-            const possible: readonly { slot: number }[] =
-              processes.length > 0 ? processes : machines;
-            const { slot } = pick(this.#random, possible);
-            asked.set(key, this.#clients.ask({ client, slot, kind, key }));
-          }
-        }
-      }
-      return !keys.some(isOpen);
-    }, timeoutMs);
-    if (!answered) {
-      const missing = keys.filter(isOpen).join(", ");
-      this.#world.broken(rule, `no ${kind} of ${missing} succeeded within ${timeoutMs} ms`);
-    }
-    return new Map([...asked].map(([key, { value }]) => [key, value]));
+    const slot = () => {
+      const { machines, processes } = this.#world;
+      return pick<{ slot: number }>(this.#random, processes.length > 0 ? processes : machines).slot;
+    };
+    return this.#clients.untilAnswered({ kind, keys, slot, rule, timeoutMs });
   }
 }

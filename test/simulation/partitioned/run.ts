@@ -6,15 +6,17 @@
  * A run stops at the first violated invariant. It is a single synchronous call and is deterministic
  * for its seed.
  */
+
+import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { createStream, pick } from "../draw.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { restoreDisks } from "../rollback/restores.ts";
 import { isUnexpected } from "../rollback/warnings.ts";
-import { Clients } from "./clients.ts";
+import { ClusterClients } from "./clients.ts";
 import { drawClusterParameters } from "./draw-parameters.ts";
-import { Faults } from "./faults/faults.ts";
-import { type ClusterParameters, formatClusterParameters } from "./parameters.ts";
+import { ClusterFaults } from "./faults/faults.ts";
+import type { ClusterParameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "./schedules/schedules.ts";
 import { ClusterStage } from "./schedules/stage.ts";
@@ -42,20 +44,19 @@ export function runClusterSeed(options: ClusterRunOptions): SimulatedRun {
   const parameters: ClusterParameters =
     change === undefined ? drawn : { ...drawn, schedule: schedule ?? "none", ...change };
   const world = new ClusterWorld({ parameters, keepsTrace });
-  const clients = new Clients(world);
+  const clients = new ClusterClients(world);
   const random = createStream(seed, "woken");
   // A worker that was paused may still believe that it is the primary.
-  const faults = new Faults(world, (slot) => {
+  const faults = new ClusterFaults(world, (slot) => {
     const client = parameters.clients.count + 1;
     clients.ask({ client, slot, kind: "read", key: pick(random, world.keys.client) });
   });
   const undecided = simulate({ world, clients, faults });
-  const described = formatClusterParameters(parameters);
-  return resultOf(world, { seed, described, faults: faults.count, undecided });
+  return resultOf(world, { faults: faults.count, undecided });
 }
 
 /** Returns the number of histories that the checker could not decide. */
-function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults }): number {
+function simulate(parts: { world: ClusterWorld; clients: Clients; faults: ClusterFaults }): number {
   const { world, clients, faults } = parts;
   const { parameters } = world;
   const recovery = new Recovery(world, clients);
@@ -80,7 +81,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults
   clients.stop();
   collections.stop();
   const stopReviving = faults.heal();
-  world.runUntil(() => clients.inFlight === 0, clients.timeoutMs);
+  world.runUntil(() => clients.inFlight === 0, world.clientTimeoutMs + 100);
   recovery.untilWritable();
   recovery.untilInPlace();
   const unjudged = collections.conclude();
@@ -90,10 +91,9 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Faults
   stopListening();
   const undecided = judge(world, world.keys.all, values);
   // A crash that was set for its next commit must not outlast the faults.
-  world.controller.conditions.crash = undefined;
+  world.controller.disk.conditions.crash = undefined;
   restoreDisks({
     world,
-    seed: parameters.seed,
     sites: world.machines,
     running({ process }) {
       if (process === undefined) return undefined;

@@ -3,12 +3,14 @@
  * faults this may lose acknowledged writes, so it comes after the final checks and has its own:
  * every acknowledged write is kept, or else reported and saved.
  */
+
 import type { Writes } from "../../../src/api/service.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { Group } from "../../../src/replication/group.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 import type { Disk } from "../world/disk.ts";
+import type { NodeMachine } from "../world/machine.ts";
 import type { ProcessGate } from "../world/process-gate.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
@@ -19,15 +21,6 @@ const SPREAD_MS = 2_500;
 const PROGRESS_MS = 60_000;
 const NUDGE_EVERY_MS = 2_000;
 
-/** A node or worker. */
-export interface Site {
-  readonly slot: number;
-  readonly disk: Disk | undefined;
-  kill(death: "process"): void;
-  start(): void;
-  restoreDisk(copy: Disk): void;
-}
-
 /** A site's process, with its replica of group 0. */
 export interface Running {
   readonly gate: ProcessGate;
@@ -36,9 +29,8 @@ export interface Running {
   readonly upgraded: boolean;
 }
 
-export interface RestoreStage<S extends Site> {
+export interface RestoreStage<S extends NodeMachine> {
   readonly world: SimulatedWorld;
-  readonly seed: number;
   readonly sites: readonly S[];
   running(site: S): Running | undefined;
   /** Returns a key of group 0 with this prefix. */
@@ -56,15 +48,15 @@ interface Acknowledged {
   readonly sequence: number;
 }
 
-export function restoreDisks<S extends Site>(stage: RestoreStage<S>): void {
-  const random = createStream(stage.seed, "restores");
+export function restoreDisks<S extends NodeMachine>(stage: RestoreStage<S>): void {
+  const random = createStream(stage.world.parameters.seed, "restores");
   const hasDisks = stage.sites.every(({ disk }) => disk !== undefined);
   if (hasDisks && stage.world.violation === undefined && chance(random, SHARE)) {
     new Restores(stage, random).play();
   }
 }
 
-class Restores<S extends Site> {
+class Restores<S extends NodeMachine> {
   readonly #stage: RestoreStage<S>;
   readonly #world: SimulatedWorld;
   readonly #random: Random;

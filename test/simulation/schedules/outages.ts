@@ -8,7 +8,7 @@ export function onlyReport(stage: Stage): void {
   withSessions(stage, (sessions) => {
     sessions.write(HOUR_MS);
     outage(stage, 1_000);
-    stage.world.member(0).wallErrorMs = YEAR_MS;
+    stage.world.machine(0).wallErrorMs = YEAR_MS;
     startLeader(stage, []);
   });
 }
@@ -22,7 +22,7 @@ export function missedOutage(stage: Stage): void {
     startLeader(stage, []);
     sessions.write(HOUR_MS / 2);
     outage(stage, 1_000);
-    stage.world.member(0).wallErrorMs = YEAR_MS;
+    stage.world.machine(0).wallErrorMs = YEAR_MS;
     startLeader(stage, [2]);
   });
 }
@@ -34,12 +34,12 @@ function withSessions({ world }: Stage, play: (sessions: Sessions) => void): voi
     play(sessions);
   } finally {
     // The random faults that follow have a wrong clock of their own.
-    world.member(0).wallErrorMs = 0;
+    world.machine(0).wallErrorMs = 0;
   }
 }
 
 function outage(stage: Stage, downMs: number): void {
-  for (const { slot } of stage.world.members) stage.kill(slot);
+  for (const { slot } of stage.world.machines) stage.kill(slot);
   stage.world.skippedMs += downMs;
 }
 

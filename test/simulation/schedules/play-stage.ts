@@ -3,9 +3,11 @@
  * schedule is abandoned and the run continues normally, because an injected bug can change the
  * course of events long before it causes a violation.
  */
-import type { Route } from "../world/cuts.ts";
-import type { Disk } from "../world/disk.ts";
-import type { FaultyNetwork } from "../world/faulty-network.ts";
+
+import type { Clients } from "../clients.ts";
+import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
+import { formatRoutes, type Route } from "../world/cuts.ts";
+import type { Machine, NodeMachine } from "../world/machine.ts";
 import { NOWHERE } from "../world/names.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
@@ -15,22 +17,33 @@ class ScheduleAbandoned extends Error {}
 /** Ends a fault of the schedule. Calling it again does nothing. */
 export type Heal = () => void;
 
-export abstract class PlayStage<
-  World extends SimulatedWorld & { readonly network: FaultyNetwork },
-> {
+/** `Name` is how a schedule names a machine. */
+export abstract class PlayStage<World extends SimulatedWorld, Name> {
   readonly world: World;
+  protected readonly clients: Clients;
   /** Called when the schedule ends. */
   protected readonly heals: Heal[] = [];
   protected over = false;
   readonly #stepMsMax: number;
 
-  constructor(world: World, stepMsMax: number) {
+  constructor(world: World, clients: Clients, stepMsMax: number) {
     this.world = world;
+    this.clients = clients;
     this.#stepMsMax = stepMsMax;
   }
 
-  /** Starts every process that is not running. */
-  protected abstract startAll(): void;
+  abstract at(name: Name): NodeMachine;
+
+  /** Like `at`, but it may also be the controller's. */
+  protected machineOf(name: Name): Machine {
+    return this.at(name);
+  }
+
+  protected startAll(): void {
+    for (const machine of this.world.allMachines.filter(({ process }) => process === undefined)) {
+      machine.start();
+    }
+  }
 
   /** Runs a schedule, then heals its faults and restarts all dead processes. */
   play(schedule: (stage: this) => void): void {
@@ -64,29 +77,54 @@ export abstract class PlayStage<
     }
   }
 
+  kill(name: Name): void {
+    this.machineOf(name).kill("process");
+  }
+
+  start(name: Name): void {
+    this.machineOf(name).start();
+  }
+
+  /** Kills the node, erases its disk and restarts it. */
+  wipe(name: Name): void {
+    const machine = this.at(name);
+    machine.kill("process");
+    machine.loseDisk();
+    machine.start();
+  }
+
+  /** Makes each commit of this node take this long. */
+  slowDisk(name: Name, syncMs: number): Heal {
+    const { id, disk } = this.at(name);
+    const set = (ms: number) => disk && Object.assign(disk.conditions, { syncMs: ms });
+    set(syncMs);
+    return this.#untilHealed(`the disk of ${id} takes ${syncMs} ms per commit`, () => void set(0));
+  }
+
+  /** Makes this node's hostname resolve to another node, or to none. */
+  misroute(name: Name, to: Name | undefined): Heal {
+    const { id, address } = this.at(name);
+    const target = to === undefined ? NOWHERE : this.at(to).address;
+    const correct = this.world.network.names.misroute(address, target);
+    return this.#untilHealed(`the hostname of ${id} resolves to ${target}`, correct);
+  }
+
+  /** Sends a client request. The returned function reports whether it has succeeded. */
+  ask(name: Name, kind: LoggedOperation["kind"], key: string): () => boolean {
+    const { id, slot } = this.at(name);
+    const operation = this.clients.ask({ slot, kind, key });
+    this.world.trace.log(`client request to ${id}: ${kind} ${key} ${nameOf(operation.value)}`);
+    return () => operation.outcome === "ok";
+  }
+
   /** Blocks all messages on these routes. */
   protected cutRoutes(routes: readonly Route[]): Heal {
-    const heal = this.world.network.cuts.cut(routes);
-    this.heals.push(heal);
-    this.world.trace.log(`cut: ${routes.map(({ from, to }) => `${from}→${to}`).join(" ")}`);
-    return heal;
+    return this.#untilHealed(`cut: ${formatRoutes(routes)}`, this.world.network.cuts.cut(routes));
   }
 
-  /** Makes each commit of this disk take this long. */
-  protected slowDown(name: string, disk: Disk | undefined, syncMs: number): Heal {
-    const set = (ms: number) => disk && Object.assign(disk.conditions, { syncMs: ms });
-    const heal = () => void set(0);
-    set(syncMs);
+  #untilHealed(fault: string, heal: Heal): Heal {
     this.heals.push(heal);
-    this.world.trace.log(`the disk of ${name} takes ${syncMs} ms per commit`);
+    this.world.trace.log(fault);
     return heal;
-  }
-
-  /** Makes this address resolve to `target`, or to no node. */
-  protected misrouteTo(name: string, address: string, target = NOWHERE): Heal {
-    const correct = this.world.network.names.misroute(address, target);
-    this.heals.push(correct);
-    this.world.trace.log(`the hostname of ${name} resolves to ${target}`);
-    return correct;
   }
 }

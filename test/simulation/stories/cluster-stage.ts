@@ -1,7 +1,7 @@
 /** A ClusterStage that records its schedule for a story; see story-stage.ts. */
 
+import type { Clients } from "../clients.ts";
 import type { LoggedOperation } from "../invariants/operation-log.ts";
-import type { Clients } from "../partitioned/clients.ts";
 import { ClusterStage } from "../partitioned/schedules/stage.ts";
 import type { ClusterWorld } from "../partitioned/world/cluster-world.ts";
 import type { Heal } from "../schedules/play-stage.ts";

@@ -1,10 +1,11 @@
 /** Runs one scripted schedule on a partitioned cluster and records its single partition. */
+
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { HeartbeatAnswer } from "../../../src/api/heartbeat.ts";
 import type { NodeState } from "../../../src/http/ui/stories/story.ts";
 import { nameOf } from "../invariants/operation-log.ts";
 import type { Rule } from "../invariants/violation.ts";
-import { Clients } from "../partitioned/clients.ts";
+import { ClusterClients } from "../partitioned/clients.ts";
 import { drawClusterParameters } from "../partitioned/draw-parameters.ts";
 import { Recovery } from "../partitioned/recovery.ts";
 import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "../partitioned/schedules/schedules.ts";
@@ -23,7 +24,7 @@ const PARTITION = 0;
 export function recordCluster(schedule: ClusterScheduleName): Recording {
   const parameters = drawClusterParameters(SEED, schedule);
   const world = new TolerantWorld({ parameters, keepsTrace: false });
-  const clients = new Clients(world);
+  const clients = new ClusterClients(world);
   const recovery = new Recovery(world, clients);
   world.controller.start();
   for (const machine of world.machines) {

@@ -1,7 +1,8 @@
 /** Runs one scripted schedule without any other faults, and records it. */
+
 import type { NodeState } from "../../../src/http/ui/stories/story.ts";
-import { Clients } from "../clients.ts";
 import { drawParameters } from "../draw-parameters.ts";
+import { GroupClients } from "../group-clients.ts";
 import { nameOf } from "../invariants/operation-log.ts";
 import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
@@ -80,10 +81,10 @@ export function recordClassic(classic: ClassicName): Recording {
 /** Starts a new group, waits until it has formed, and starts recording. */
 function formed(parameters: Parameters) {
   const world = new World({ parameters, keepsTrace: false });
-  const clients = new Clients(world);
+  const clients = new GroupClients(world);
   const transactions = new TransactionClients(world);
   const recovery = new Recovery(world, clients);
-  for (const member of world.members) {
+  for (const member of world.machines) {
     member.start();
   }
   if (!recovery.untilFormed(FORMING_MS)) {
@@ -100,7 +101,7 @@ function formed(parameters: Parameters) {
 
 function recordingOf(world: World, events: readonly RecordedEvent[]): Omit<Recording, "values"> {
   const { writeQuorum } = world.parameters;
-  const nodes = world.members.length;
+  const nodes = world.machines.length;
   const cast = { noun: "node" } as const;
   return { cast, nodes, writeQuorum, events, rule: world.violation?.rule };
 }

@@ -101,7 +101,7 @@ export class StoryStage extends Stage {
   /** Forces a promotion, even if it loses acknowledged writes. */
   force(slot: number): void {
     this.#recorder.did({ does: "force", node: slot });
-    const { process } = this.world.member(slot);
+    const { process } = this.world.machine(slot);
     process?.gate.run(() => void process.service.promote({ force: true }));
   }
 
@@ -115,7 +115,7 @@ export class StoryStage extends Stage {
    */
   readLocal(slot: number, key: string, atLeast?: LoggedOperation): () => boolean {
     let answer: Answer | undefined;
-    const { process } = this.world.member(slot);
+    const { process } = this.world.machine(slot);
     const read = async () => {
       if (atLeast?.version !== undefined) await process?.service.holds(key, atLeast.version);
       return process?.service.readLocal(key);

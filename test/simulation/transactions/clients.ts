@@ -12,7 +12,7 @@ import type { Random } from "../../../src/base/random.ts";
 import { compareVersions, formatVersion } from "../../../src/entries/version.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 import { between, chance, createStream, untilNextMs } from "../draw.ts";
-import type { SimulatedProcess } from "../world/member.ts";
+import type { Member, SimulatedProcess } from "../world/member.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
 import { ExpiringKeys } from "./expiring-keys.ts";
@@ -134,7 +134,7 @@ export class TransactionClients {
     submission.tries += 1;
     this.#inFlight += 1;
     const { request } = submission;
-    callNode<Reply>(this.#world, {
+    callNode<Reply, Member>(this.#world, {
       slot,
       latency: this.#random.next(),
       perform: (process) => this.#perform(process, submission),
@@ -208,7 +208,7 @@ export class TransactionClients {
     } else {
       const { error } = end;
       const { leader, value } = error.details;
-      const hinted = this.#world.members.findIndex(({ address }) => address === leader);
+      const hinted = this.#world.machines.findIndex(({ address }) => address === leader);
       this.#guessLeader(request.client, hinted);
       if (error.code === "key_reused" || error.code === "settled_void") {
         this.#world.broken("once", `request #${request.id} failed with ${error.code}`);
@@ -234,7 +234,7 @@ export class TransactionClients {
       return;
     }
     this.#inFlight += 1;
-    callNode<Reply>(this.#world, {
+    callNode<Reply, Member>(this.#world, {
       slot: this.#slotOf(request.client),
       latency: this.#random.next(),
       perform: (process) => this.#perform(process, submission),
@@ -257,7 +257,7 @@ export class TransactionClients {
   #settle(submission: Submission, slot: number, done: (answered: boolean) => void): void {
     const { request, idempotencyKey = "" } = submission;
     const ageMs = this.#world.clock.nowMs() - request.invokedAtMs;
-    callNode<Settled>(this.#world, {
+    callNode<Settled, Member>(this.#world, {
       slot,
       latency: this.#random.next(),
       perform: (process) =>
@@ -374,7 +374,7 @@ export class TransactionClients {
     if (hinted >= 0) {
       this.#leaderGuesses[client] = hinted;
     } else if (chance(this.#random, 0.5)) {
-      this.#leaderGuesses[client] = between(this.#random, 0, this.#world.members.length - 1);
+      this.#leaderGuesses[client] = between(this.#random, 0, this.#world.machines.length - 1);
     }
   }
 }

@@ -3,9 +3,10 @@
  * early, its remaining TTL must not grow by more than LATE_MS, and all keys must eventually expire,
  * regardless of leader changes.
  */
+
 import type { Random } from "../../../src/base/random.ts";
 import { createStream, logUniform, untilNextMs } from "../draw.ts";
-import type { SimulatedProcess } from "../world/member.ts";
+import type { Member, SimulatedProcess } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 
@@ -126,7 +127,7 @@ export class ExpiringKeys {
     ended: (answer: Answer | undefined) => void,
   ): void {
     const slot = this.#world.leader?.slot ?? 0;
-    callNode<Answer>(this.#world, {
+    callNode<Answer, Member>(this.#world, {
       slot,
       latency: this.#random.next(),
       perform,

@@ -8,6 +8,7 @@ import type { Operation } from "../../../src/api/operations.ts";
 import type { Condition, TransactionAnswer } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { createStream, logUniform } from "../draw.ts";
+import type { Member } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 
@@ -72,7 +73,7 @@ export class Locks {
       return undefined;
     }
     return new Promise<TransactionAnswer | undefined>((resolve) => {
-      callNode<TransactionAnswer>(world, {
+      callNode<TransactionAnswer, Member>(world, {
         slot: world.leader?.slot ?? 0,
         latency: this.#random.next(),
         perform: (process) => world.serviceOf(process).execute({ conditions, operations }),

@@ -59,3 +59,7 @@ export function routesBetween(these: readonly number[], those: readonly number[]
     ),
   );
 }
+
+export function formatRoutes(routes: readonly Route[]): string {
+  return routes.map(({ from, to }) => `${from}→${to}`).join(" ");
+}

@@ -13,7 +13,6 @@ import {
   type StoredGroup,
 } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import { createMemoryStorage } from "../../../src/storage/memory.ts";
 import { type ProcessGate, ProcessKilled } from "./process-gate.ts";
 
 /** Whether the process crashes before or after its next commit takes effect. */
@@ -118,7 +117,7 @@ export class Disk {
     return {
       durable: true,
       load: () => this.#load(),
-      commit: (changes) => this.#commit(user, changes),
+      commit: (changes) => commitUnder(this.conditions, user, () => this.#keep(changes)),
       staged: (group) => [...this.#group(group).incoming.values()],
       close() {},
     };
@@ -129,28 +128,6 @@ export class Disk {
       incoming.clear();
       return record === undefined ? [] : [{ group, record, entries: [...current.values()] }];
     });
-  }
-
-  #commit(user: DiskUser, changes: readonly GroupChange[]): void {
-    const { conditions } = this;
-    if (!user.alive) {
-      throw new ProcessKilled();
-    }
-    if (conditions.full) {
-      throw new StorageError("the disk is full; free some space and writes will resume");
-    }
-    const { crash } = conditions;
-    conditions.crash = undefined;
-    if (crash !== "before") {
-      this.#keep(changes);
-    }
-    if (crash !== undefined) {
-      user.kill();
-      throw new ProcessKilled();
-    }
-    if (conditions.syncMs > 0) {
-      user.spend(conditions.syncMs);
-    }
   }
 
   #keep(changes: readonly GroupChange[]): void {
@@ -194,14 +171,34 @@ function isNewer(one: Entry, other: Entry): boolean {
   return one.epoch > other.epoch || (one.epoch === other.epoch && one.sequence > other.sequence);
 }
 
-/** Opens a process's storage: on its disk if it has one, and in memory otherwise. */
-export function openStorage(disk: Disk | undefined, gate: ProcessGate, kill: () => void): Storage {
-  const user: DiskUser = {
+/** Runs one commit with the disk's current faults. `keep` makes its changes durable. */
+export function commitUnder(conditions: DiskConditions, user: DiskUser, keep: () => void): void {
+  if (!user.alive) {
+    throw new ProcessKilled();
+  }
+  if (conditions.full) {
+    throw new StorageError("the disk is full; free some space and writes will resume");
+  }
+  const { crash } = conditions;
+  conditions.crash = undefined;
+  if (crash !== "before") {
+    keep();
+  }
+  if (crash !== undefined) {
+    user.kill();
+    throw new ProcessKilled();
+  }
+  if (conditions.syncMs > 0) {
+    user.spend(conditions.syncMs);
+  }
+}
+
+export function diskUserOf(gate: ProcessGate, kill: () => void): DiskUser {
+  return {
     get alive() {
       return gate.alive;
     },
     spend: (ms) => gate.spend(ms),
     kill,
   };
-  return disk?.open(user) ?? createMemoryStorage();
 }

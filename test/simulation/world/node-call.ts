@@ -1,13 +1,11 @@
 /**
- * One client request to a node. After a network delay it ends with a result, an error, or no
- * response, because the node may crash or take too long.
+ * One client request to a node or worker. After a network delay it ends with a result, an error, or
+ * no response, because the node may crash or take too long.
  */
 import { KvError } from "../../../src/base/errors.ts";
-import type { SimulatedProcess } from "./member.ts";
-import type { World } from "./world.ts";
+import type { NodeMachine } from "./machine.ts";
+import type { ProcessOf, SimulatedWorld } from "./simulated-world.ts";
 
-/** How long a client waits for a response. This is longer than any timeout in a node. */
-const TIMEOUT_MS = 3_000;
 /** The maximum time that a request takes to reach its node. */
 const LATENCY_MS_MAX = 2;
 
@@ -19,18 +17,25 @@ export type CallEnd<Answer> =
   | "no-process"
   | "no-response";
 
-export interface NodeCall<Answer> {
+export interface NodeCall<Answer, P> {
   readonly slot: number;
   /** The network delay as a fraction of the maximum, in [0, 1). */
   readonly latency: number;
   /** Runs in the node's process, and may throw the service's errors. */
-  perform(process: SimulatedProcess): Promise<Answer>;
+  perform(process: P): Promise<Answer>;
   /** Called once. */
   ended(end: CallEnd<Answer>): void;
 }
 
-/** Sends the request. Any error other than a client-facing `KvError` is a bug in the node. */
-export function callNode<Answer>(world: World, call: NodeCall<Answer>): void {
+/** Whether a client may legitimately get this error. Any other is a bug in the node. */
+export function isClientError(error: unknown): error is KvError {
+  return error instanceof KvError && error.status !== 500;
+}
+
+export function callNode<Answer, M extends NodeMachine>(
+  world: SimulatedWorld<M>,
+  call: NodeCall<Answer, ProcessOf<M>>,
+): void {
   const { slot, latency, perform } = call;
   let isOver = false;
   const finish = (end: CallEnd<Answer>) => {
@@ -40,9 +45,9 @@ export function callNode<Answer>(world: World, call: NodeCall<Answer>): void {
       call.ended(end);
     }
   };
-  const cancel = world.clock.after(TIMEOUT_MS, () => finish("no-response"));
+  const cancel = world.clock.after(world.clientTimeoutMs, () => finish("no-response"));
   world.clock.after(latency * LATENCY_MS_MAX, () => {
-    const { process } = world.member(slot);
+    const process = world.machine(slot).process as ProcessOf<M> | undefined;
     if (process === undefined) {
       finish("no-process");
       return;
@@ -63,7 +68,7 @@ export function callNode<Answer>(world: World, call: NodeCall<Answer>): void {
         (answer) => notify(() => ({ answer })),
         (error) =>
           notify(() => {
-            if (error instanceof KvError && error.status !== 500) {
+            if (isClientError(error)) {
               return { error };
             }
             world.unexpectedError(process.name, error);

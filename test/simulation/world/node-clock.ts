@@ -24,14 +24,14 @@ export class NodeClock implements Clock {
     /** Its speed relative to the shared clock; greater than 0. */
     readonly rate: number;
     /** How far the machine's wall clock is ahead of the true time. */
-    readonly wallAheadMs?: () => number;
+    readonly wallAheadMs: () => number;
   }) {
     this.#shared = options.shared;
     this.#gate = options.gate;
     this.#zeroMs = options.offsetMs;
     this.#sinceMs = options.shared.nowMs();
     this.#rate = options.rate;
-    this.#wallAheadMs = options.wallAheadMs ?? (() => 0);
+    this.#wallAheadMs = options.wallAheadMs;
   }
 
   nowMs(): number {

@@ -1,17 +1,31 @@
 /**
- * The state shared by group and cluster simulations: the clock, the trace, the client history and
- * the first violation.
+ * The state shared by group and cluster simulations: the clock, the machines, the trace, the
+ * client history and the first violation.
  */
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { OperationLog } from "../invariants/operation-log.ts";
+import type { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule, Violation } from "../invariants/violation.ts";
+import type { RunParameters } from "../parameters.ts";
 import { Trace } from "../trace.ts";
+import type { FaultyNetwork } from "./faulty-network.ts";
+import type { Machine, NodeMachine } from "./machine.ts";
 
 /** How often `pollUntil` checks its condition. */
 const POLL_MS = 20;
 
-export abstract class SimulatedWorld {
+export type ProcessOf<M extends NodeMachine> = NonNullable<M["process"]>;
+
+export abstract class SimulatedWorld<M extends NodeMachine = NodeMachine> {
+  abstract readonly parameters: RunParameters;
+  abstract readonly network: FaultyNetwork;
+  /** The nodes or workers by slot, including those that have not joined yet or were removed. */
+  abstract readonly machines: readonly M[];
+  /** The keys of the plain clients (clients.ts). */
+  abstract readonly clientKeys: readonly string[];
+  /** How long a client waits for a response. This is longer than any timeout in a node. */
+  abstract readonly clientTimeoutMs: number;
   readonly clock = new VirtualClock();
   readonly trace: Trace;
   readonly log = new OperationLog(() => this.clock.nowMs());
@@ -21,6 +35,8 @@ export abstract class SimulatedWorld {
   steps = 0;
   /** Set once disks are restored beyond the guarantees, which ends the checks after each step. */
   restoring = false;
+  /** Downtime that only the wall clocks have seen, so that hours of it cost no steps. */
+  skippedMs = 0;
   #violation: Violation | undefined;
 
   constructor(keepsTrace: boolean) {
@@ -31,6 +47,26 @@ export abstract class SimulatedWorld {
   get violation(): Violation | undefined {
     return this.#violation;
   }
+
+  /** Includes the controller's, if there is one. */
+  get allMachines(): readonly Machine[] {
+    return this.machines;
+  }
+
+  get processes(): ProcessOf<M>[] {
+    return this.machines.flatMap(({ process }) => (process as ProcessOf<M> | undefined) ?? []);
+  }
+
+  machine(slot: number): M {
+    const machine = this.machines[slot];
+    if (machine === undefined) {
+      throw new Error(`there is no machine ${slot}`);
+    }
+    return machine;
+  }
+
+  /** The checker of what the nodes show for this key. */
+  abstract watchOf(key: string): StateWatch;
 
   /** A description of the current state, which is added to the trace after a violation. */
   protected describeState(): readonly string[] {

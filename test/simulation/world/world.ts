@@ -43,11 +43,11 @@ export interface WorldOptions {
   readonly sabotage?: Sabotage | undefined;
 }
 
-export class World extends SimulatedWorld {
+export class World extends SimulatedWorld<Member> {
   readonly parameters: Parameters;
   readonly network: FaultyNetwork;
-  /** Every machine, including the spare ones and those that were removed from the group. */
-  readonly members: readonly Member[];
+  readonly clientTimeoutMs = 3_000;
+  readonly machines: readonly Member[];
   /** The clients' keys and PROBE_KEY. */
   readonly keys: readonly string[];
   readonly clientKeys: readonly string[];
@@ -65,8 +65,6 @@ export class World extends SimulatedWorld {
   quorumMax: number;
   /** The fewest voters that the group may ever have had. */
   votersMin: number;
-  /** Downtime that only the wall clocks have seen, so that hours of it cost no steps. */
-  skippedMs = 0;
   /** The names of the events that any node has logged. */
   readonly events = new Set<string>();
   readonly #sabotage: Sabotage;
@@ -100,16 +98,12 @@ export class World extends SimulatedWorld {
     this.candidates = new Candidates(broken);
     this.listeners.push((message, from) => this.candidates.sent(message, from));
     this.observers.push((process) => this.candidates.stepped(process));
-    this.members = Array.from({ length: nodes }, (_, slot) => new Member(this, slot));
+    this.machines = Array.from({ length: nodes }, (_, slot) => new Member(this, slot));
   }
 
   /** The true time, including the skipped downtime. */
   get trueMs(): number {
     return this.clock.nowMs() + this.skippedMs;
-  }
-
-  get processes(): SimulatedProcess[] {
-    return this.members.flatMap(({ process }) => (process === undefined ? [] : [process]));
   }
 
   /** The processes as the collection clients see them. */
@@ -128,17 +122,13 @@ export class World extends SimulatedWorld {
       .sort((a, b) => b.service.status().epoch - a.service.status().epoch)[0];
   }
 
-  member(slot: number): Member {
-    const member = this.members[slot];
-    if (member === undefined) {
-      throw new Error(`there is no node ${slot}`);
-    }
-    return member;
+  watchOf(): StateWatch {
+    return this.watch;
   }
 
   /** Whether a machine that the group was created with no longer matters to it. */
   get hasLostFounder(): boolean {
-    return this.members.slice(0, this.parameters.nodes).some(({ recycled }) => recycled);
+    return this.machines.slice(0, this.parameters.nodes).some(({ recycled }) => recycled);
   }
 
   /** The service that clients of this process call, including any sabotage. */
@@ -149,7 +139,7 @@ export class World extends SimulatedWorld {
   stepped(process: SimulatedProcess): void {
     this.steps += 1;
     const { node, service, slot } = process;
-    const member = this.member(slot);
+    const member = this.machine(slot);
     const { disk } = member;
     member.counts ||= !node.group.blank && node.group.roster.own?.role !== "read-only";
     if (node.group.rolledBack && disk?.isCopy !== true) {
@@ -182,7 +172,7 @@ export class World extends SimulatedWorld {
   }
 
   #heldAt(slot: number, key: string, sinceMs: number): Entry | "lost" | undefined {
-    const { disk, diskLostAtMs } = this.member(slot);
+    const { disk, diskLostAtMs } = this.machine(slot);
     if (disk === undefined) {
       return this.watch.heldAt(slot, key);
     }

@@ -1,196 +1,195 @@
-/** Injects the faults listed in names.ts, each at its own rate, and heals them all at the end. */
-import type { Random } from "../../../../src/base/random.ts";
-import { chance, createStream, pick, untilNextMs } from "../../draw.ts";
-import { halves, off, oneWay, pairs } from "../../faults/cut-patterns.ts";
+/** The faults of a cluster; see names.ts. */
+import { between, chance, createStream, logUniform, pick } from "../../draw.ts";
+import { off } from "../../faults/cut-patterns.ts";
+import { Faults } from "../../faults/faults.ts";
+import type { Targeting } from "../../faults/targeted.ts";
 import { routesBetween } from "../../world/cuts.ts";
+import type { Death } from "../../world/machine.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
-import { FaultInjector } from "./injector.ts";
-import { FAULTS, type FaultName } from "./names.ts";
+import type { WorkerMachine } from "../world/worker-machine.ts";
+import type { FaultName } from "./names.ts";
 import { drainWorker, undrainAll } from "./operators.ts";
-import { TargetedFaults } from "./targeted.ts";
-import { Victims } from "./victims.ts";
+import { isolatePrimary } from "./scenarios.ts";
+import { ClusterVictims } from "./victims.ts";
 
-/** How often dead processes are restarted once the faults have healed. */
-const REVIVE_EVERY_MS = 50;
+const TARGETING: Targeting = {
+  triggers: {
+    vote: 0.4,
+    requestVote: 0.1,
+    fetched: 0.2,
+    incarnationRecorded: 0.2,
+    recordIncarnation: 0.1,
+    compared: 0.1,
+    state: 0.03,
+    lead: 0.05,
+    page: 0.1,
+  },
+  noted: ["vote", "lead"],
+  actions: ["die", "die", "wipe", "wipe", "pause", "cut"],
+};
+/** The weight on `targeting` with which the controller is killed just after a decision. */
+const DECIDED = 0.2;
 
-export class Faults {
+export class ClusterFaults extends Faults<WorkerMachine> {
+  protected readonly actions: Record<FaultName, () => void>;
   readonly #world: ClusterWorld;
-  readonly #random: Random;
-  readonly #victims: Victims;
-  readonly #injector: FaultInjector;
-  readonly #actions: Record<FaultName, () => void>;
-  #count = 0;
 
-  /** `woken` is called when a paused worker resumes, so that a client can send it a request. */
+  /** See InjectorOptions for `woken`. */
   constructor(world: ClusterWorld, woken: (slot: number) => void) {
+    const random = createStream(world.parameters.seed, "misfortunes");
+    const victims = new ClusterVictims(world, random);
+    // A worker may be down for long enough to be replaced.
+    super({ world, random, victims, downMsMax: 6_000, woken }, TARGETING);
     this.#world = world;
-    this.#random = createStream(world.parameters.seed, "misfortunes");
-    this.#victims = new Victims(world, this.#random);
-    this.#injector = new FaultInjector({
-      world,
-      random: this.#random,
-      victims: this.#victims,
-      woken,
-    });
-    this.#actions = { ...this.#toProcesses(), ...this.#toNetwork(), ...this.#toController() };
-  }
-
-  /** The number of faults injected so far. */
-  get count(): number {
-    return this.#count;
-  }
-
-  start(): void {
-    const { network, calls, parameters, listeners, answerListeners } = this.#world;
-    network.noisy = true;
-    calls.rough = true;
-    for (const name of Object.keys(FAULTS) as FaultName[]) {
-      if (parameters.rates[name] > 0) {
-        this.#later(name);
-      }
-    }
-    this.#addLateWorkers();
-    const targeting = new TargetedFaults(this.#world, {
-      victims: this.#victims,
-      die: (machine, death) => this.#injector.die(machine, death),
-      wipe: (machine) => this.#injector.wipe(machine),
-      pause: (machine) => this.#injector.pause(machine),
-      cut: (routes, what) => this.#injector.cut(routes, what),
-      killController: (death) => this.#injector.killController(death),
-    });
-    listeners.push((message, from, to) => {
-      if (this.#injector.working) {
-        targeting.sent(message.type, from, to);
-      }
-    });
-    answerListeners.push(({ assignments }) => {
-      if (this.#injector.working && assignments.length > 0) {
-        targeting.decided();
-      }
-    });
-  }
-
-  /**
-   * Ends all faults: restarts dead processes, repairs disks and reconnects the network. Processes
-   * that die later are also restarted, until the returned function is called.
-   */
-  heal(): () => void {
-    const { trace, clock, network, calls, machines, controller } = this.#world;
-    trace.log("all faults heal");
-    this.#injector.endAll();
-    network.noisy = false;
-    calls.rough = false;
-    const revive = () => {
-      // A worker that was stopped while paused exits only after it resumes.
-      for (const machine of machines.filter(({ process }) => process === undefined)) {
-        machine.start();
-      }
-      if (controller.process === undefined) {
-        controller.start();
-      }
+    this.actions = {
+      ...this.commonActions(),
+      ...this.#toWorkers(victims),
+      ...this.#toNetwork(),
+      ...this.#toController(),
     };
-    const stopReviving = clock.every(REVIVE_EVERY_MS, revive);
-    network.breakLinks(() => true, 0);
-    undrainAll(this.#world, this.#random);
+  }
+
+  override start(): void {
+    const { injector } = this;
+    const { calls, machines, parameters, answerListeners } = this.#world;
+    calls.rough = true;
+    super.start();
+    for (const late of machines.filter(({ added }) => !added)) {
+      injector.startLater(late, injector.random.next() * parameters.faultsMs);
+    }
+    answerListeners.push(({ assignments }) => {
+      if (assignments.length === 0) return;
+      this.targeted.perhaps(DECIDED, (random) => {
+        this.#killController(chance(random, 0.5) ? "process" : "machine");
+      });
+    });
+  }
+
+  override heal(): () => void {
+    this.#world.calls.rough = false;
+    const stopReviving = super.heal();
+    undrainAll(this.#world, this.injector.random);
     return stopReviving;
   }
 
-  #later(name: FaultName): void {
-    const { clock, parameters } = this.#world;
-    clock.after(untilNextMs(this.#random, parameters.rates[name]), () => {
-      if (this.#injector.working) {
-        this.#count += 1;
-        this.#actions[name]();
-        this.#later(name);
-      }
-    });
-  }
-
-  #addLateWorkers(): void {
-    const { clock, machines, parameters } = this.#world;
-    for (const machine of machines.filter(({ added }) => !added)) {
-      clock.after(this.#random.next() * parameters.faultsMs, () => {
-        if (this.#injector.working && machine.process === undefined) {
-          machine.start();
-        }
-      });
-    }
-  }
-
-  #toProcesses() {
-    const victims = this.#victims;
+  #toWorkers(victims: ClusterVictims) {
+    const { injector } = this;
+    const world = this.#world;
     return {
-      crash: () => this.#injector.die(victims.anyThatMayDie(), "process"),
-      powerCut: () => this.#injector.die(victims.anyThatMayDie(), "machine"),
       crashTwo: () => {
-        this.#injector.die(victims.anyThatMayDie(), "process");
-        this.#injector.die(victims.anyThatMayDie(), "process");
+        injector.die(victims.anyThatMayDie(), "process");
+        injector.die(victims.anyThatMayDie(), "process");
       },
-      blackout: () => this.#injector.blackout(),
-      leave: () => this.#injector.leave(victims.anyThatMayLeave()),
-      absence: () => this.#injector.absence(),
-      crashAtCommit: () => this.#injector.crashAtCommit(victims.anyThatMayDie()),
-      diskLoss: () => this.#injector.wipe(victims.anyThatMayLoseData()),
-      diskFull: () => this.#injector.fillDisk(victims.anyRunning()?.disk?.conditions, "a worker's"),
-      slowDisk: () => this.#injector.slowDisk(victims.anyRunning()?.disk?.conditions, "a worker's"),
-      pause: () => this.#injector.pause(victims.anyRunning()),
-      clockJump: () => this.#injector.clockJump(victims.anyRunning()?.process),
-      drain: () => drainWorker(this.#world, this.#random),
-      isolatePrimary: () => this.#injector.isolatePrimary(),
+      blackout: () => {
+        world.trace.log("blackout");
+        for (const machine of world.machines) injector.die(machine, "machine");
+        this.#killController("machine");
+      },
+      leave: () => injector.leave(victims.anyThatMayLeave()),
+      absence: () => this.#absence(),
+      drain: () => drainWorker(world, injector.random),
+      isolatePrimary: () => isolatePrimary(world, injector),
     };
   }
 
   #toNetwork() {
-    const random = this.#random;
-    const { slot: controller } = this.#world.controller;
-    const workers = this.#world.machines.map(({ slot }) => slot);
-    const everybody = [...workers, controller];
-    const fromPeers = () => {
-      const alone = this.#injector.anyPrimary();
-      return routesBetween(
-        [alone],
-        workers.filter((slot) => slot !== alone),
-      );
-    };
+    const { injector } = this;
+    const { random } = injector;
+    const { controller, machines, allMachines } = this.#world;
+    const workers = machines.map(({ slot }) => slot);
+    const fromPeers = () => routesBetween([this.#anyPrimary()], workers);
+    const fromController = () => routesBetween([this.#anyPrimary()], [controller.slot]);
     return {
-      breakLinks: () => this.#injector.breakLinks(),
-      wrongAddress: () => this.#injector.wrongAddress(),
-      slowLinks: () => this.#injector.slowLinks(pick(random, everybody)),
-      cutHalves: () => this.#injector.cut(halves(random, everybody), "network split in two"),
-      cutPairs: () => this.#injector.cut(pairs(random, everybody), "cut between pairs"),
-      cutOneWay: () => this.#injector.cut(oneWay(random, everybody), "one-way cuts"),
-      cutOff: () => this.#injector.cut(off(random, everybody), "one node cut off"),
-      cutFromController: () => {
-        this.#injector.cut(
-          routesBetween([this.#injector.anyPrimary()], [controller]),
-          "cut from the controller",
-        );
-      },
-      cutFromPeers: () => this.#injector.cut(fromPeers(), "cut from its peers"),
+      wrongAddress: () => this.#wrongAddress(),
+      slowLinks: () => this.#slowLinks(pick(random, allMachines).slot),
+      cutFromController: () => injector.cut(fromController(), "cut from the controller"),
+      cutFromPeers: () => injector.cut(fromPeers(), "cut from its peers"),
       dropLargeMessages: () =>
-        this.#injector.narrow(chance(random, 0.7) ? fromPeers() : off(random, workers)),
+        injector.narrow(chance(random, 0.7) ? fromPeers() : off(random, workers)),
     };
   }
 
   #toController() {
-    const { controller } = this.#world;
+    const { injector } = this;
+    const { random } = injector;
+    const { controller, trace } = this.#world;
     return {
-      controllerCrash: () => {
-        this.#injector.killController(chance(this.#random, 0.7) ? "process" : "machine");
-      },
+      controllerCrash: () => this.#killController(chance(random, 0.7) ? "process" : "machine"),
       controllerCrashAtCommit: () => {
-        controller.conditions.crash = pick(this.#random, ["before", "after"]);
-        this.#injector.startController();
+        controller.disk.conditions.crash = pick(random, ["before", "after"]);
+        injector.startLater(controller);
       },
-      controllerDiskFull: () => this.#injector.fillDisk(controller.conditions, "the controller's"),
-      controllerSlowDisk: () => this.#injector.slowDisk(controller.conditions, "the controller's"),
-      controllerPause: () => {
-        const { process } = controller;
-        if (process !== undefined) {
-          this.#injector.stop(process.gate, process.name);
+      controllerDiskFull: () => injector.fillDisk(controller),
+      controllerSlowDisk: () => injector.slowDisk(controller),
+      controllerPause: () => injector.pause(controller),
+      controllerClockJump: () => {
+        if (chance(random, 0.5)) {
+          injector.clockJump(controller);
+        } else {
+          controller.wallErrorMs = between(random, -1e9, 1e9);
+          trace.log("the controller's wall clock jumps");
         }
       },
-      controllerClockJump: () => this.#injector.jumpOfController(),
     };
+  }
+
+  #killController(death: Death): void {
+    if (this.injector.working) {
+      this.#world.controller.kill(death);
+      this.injector.startLater(this.#world.controller);
+    }
+  }
+
+  /** The slot of a random worker, usually one that leads a partition. */
+  #anyPrimary(): number {
+    const { random } = this.injector;
+    const { processes, machines } = this.#world;
+    const leading = processes.filter(({ worker }) =>
+      [...worker.node.groups.values()].some(({ leader }) => leader !== undefined),
+    );
+    return leading.length > 0 && chance(random, 0.7)
+      ? pick(random, leading).slot
+      : pick(random, machines).slot;
+  }
+
+  /** Kills or cuts off a worker for long enough that it is replaced, if that is possible. */
+  #absence(): void {
+    const { injector } = this;
+    const { random, victims } = injector;
+    const awayMs = this.#world.parameters.calls.heartbeatTimeoutMs * logUniform(random, 1.5, 8);
+    const machine = victims.anyThatMayDie();
+    if (chance(random, 0.6)) {
+      injector.die(machine, chance(random, 0.5) ? "process" : "machine", awayMs);
+    } else if (machine !== undefined) {
+      const others = this.#world.allMachines.map(({ slot }) => slot);
+      injector.cut(routesBetween([machine.slot], others), "one worker cut off for long", awayMs);
+    }
+  }
+
+  /** Makes one worker's hostname resolve to another worker, as with a reused IP address. */
+  #wrongAddress(): void {
+    const { machines, network, trace } = this.#world;
+    const missed = pick(this.injector.random, machines);
+    const found = pick(this.injector.random, machines);
+    const redial = () => {
+      network.breakLinks((one, other) => one === missed.slot || other === missed.slot, 0);
+    };
+    const correct = network.names.misroute(missed.address, found.address);
+    trace.log(`the hostname of ${missed.id} resolves to ${found.id}`);
+    if (chance(this.injector.random, 0.5)) {
+      this.injector.die(missed, "machine");
+    }
+    redial();
+    this.injector.lasting(logUniform(this.injector.random, 50, 8_000), () => {
+      correct();
+      trace.log(`the hostname of ${missed.id} resolves correctly again`);
+    });
+  }
+
+  #slowLinks(slot: number): void {
+    const factor = logUniform(this.injector.random, 5, 500);
+    this.#world.trace.log(`delays to and from ${slot} are ${factor.toFixed(0)} times as long`);
+    const end = this.#world.network.slowDown(slot, factor);
+    this.injector.lasting(logUniform(this.injector.random, 50, 3_000), end);
   }
 }

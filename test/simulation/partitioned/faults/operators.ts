@@ -1,7 +1,8 @@
 /** Simulated operators, who drain and undrain workers during faults. */
-import { KvError } from "../../../../src/base/errors.ts";
+
 import type { Random } from "../../../../src/base/random.ts";
 import { chance, pick } from "../../draw.ts";
+import { isClientError } from "../../world/node-call.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 
 /** Starts or cancels draining a random worker, always leaving enough workers for all replicas. */
@@ -39,7 +40,7 @@ export function drain(world: ClusterWorld, id: string, draining: boolean): void 
   world.trace.log(`operator: ${draining ? "drain" : "undrain"} ${id}`);
   process?.gate.run(() => {
     process.controller.drain(id, draining).catch((error: unknown) => {
-      if (!(error instanceof KvError) || error.status === 500) {
+      if (!isClientError(error)) {
         world.unexpectedError(process.name, error);
       }
     });

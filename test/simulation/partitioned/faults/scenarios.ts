@@ -7,21 +7,15 @@
  *   the controller until a new primary is assigned, possibly with other members. Meanwhile, workers
  *   on both sides crash and restart, and one loses its data, including its votes.
  */
-import type { Random } from "../../../../src/base/random.ts";
-import { between, chance, logUniform, pick } from "../../draw.ts";
-import { type Route, routesBetween } from "../../world/cuts.ts";
+
+import { between, chance, logUniform, pick, shuffled } from "../../draw.ts";
+import type { FaultInjector } from "../../faults/injector.ts";
+import { routesBetween } from "../../world/cuts.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";
 
-export interface ScenarioActions {
-  readonly world: ClusterWorld;
-  readonly random: Random;
-  die(machine: WorkerMachine): void;
-  wipe(machine: WorkerMachine): void;
-  cut(routes: readonly Route[], what: string, forMs: number): void;
-}
-
-export function isolatePrimary({ world, random, die, wipe, cut }: ScenarioActions): void {
+export function isolatePrimary(world: ClusterWorld, injector: FaultInjector<WorkerMachine>): void {
+  const { random } = injector;
   const { decisions, machines, controller, parameters, clock } = world;
   const partitions = [...decisions.newest.values()];
   if (partitions.length === 0) {
@@ -35,25 +29,22 @@ export function isolatePrimary({ world, random, die, wipe, cut }: ScenarioAction
   const there = machines.filter(({ id }) => !isolated.includes(id));
   const forMs = parameters.calls.heartbeatTimeoutMs * logUniform(random, 1.5, 5);
   const slotsOf = (side: readonly WorkerMachine[]) => side.map(({ slot }) => slot);
-  cut(
+  injector.cut(
     routesBetween(slotsOf(here), [...slotsOf(there), controller.slot]),
     "primary isolated",
     forMs,
   );
-  const within = (act: () => void) => clock.after(random.next() * forMs * 1.3, act);
+  const within = (among: readonly WorkerMachine[], hit: (machine: WorkerMachine) => void) =>
+    clock.after(random.next() * forMs * 1.3, () => {
+      const machine = pick(random, among);
+      if (injector.working) hit(machine);
+    });
   if (chance(random, 0.6)) {
-    within(() => wipe(pick(random, machines)));
+    within(machines, (machine) => injector.wipe(machine));
   }
   for (const side of [here, there]) {
     if (side.length > 0 && chance(random, 0.4)) {
-      within(() => die(pick(random, side)));
+      within(side, (machine) => injector.die(machine, "process"));
     }
   }
-}
-
-function shuffled<T>(random: Random, items: readonly T[]): T[] {
-  return items
-    .map((item) => ({ item, at: random.next() }))
-    .sort((one, other) => one.at - other.at)
-    .map(({ item }) => item);
 }

@@ -6,50 +6,20 @@
 
 import type { Assignment } from "../../../../src/api/assignment.ts";
 import type { Random } from "../../../../src/base/random.ts";
-import { chance, pick } from "../../draw.ts";
+import { Victims } from "../../faults/victims.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";
 
-/** How many recent voters and new leaders are tracked. */
-const NOTED = 4;
-
-export class Victims {
+export class ClusterVictims extends Victims<WorkerMachine> {
   readonly #world: ClusterWorld;
-  readonly #random: Random;
-  /** The slots of workers that recently sent a message that others rely on. */
-  readonly #noted: number[] = [];
 
   constructor(world: ClusterWorld, random: Random) {
+    super(world, random);
     this.#world = world;
-    this.#random = random;
   }
 
-  /** Records that this worker has just sent a message that others rely on. */
-  note(slot: number): void {
-    this.#noted.push(slot);
-    this.#noted.splice(0, this.#noted.length - NOTED);
-  }
-
-  anyRunning(): WorkerMachine | undefined {
-    return this.#pick(({ process }) => process !== undefined);
-  }
-
-  /** Whether the guarantees cover this worker's crash, including any data that it loses. */
-  mayDie(machine: WorkerMachine): boolean {
-    const { durable } = this.#world.parameters;
-    return machine.process !== undefined && (durable || this.mayLoseData(machine));
-  }
-
-  anyThatMayDie(): WorkerMachine | undefined {
-    return this.#pick((machine) => this.mayDie(machine));
-  }
-
-  anyThatMayLoseData(): WorkerMachine | undefined {
-    return this.#pick((machine) => machine.added && this.mayLoseData(machine));
-  }
-
-  /** Whether this worker may lose all its data now. */
   mayLoseData(machine: WorkerMachine): boolean {
+    if (!machine.added) return false;
     return this.#assignments.every((assignment) => {
       const { partition } = assignment;
       const counting = this.#countingIn(assignment, machine);
@@ -71,7 +41,7 @@ export class Victims {
   }
 
   anyThatMayLeave(): WorkerMachine | undefined {
-    return this.#pick((machine) => this.mayLeave(machine));
+    return this.pick((machine) => this.mayLeave(machine));
   }
 
   get #assignments(): Assignment[] {
@@ -115,17 +85,5 @@ export class Victims {
     const machine = machines.find((each) => each.id === id);
     const isEnding = !parameters.durable && machine?.leaving === true;
     return machine?.remembers(partition) !== copy || isEnding;
-  }
-
-  #pick(may: (machine: WorkerMachine) => boolean): WorkerMachine | undefined {
-    const random = this.#random;
-    if (this.#noted.length > 0 && chance(random, 0.5)) {
-      const noted = this.#world.machine(pick(random, this.#noted));
-      if (may(noted)) {
-        return noted;
-      }
-    }
-    const possible = this.#world.machines.filter(may);
-    return possible.length === 0 ? undefined : pick(random, possible);
   }
 }

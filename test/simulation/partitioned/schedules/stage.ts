@@ -4,16 +4,17 @@
  * rendezvous-hashing order: "A" is the primary, and the first REPLICAS workers are members. If a
  * step times out, the schedule is abandoned and the run continues normally.
  */
+
 import type { Assignment } from "../../../../src/api/assignment.ts";
 import { Candidates } from "../../../../src/api/placement.ts";
 import type { Group } from "../../../../src/replication/group.ts";
+import type { Clients } from "../../clients.ts";
 import { type LoggedOperation, nameOf } from "../../invariants/operation-log.ts";
 import { type Heal, PlayStage } from "../../schedules/play-stage.ts";
 import { routesBetween } from "../../world/cuts.ts";
-import type { Clients } from "../clients.ts";
+import type { Machine } from "../../world/machine.ts";
 import { drain } from "../faults/operators.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
-import type { ControllerMachine } from "../world/controller-machine.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";
 
 const STEP_MS_MAX = 6_000;
@@ -23,24 +24,12 @@ const WRITE_EVERY_MS = 5;
 const PARTITION = 0;
 const CONTROLLER = "*";
 
-export class ClusterStage extends PlayStage<ClusterWorld> {
-  readonly #clients: Clients;
+export class ClusterStage extends PlayStage<ClusterWorld, string> {
   readonly #order: readonly WorkerMachine[];
 
   constructor(world: ClusterWorld, clients: Clients) {
-    super(world, STEP_MS_MAX);
-    this.#clients = clients;
+    super(world, clients, STEP_MS_MAX);
     this.#order = inOrder(world.machines);
-  }
-
-  protected override startAll(): void {
-    const { machines, controller } = this.world;
-    for (const machine of machines.filter(({ process }) => process === undefined)) {
-      machine.start();
-    }
-    if (controller.process === undefined) {
-      controller.start();
-    }
   }
 
   /** The worker with this letter. */
@@ -121,50 +110,14 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
     }, 0);
   }
 
-  /** Makes this worker's hostname resolve to another worker, or to none. */
-  misroute(letter: string, to: string | undefined): Heal {
-    const target = to === undefined ? undefined : this.at(to).address;
-    return this.misrouteTo(letter, this.at(letter).address, target);
-  }
-
-  kill(letter: string): void {
-    this.#machineOf(letter).kill("process");
-  }
-
-  /** Kills the worker, erases its disk and restarts it. */
-  wipe(letter: string): void {
-    const machine = this.at(letter);
-    machine.kill("process");
-    machine.loseDisk();
-    machine.start();
-  }
-
-  start(letter: string): void {
-    this.#machineOf(letter).start();
-  }
-
-  slowDisk(letter: string, syncMs: number): Heal {
-    return this.slowDown(letter, this.at(letter).disk, syncMs);
-  }
-
   /** Starts or cancels draining this worker. */
   drain(letter: string, draining = true): void {
     drain(this.world, this.at(letter).id, draining);
   }
 
-  /** Sends a client request. The returned function reports whether it has succeeded. */
-  ask(letter: string, kind: LoggedOperation["kind"], key: string): () => boolean {
-    const client = this.world.parameters.clients.count;
-    const { slot } = this.at(letter);
-    const operation = this.#clients.ask({ client, slot, kind, key });
-    this.world.trace.log(`client request to ${letter}: ${kind} ${key} ${nameOf(operation.value)}`);
-    return () => operation.outcome === "ok";
-  }
-
   /** Runs `act` while clients write continuously to these workers. No write may fail. */
   whileWriting(letters: string, act: () => void, everyMs = WRITE_EVERY_MS): void {
     const { world } = this;
-    const client = world.parameters.clients.count;
     let going = true;
     let asked = 0;
     const done = (operation: LoggedOperation) => {
@@ -177,7 +130,7 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
     const next = () => {
       if (going) {
         const { slot } = this.at(letters[asked++ % letters.length] as string);
-        this.#clients.ask({ client, slot, kind: "write", key: this.key, done });
+        this.clients.ask({ slot, kind: "write", key: this.key, done });
         world.clock.after(everyMs, next);
       }
     };
@@ -186,7 +139,7 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
       act();
     } finally {
       going = false;
-      world.runUntil(() => this.#clients.inFlight === 0, STEP_MS_MAX);
+      world.runUntil(() => this.clients.inFlight === 0, STEP_MS_MAX);
     }
   }
 
@@ -199,7 +152,7 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
     return this.world.keys.staged;
   }
 
-  #machineOf(letter: string): WorkerMachine | ControllerMachine {
+  protected override machineOf(letter: string): Machine {
     return letter === CONTROLLER ? this.world.controller : this.at(letter);
   }
 
@@ -208,7 +161,7 @@ export class ClusterStage extends PlayStage<ClusterWorld> {
   }
 
   protected slotOf(letter: string): number {
-    return this.#machineOf(letter).slot;
+    return this.machineOf(letter).slot;
   }
 }
 

@@ -17,6 +17,7 @@ import type { LoggedOperation } from "../../invariants/operation-log.ts";
 import { isSame, StateWatch } from "../../invariants/state-watch.ts";
 import type { Rule } from "../../invariants/violation.ts";
 import { FaultyNetwork } from "../../world/faulty-network.ts";
+import type { Machine } from "../../world/machine.ts";
 import { SimulatedWorld } from "../../world/simulated-world.ts";
 import { Decisions } from "../invariants/decisions.ts";
 import { describeCluster } from "../invariants/describe-cluster.ts";
@@ -45,7 +46,7 @@ interface PartitionCheckers {
   readonly leaderships: Leaderships;
 }
 
-export class ClusterWorld extends SimulatedWorld {
+export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   readonly parameters: ClusterParameters;
   readonly network: FaultyNetwork;
   readonly calls: Calls;
@@ -95,8 +96,16 @@ export class ClusterWorld extends SimulatedWorld {
     );
   }
 
-  get processes(): WorkerProcess[] {
-    return this.machines.flatMap(({ process }) => (process === undefined ? [] : [process]));
+  get clientKeys(): readonly string[] {
+    return this.keys.client;
+  }
+
+  get clientTimeoutMs(): number {
+    return 3 * this.parameters.replicationTimeoutMs + this.parameters.calls.forwardTimeoutMs;
+  }
+
+  override get allMachines(): readonly Machine[] {
+    return [...this.machines, this.controller];
   }
 
   /** The processes as the collection clients see them. */
@@ -104,14 +113,6 @@ export class ClusterWorld extends SimulatedWorld {
     return this.processes.map(({ name, gate, worker: { service, node } }) => {
       return { name, gate, service, group: node.groups.get(0) };
     });
-  }
-
-  machine(slot: number): WorkerMachine {
-    const machine = this.machines[slot];
-    if (machine === undefined) {
-      throw new Error(`there is no worker ${slot}`);
-    }
-    return machine;
   }
 
   watchOf(key: string): StateWatch {

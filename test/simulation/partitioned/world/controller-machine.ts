@@ -1,74 +1,39 @@
-/**
- * The controller's machine: its durable disk and its current process. The process is the real
- * controller with simulated dependencies.
- */
+/** The controller's machine. It always has a disk. */
 
-import type { ControllerStore, RecordChange } from "../../../../src/api/controller-store.ts";
+import type { ControllerStore } from "../../../../src/api/controller-store.ts";
 import { StorageError } from "../../../../src/api/storage.ts";
 import { Controller, type ControllerOptions } from "../../../../src/controller/controller.ts";
-import { FrameEncoder } from "../../../../src/transport/frames.ts";
 import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
-import { createStream } from "../../draw.ts";
-import type { DiskConditions } from "../../world/disk.ts";
-import type { Death } from "../../world/member.ts";
-import { NodeClock } from "../../world/node-clock.ts";
-import { ProcessGate, ProcessKilled } from "../../world/process-gate.ts";
+import { commitUnder, type DiskConditions, type DiskUser, diskUserOf } from "../../world/disk.ts";
+import { Machine } from "../../world/machine.ts";
 import { createTraceLogger } from "../../world/trace-logger.ts";
 import type { ClusterParameters } from "../parameters.ts";
-import type { ControllerProcess, ControllerSite, Surroundings } from "./surroundings.ts";
+import type { ControllerProcess, Surroundings } from "./surroundings.ts";
 
-export class ControllerMachine implements ControllerSite {
-  readonly slot: number;
-  readonly conditions: DiskConditions = { full: false, syncMs: 0, crash: undefined };
+export class ControllerMachine extends Machine<ControllerProcess> {
+  readonly disk: { readonly conditions: DiskConditions } = {
+    conditions: { full: false, syncMs: 0, crash: undefined },
+  };
   readonly #world: Surroundings;
   readonly #store = new MemoryControllerStore();
-  #process: ControllerProcess | undefined;
-  #machineUp = true;
-  #starts = 0;
-  /** How far the wall clock is ahead of the true time. */
-  wallAheadMs = 0;
 
   constructor(world: Surroundings, slot: number) {
+    super(world, slot, "controller");
     this.#world = world;
-    this.slot = slot;
-  }
-
-  get process(): ControllerProcess | undefined {
-    return this.#process;
-  }
-
-  get target(): ControllerProcess | "no process" | "no machine" {
-    return this.#process ?? (this.#machineUp ? "no process" : "no machine");
   }
 
   start(): void {
     const world = this.#world;
-    const { parameters, trace } = world;
-    const name = `controller.${this.#starts++}`;
-    const random = createStream(parameters.seed, name);
-    const gate = new ProcessGate(world.clock, {
-      stepped: () => world.controllerStepped(),
-      threw: (error) => world.unexpectedError(name, error),
-    });
-    const clock = new NodeClock({
-      shared: world.clock,
-      gate,
-      offsetMs: random.next() * 1_000_000,
-      rate: 1 + (random.next() * 2 - 1) * parameters.clockDrift,
-      wallAheadMs: () => this.wallAheadMs,
-    });
-    const host = { slot: this.slot, gate, encoder: new FrameEncoder() };
-    const liveness = { machineUp: true, diedAtMs: Number.POSITIVE_INFINITY };
+    const process = this.createProcess(() => world.controllerStepped());
+    const { name, gate, clock, random } = process;
     const controller = new Controller({
-      settings: settingsOf(parameters),
+      settings: settingsOf(world.parameters),
       clock,
       random,
-      logger: createTraceLogger(trace, name),
-      store: this.#openStore(gate),
+      logger: createTraceLogger(world.trace, name),
+      store: this.#openStore(diskUserOf(gate, () => this.kill("process"))),
     });
-    this.#process = { ...host, kind: "controller", name, clock, controller, ...liveness };
-    this.#machineUp = true;
-    trace.log(`${name} starts`);
+    this.started(Object.assign(process, { controller }));
     gate.run(() => {
       try {
         controller.start();
@@ -81,51 +46,20 @@ export class ControllerMachine implements ControllerSite {
     });
   }
 
-  kill(death: Death): void {
-    const process = this.#process;
-    if (process === undefined) {
-      return;
-    }
-    const world = this.#world;
-    this.#process = undefined;
-    this.#machineUp = death === "process";
-    process.diedAtMs = world.clock.nowMs();
-    process.machineUp = this.#machineUp;
-    process.gate.kill();
-    world.trace.log(`${process.name} dies${this.#machineUp ? "" : " with its machine"}`);
-    world.calls.died(process);
+  protected died(process: ControllerProcess): void {
+    this.#world.calls.died(process);
   }
 
-  #openStore(gate: ProcessGate): ControllerStore {
-    const store = this.#store;
+  #openStore(user: DiskUser): ControllerStore {
     return {
-      load: () => store.load(),
-      commit: (changes) => this.#commit(gate, changes),
+      load: () => this.#store.load(),
+      commit: (changes) =>
+        commitUnder(this.disk.conditions, user, () => {
+          this.#store.commit(changes);
+          this.#world.decisions.stored(changes);
+        }),
       close() {},
     };
-  }
-
-  #commit(gate: ProcessGate, changes: readonly RecordChange[]): void {
-    const { conditions } = this;
-    if (!gate.alive) {
-      throw new ProcessKilled();
-    }
-    if (conditions.full) {
-      throw new StorageError("the disk is full; free some space and writes will resume");
-    }
-    const { crash } = conditions;
-    conditions.crash = undefined;
-    if (crash !== "before") {
-      this.#store.commit(changes);
-      this.#world.decisions.stored(changes);
-    }
-    if (crash !== undefined) {
-      this.kill("process");
-      throw new ProcessKilled();
-    }
-    if (conditions.syncMs > 0) {
-      gate.spend(conditions.syncMs);
-    }
   }
 }
 

@@ -2,13 +2,13 @@
 
 import type { ForwardPort, Sent } from "../../../../src/api/forward-port.ts";
 import type { KvService } from "../../../../src/api/service.ts";
-import { KvError } from "../../../../src/base/errors.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
 import type { Version } from "../../../../src/entries/version.ts";
 import type { Node } from "../../../../src/replication/node.ts";
 import { Callee } from "../../../../src/routing/calls/callee.ts";
 import { linkedForward } from "../../../support/linked-forward.ts";
 import { liveOf } from "../../../support/live-entries.ts";
+import { isClientError } from "../../world/node-call.ts";
 import type { Returned } from "./calls.ts";
 import type { Surroundings, WorkerProcess } from "./surroundings.ts";
 
@@ -101,7 +101,7 @@ function sentOf<T>(world: Surroundings, to: string, returned: Returned<T>): Sent
     return returned;
   }
   const { error } = returned;
-  if (error instanceof KvError && error.status !== 500) {
+  if (isClientError(error)) {
     return { kind: "error", error };
   }
   world.unexpectedError(to, error);
