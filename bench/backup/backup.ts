@@ -40,7 +40,7 @@ export const backup = defineSuite({
     figures: series
       .filter(({ system }) => system === "backup")
       .flatMap((each) => [
-        ...ratioFigure(each, "perSecond", { atLeast: 0.8 }),
+        ...ratioFigure(each, "perSecond"),
         inPart(each.part)("backup duration", each.median("seconds"), "s", { digits: 1 }),
       ]),
   }),

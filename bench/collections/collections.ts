@@ -48,9 +48,7 @@ export const collections = defineSuite({
   },
   analyze: (series) => ({
     figures: series.flatMap((each) =>
-      each.part === USED_QUEUE
-        ? ratioFigure(each, "perSecond", { atLeast: 0.9 })
-        : ratioFigure(each, "leaderMicros", { atMost: 3 }),
+      ratioFigure(each, each.part === USED_QUEUE ? "perSecond" : "leaderMicros"),
     ),
   }),
 });

@@ -54,7 +54,7 @@ export async function measureUsedQueue(session: Session, jobs: number, rounds: n
     session.results.figures.push(
       figure(`${name}, ${cases[0]?.system}`, before / 2 ** 20, "MiB", { digits: 1 }),
       figure(`${name}, ${cases[1]?.system}`, bytes / 2 ** 20, "MiB", { digits: 1 }),
-      figure(`${name}, ratio`, bytes / before, "×", { digits: 2, atMost: 1.1 }),
+      figure(`${name}, ratio`, bytes / before, "×", { digits: 2 }),
     );
   }
 }

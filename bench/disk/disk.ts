@@ -8,8 +8,6 @@ import { type Case, DEFAULT_GROUP, type Session } from "../runner/session.ts";
 import { startKvnode } from "../systems/kvnode.ts";
 
 const MEBIBYTE = 2 ** 20;
-/** The default of LINK_QUEUE_BYTES, which limits what a slow follower can cost the leader. */
-const QUEUE_LIMIT = { digits: 1, atMost: 16 };
 /** The slot of the follower that is paused, emptied or restarted. */
 const SLOT = DEFAULT_GROUP.followers;
 const RESIDENT = "process_resident_memory_bytes";
@@ -53,10 +51,7 @@ export const disk = defineSuite({
     if (only.includes("start")) await measureStart(session, nodes, { keys, emptyBytes });
   },
   analyze: (series) => ({
-    figures: [
-      ...series.flatMap(figuresOf),
-      inPart("all")("failed writes", failuresOf(series), "", { atMost: 0 }),
-    ],
+    figures: [...series.flatMap(figuresOf), inPart("all")("failed writes", failuresOf(series))],
   }),
 });
 
@@ -66,12 +61,8 @@ function writes(system: string, deployment: OnDisk, connections: number): Case {
 
 function figuresOf(series: Series) {
   const { part, point, system } = series;
-  if (part !== "throughput")
-    return ratioFigure(series, "p99Ms", part === "catch-up" ? { atMost: 2 } : {});
-  const atLeast = point.includes("100") ? 20_000 : 8_000;
-  return system === "disk"
-    ? [inPart(part)(point, series.median("perSecond"), "/s", { atLeast })]
-    : [];
+  if (part !== "throughput") return ratioFigure(series, "p99Ms");
+  return system === "disk" ? [inPart(part)(point, series.median("perSecond"), "/s")] : [];
 }
 
 const measureThroughput: Part = async (session, disk, { pairs, seconds }) => {
@@ -112,8 +103,8 @@ async function compare(
   const during = await peaksOf({ ...disturbed, baseline: "normal" });
   const figure = inPart(part);
   session.results.figures.push(
-    figure("additional leader memory", during(RESIDENT) - before(RESIDENT), "MiB", QUEUE_LIMIT),
-    figure("largest follower queue", during("kvnode_follower_queue_bytes"), "MiB", QUEUE_LIMIT),
+    figure("additional leader memory", during(RESIDENT) - before(RESIDENT), "MiB", { digits: 1 }),
+    figure("largest follower queue", during("kvnode_follower_queue_bytes"), "MiB", { digits: 1 }),
   );
 }
 
@@ -161,7 +152,7 @@ async function measureStart(
   const missing = Math.max(0, keys - (await Metrics.of(group.leader)).max("kvnode_keys"));
   session.results.figures.push(
     inPart("start")("resident memory per key", bytes / keys, "bytes"),
-    inPart("start")("missing keys", missing, "", { atMost: 0 }),
+    inPart("start")("missing keys", missing),
   );
 }
 

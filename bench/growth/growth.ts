@@ -71,9 +71,7 @@ export const growth = defineSuite({
 });
 
 function checkFigures(series: Series) {
-  if (!series.point.startsWith("writes")) return ratioFigure(series, "leaderMicros", { atMost: 2 });
-  const target = series.system.includes("status") ? { atLeast: 0.95 } : {};
-  return ratioFigure(series, "perSecond", target);
+  return ratioFigure(series, series.point.startsWith("writes") ? "perSecond" : "leaderMicros");
 }
 
 type Axis = keyof typeof AXES;

@@ -6,7 +6,7 @@ import type { Table } from "../runner/tables.ts";
 import { WORKLOADS, type WorkloadRow } from "../workloads.ts";
 import { EQUAL_WITHIN, judgeRatios, type RatioEstimate } from "./ratio.ts";
 
-/** The share of plain throughput that secured writes must reach. */
+/** `--fail-if-slower` fails if secured writes reach less than this share of plain throughput. */
 const SECURED_SHARE_MIN = 0.8;
 const MEASURES: readonly Measure[] = ["perSecond", "p99Ms", "leaderMicros", "followersMicros"];
 const HEAD = ["point", "measure", "baseline", "measured", "ratio", "95% interval", "verdict"];
@@ -30,9 +30,9 @@ export function analyze(series: readonly Series[], options: { failIfSlower: bool
   return {
     tables: [
       tableOf(`current / other (equal: within ±${100 * EQUAL_WITHIN}%)`, builds, describeVerdict),
-      tableOf(`secured / plain (target: ${SECURED_SHARE_MIN})`, security, ({ low, high }) => {
-        if (low >= SECURED_SHARE_MIN) return "met";
-        return high < SECURED_SHARE_MIN ? "missed" : "undecided";
+      tableOf("secured / plain", security, ({ low, high }) => {
+        if (low >= SECURED_SHARE_MIN) return `at least ${SECURED_SHARE_MIN}`;
+        return high < SECURED_SHARE_MIN ? `below ${SECURED_SHARE_MIN}` : "undecided";
       }),
     ],
     csv: {

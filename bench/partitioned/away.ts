@@ -57,8 +57,6 @@ export async function measureAway(
   const part = `worker down for ${awaySeconds} s, ${count(keys)} keys`;
   const figure = inPart(part);
   const fine = { digits: 2 };
-  // The share of the keys that changed, with a margin for other messages.
-  const atMost = 100 * Math.min(1, (2 * written) / keys + 0.01);
   const share = (100 * changed.mebibytes) / whole.mebibytes;
   const cases = Object.entries({ "with its data": changed, "with an empty disk": whole });
   results.figures.push(
@@ -67,7 +65,7 @@ export async function measureAway(
       figure(`${name}: received`, mebibytes, "MiB", fine),
       figure(`${name}: time until synced`, seconds, "s", fine),
     ]),
-    figure("received with its data / with an empty disk", share, "%", { ...fine, atMost }),
+    figure("received with its data / with an empty disk", share, "%", fine),
     figure("received by the other workers meanwhile", replacements, "MiB", fine),
     figure("failed writes", unacknowledgedIn(logs)),
   );

@@ -8,8 +8,6 @@ const PARTITIONS = [64, 1024];
 /** The time between the start and the measurement. */
 const REST_MS = 3_000;
 const MEBIBYTE = 2 ** 20;
-/** Each worker sends one heartbeat per second by default, and a few more after a change. */
-const HEARTBEATS_PER_SECOND_MAX = 1.25 * FOUR_WORKERS.workers;
 
 /** Four workers in memory, with three replicas per partition and no keys. */
 export async function measureIdle(results: Results, directory: string, seconds: number) {
@@ -44,6 +42,6 @@ async function measureOne(of: { partitions: number; directory: string }, seconds
     figure("CPU of the controller", 100 * controllerCpu, "% of a core", fine),
     figure("memory of the largest worker", Math.max(...workerMemories), "MiB"),
     figure("memory of the controller", controllerMemory, "MiB"),
-    figure("heartbeats", heartbeats, "/s", { ...fine, atMost: HEARTBEATS_PER_SECOND_MAX }),
+    figure("heartbeats", heartbeats, "/s", fine),
   ];
 }

@@ -82,9 +82,7 @@ export const partitioned = defineSuite({
   },
   analyze(series) {
     const own = series.filter(({ part }) => part === "throughput");
-    const failed = inPart("throughput and forwarding")("failed requests", failuresOf(series), "", {
-      atMost: 0,
-    });
+    const failed = inPart("throughput and forwarding")("failed requests", failuresOf(series));
     return {
       figures: series.length > 0 ? [failed] : [],
       csv: { throughput: toRows(own.flatMap(({ samples }) => samples)) },

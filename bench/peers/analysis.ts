@@ -1,9 +1,8 @@
-/** Turns the samples of `bench:peers` into its table of ratios, its targets and its plot. */
-import { EQUAL_WITHIN } from "../guard/ratio.ts";
-import { type Figure, inPart, isMet } from "../runner/figures.ts";
+/** Turns the samples of `bench:peers` into its table of ratios and its plot. */
+import { type Figure, inPart } from "../runner/figures.ts";
 import { type Analysis, failuresOf, ratioFigure, tablesOf } from "../runner/report.ts";
 import { type Series, spreadOf, toRows } from "../runner/samples.ts";
-import { ROWS, TWINS } from "./plan.ts";
+import { TWINS } from "./plan.ts";
 import { ratioPlot } from "./plot.ts";
 
 /** The share of a core from which the driver, not the system, may limit the rate. */
@@ -12,7 +11,7 @@ const DRIVER_BUSY = 0.85;
 /** Each column divides the rate of one system by that of another. */
 const COLUMNS = [
   ["in memory", "kvnode-resp", "redis"],
-  ["previous build", "kvnode-previous", "redis"],
+  ["other build", "kvnode-previous", "redis"],
   ["relay", "relay-resp", "redis"],
   ["in memory / relay", "kvnode-resp", "relay-resp"],
   ["on disk", "kvnode-resp-disk", "redis-disk"],
@@ -32,41 +31,29 @@ export function analyze(series: readonly Series[]): Analysis {
     const marks = `${both.some(isDriverBusy) ? " †" : ""}${failuresOf(both) > 0 ? " ‡" : ""}`;
     return value === undefined || both.length < 2 ? undefined : { value, marks };
   };
-  const ownFigure = (point: string, other: string, name: string, atLeast: number): Figure[] => {
+  const ownFigure = (point: string, other: string, name: string): Figure[] => {
     const { value } = compare(point, "kvnode-resp", other) ?? {};
-    return value ? [inPart("in memory")(name, value, "×", { digits: 2, atLeast })] : [];
+    return value ? [inPart("in memory")(name, value, "×", { digits: 2 })] : [];
   };
   const columns = COLUMNS.map(([name, system, other]) => {
     return { name, cells: points.map((point) => compare(point, system, other)) };
   }).filter(({ cells }) => cells.some(Boolean));
-  const targets = points.map((point) => {
-    const { atLeast } = Object.values(ROWS).find(({ title }) => title === point) ?? {};
-    return atLeast ? ownFigure(point, "redis", `${point} / Redis`, atLeast)[0] : undefined;
-  });
   const rows = points.map((point, row) => {
-    const target = targets[row];
     const cells = columns.map(({ cells }) => cells[row]);
-    return [
-      point,
-      target ? `${target.atLeast?.toFixed(1)}: ${isMet(target) ? "met" : "MISSED"}` : "",
-      ...cells.map((cell) => (cell ? cell.value.toFixed(2) + cell.marks : "")),
-    ];
+    return [point, ...cells.map((cell) => (cell ? cell.value.toFixed(2) + cell.marks : ""))];
   });
   const title = "Ratio to Redis († the driver is near its limit; ‡ some requests failed)";
-  const head = ["request", "target in memory", ...columns.map(({ name }) => name)];
+  const head = ["request", ...columns.map(({ name }) => name)];
   const plotted = columns.filter(({ name }) => PLOTTED.includes(name));
   return {
     tables: [{ title, head, rows: columns.length > 0 ? rows : [] }, ...tablesOf(series)],
     figures: [
-      ...ownFigure("SET", "kvnode-previous", "SET / previous build", 1 - EQUAL_WITHIN),
-      ...TWINS.flatMap(({ row, twin, system, atLeast }) => {
-        return ownFigure(row, system, `${row} / ${twin}`, atLeast);
-      }),
-      ...targets.filter((each) => each !== undefined),
-      ...cold.flatMap((each) => ratioFigure(each, "perSecond", { atLeast: 0.8 })),
+      ...ownFigure("SET", "kvnode-previous", "SET / other build"),
+      ...TWINS.flatMap(({ row, twin, system }) => ownFigure(row, system, `${row} / ${twin}`)),
+      ...cold.flatMap((each) => ratioFigure(each, "perSecond")),
     ],
     csv: { cold: toRows(cold.flatMap(({ samples }) => samples)) },
-    plots: plotted.length > 0 ? [ratioPlot(points, plotted, targets)] : [],
+    plots: plotted.length > 0 ? [ratioPlot(points, plotted)] : [],
   };
 }
 

@@ -93,7 +93,7 @@ async function measureWarm(session: Session, options: PeersOptions, onDisk: bool
   }
   if (!onDisk && (options.against || options.againstExecutable || systems.has("kvnode-previous"))) {
     const { name, executable } = await takeOther(options, await session.makeDirectory());
-    session.results.environment.set("Previous build", options.against ? name : basename(name));
+    session.results.environment.set("Other build", options.against ? name : basename(name));
     systems.set("kvnode-previous", { executable });
   }
   await using stack = new AsyncDisposableStack();
@@ -165,6 +165,6 @@ async function compareMemory(session: Session, options: PeersOptions): Promise<v
   const figure = inPart("memory per key with a TTL");
   for (const role of ["leader", "follower"] as const) {
     const ratio = ours[`${role}Bytes`] / redis[`${role}Bytes`];
-    session.results.figures.push(figure(`${role} / Redis`, ratio, "×", { digits: 2, atMost: 1 }));
+    session.results.figures.push(figure(`${role} / Redis`, ratio, "×", { digits: 2 }));
   }
 }

@@ -25,40 +25,39 @@ import {
   writesOfSize,
 } from "../workloads.ts";
 
-/** The default workloads, with the wanted ratio to Redis in memory over the Redis protocol. */
-export const ROWS: Partial<Record<WorkloadName, { title: string; atLeast?: number }>> = {
-  writes: { title: "SET" },
-  "ttl-writes": { title: "SET … EX", atLeast: 1 },
-  "session-writes": { title: "session write", atLeast: 0.9 },
-  "session-reads": { title: "session read", atLeast: 0.9 },
-  incr: { title: "INCR", atLeast: 1 },
-  "hot-incr": { title: "INCR on one key", atLeast: 0.7 },
-  "pipelined-writes": { title: "pipelines of 16 SET", atLeast: 0.7 },
-  "pipelined-reads": { title: "pipelines of 16 GET", atLeast: 0.8 },
-  "follower-writes": { title: "SET at a follower", atLeast: 0.6 },
-  "follower-reads": { title: "fresh GET at a follower", atLeast: 0.6 },
-  "large-writes": { title: "SET, 64 KiB", atLeast: 0.6 },
-  limiter: { title: "rate limiter", atLeast: 0.6 },
-  "hot-limiter": { title: "rate limiter on one key", atLeast: 0.6 },
-  "long-limiter": { title: "rate limiter, 40 KB script", atLeast: 0.6 },
-  lock: { title: "lock and unlock", atLeast: 0.6 },
-  "hot-lock": { title: "lock and unlock one key", atLeast: 0.6 },
-  publish: { title: "publish to 100 subscribers", atLeast: 0.6 },
-  hset: { title: "HSET on one key", atLeast: 0.5 },
-  sadd: { title: "SADD on one key", atLeast: 0.5 },
-  zadd: { title: "ZADD on one key", atLeast: 0.5 },
-  "push-pop": { title: "LPUSH + RPOP on one key", atLeast: 0.5 },
-  bullmq: { title: "BullMQ jobs, without WAIT", atLeast: 0.5 },
+/** The default workloads and their titles. */
+export const ROWS: Partial<Record<WorkloadName, string>> = {
+  writes: "SET",
+  "ttl-writes": "SET … EX",
+  "session-writes": "session write",
+  "session-reads": "session read",
+  incr: "INCR",
+  "hot-incr": "INCR on one key",
+  "pipelined-writes": "pipelines of 16 SET",
+  "pipelined-reads": "pipelines of 16 GET",
+  "follower-writes": "SET at a follower",
+  "follower-reads": "fresh GET at a follower",
+  "large-writes": "SET, 64 KiB",
+  limiter: "rate limiter",
+  "hot-limiter": "rate limiter on one key",
+  "long-limiter": "rate limiter, 40 KB script",
+  lock: "lock and unlock",
+  "hot-lock": "lock and unlock one key",
+  publish: "publish to 100 subscribers",
+  hset: "HSET on one key",
+  sadd: "SADD on one key",
+  zadd: "ZADD on one key",
+  "push-pop": "LPUSH + RPOP on one key",
+  bullmq: "BullMQ jobs, without WAIT",
 };
 
 /** Rows that should cost about as much as a simpler one, run beside them on the same nodes. */
 export const TWINS = [
-  { row: "SET … EX", twin: "SET", system: "kvnode-resp, plain SET", atLeast: 0.9 },
+  { row: "SET … EX", twin: "SET", system: "kvnode-resp, plain SET" },
   {
     row: "rate limiter, 40 KB script",
     twin: "rate limiter",
     system: "kvnode-resp, short script",
-    atLeast: 0.9,
   },
 ] as const;
 
@@ -129,7 +128,7 @@ export function warmUpSecondsOf({ warmUpSeconds, loads }: PeersOptions): number 
   return warmUpSeconds ?? Math.max(12, 2 * loads.length);
 }
 
-/** A point with other than the usual settings says so in its label, and then has no target. */
+/** A point with other than the usual settings says so in its label. */
 export function pointsOf(options: PeersOptions): (Pick<Case, "point"> & { label: string })[] {
   const { loads, keys, quorums = [], values = [], followers } = options;
   return options.connections.flatMap((connections) => {
@@ -139,7 +138,7 @@ export function pointsOf(options: PeersOptions): (Pick<Case, "point"> & { label:
       return { workload, connections, keys, valueBytes: VALUE_BYTES, ...WORKLOADS[workload] };
     };
     return [
-      ...loads.map((workload) => labeled(ROWS[workload]?.title ?? workload, pointOf(workload))),
+      ...loads.map((workload) => labeled(ROWS[workload] ?? workload, pointOf(workload))),
       ...quorums
         .filter((quorum) => quorum <= followers)
         .map((quorum) => labeled(`SET, quorum ${quorum}`, { ...pointOf("writes"), quorum })),

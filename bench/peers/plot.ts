@@ -2,7 +2,6 @@
 import type { EChartsOption } from "echarts";
 import type { Plot } from "../plot/render.ts";
 import { frame, INK } from "../plot/style.ts";
-import type { Figure } from "../runner/figures.ts";
 
 const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 210, 100, 28, 30];
 const REDIS_LINE = { symbol: "none", label: { show: false }, lineStyle: { color: INK } };
@@ -11,9 +10,8 @@ const BAR_COLOR = "#9ccdec";
 export function ratioPlot(
   points: string[],
   panels: readonly { name: string; cells: readonly ({ value: number } | undefined)[] }[],
-  targets: readonly (Figure | undefined)[],
 ): Plot {
-  const subtitle = "Medians of the rounds. The dashed line is Redis; black marks are the targets.";
+  const subtitle = "Medians of the rounds. The dashed line is Redis.";
   const base = frame({ title: "Throughput relative to Redis", subtitle, xName: "", yName: "" });
   const values = panels.map(({ cells }) => cells.map((cell) => cell?.value ?? "-"));
   const max = Math.ceil(2 * Math.max(1.1, ...values.flat().map((each) => Number(each) || 0))) / 2;
@@ -33,8 +31,6 @@ export function ratioPlot(
     },
     markLine: { ...REDIS_LINE, data: [{ xAxis: 1 }] },
   }));
-  const marks = { symbol: "rect", symbolSize: [4, ROW_PIXELS - 6], color: INK, z: 9 };
-  const goals = targets.map((each) => each?.atLeast ?? "-");
   const xAxis = { ...base.xAxis, min: 0, max, interval: 0.5 };
   const option: EChartsOption = {
     ...base,
@@ -48,7 +44,7 @@ export function ratioPlot(
       inverse: true,
       show: gridIndex === 0,
     })),
-    series: [...bars, { type: "scatter", ...marks, data: goals }],
+    series: bars,
   };
   return { name: "ratios", width: WIDTH, height: TOP + height + 70, option };
 }

@@ -63,7 +63,7 @@ const OPTIONS = {
     parseOption(parseAddressList(FOLLOWERS_MAX)),
   ),
   seed: common.seed("random seed for the order of the runs"),
-  showTargets: flag("--show-targets", "also report the project's own performance targets"),
+  showTargets: flag("--show-targets", "has no effect; accepted for existing scripts"),
 };
 
 type QuorumOptions = Chosen<typeof OPTIONS>;
@@ -123,7 +123,7 @@ export const quorum = defineBenchmark({
       await leave();
     }
   },
-  report({ results }, { out, showTargets }) {
+  report({ results }, { out }) {
     // An empty report would overwrite the results of an earlier run.
     if (results === undefined || results.runs.length === 0) return undefined;
     return {
@@ -138,10 +138,8 @@ export const quorum = defineBenchmark({
         (draw) => draw(results),
       ),
       ownPlots: ["latency", "percentiles", "distribution", "throughput", "staleness"],
-      summary: (plots) => summaryMarkdown(results, { plots, showTargets }),
-      text:
-        `${terminalReport(results, { showTargets })}\n\n` +
-        `Full report with plots: ${join(out, "summary.md")}`,
+      summary: (plots) => summaryMarkdown(results, plots),
+      text: `${terminalReport(results)}\n\n` + `Full report with plots: ${join(out, "summary.md")}`,
       failed: hasMismatch(results),
     };
   },

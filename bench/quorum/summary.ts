@@ -12,7 +12,6 @@ import {
   latencyTable,
   staleTable,
   type Table,
-  targetTable,
 } from "./tables.ts";
 
 const LATENCY_NOTE =
@@ -25,10 +24,7 @@ const STALE_NOTE =
   "(n − k)/n · E[max(0, 1 − t/(max − X))], where X is the k-th shortest of n delays.";
 
 /** The page. `plots` names the plots that were drawn; a section without data is left out. */
-export function summaryMarkdown(
-  results: Results,
-  { plots, showTargets }: { plots: readonly string[]; showTargets: boolean },
-): string {
+export function summaryMarkdown(results: Results, plots: readonly string[]): string {
   const image = (name: string, text: string) =>
     plots.includes(name) ? `![${text}](${name}.png)` : "";
   const latencies = render(latencyTable(results, "quorum"));
@@ -65,7 +61,6 @@ export function summaryMarkdown(
       ...additionalRuns(results, "few-clients", "With the same delay"),
       ...additionalRuns(results, "no-delay", "Without simulated delay"),
     ]),
-    showTargets ? section("Performance targets", [render(targetTable(results))]) : "",
     section("Setup", [setup(results)]),
   ];
   return `${blocks.filter(Boolean).join("\n\n")}\n`;

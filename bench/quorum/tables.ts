@@ -4,7 +4,6 @@ import { count, plural } from "../runner/words.ts";
 import { consistencyRows } from "./consistency.ts";
 import { type QuorumRow, quorumRows, type Results, type Series } from "./results.ts";
 import { binStaleReads, staleHorizonMs, staleQuorums } from "./stale-share.ts";
-import { checkTargets } from "./targets.ts";
 import { staleShare } from "./theory.ts";
 
 export interface Table {
@@ -91,13 +90,5 @@ export function staleTable({ setting, staleReads }: Results): Table {
       });
       return [quorum, count(reads.length), ...cells];
     }),
-  };
-}
-
-/** The project's performance targets, for `--show-targets`. */
-export function targetTable(results: Results): Table {
-  return {
-    head: ["target", "measured", "result"],
-    rows: checkTargets(results).map(({ name, measured, verdict }) => [name, measured, verdict]),
   };
 }

@@ -13,13 +13,12 @@ import {
   differenceTable,
   latencyTable,
   type Table,
-  targetTable,
 } from "./tables.ts";
 
 const COLUMNS = 80;
 
 /** The latency plot and the consistency check, each with its explanation, then the details. */
-export function terminalReport(results: Results, options: { showTargets: boolean }): string {
+export function terminalReport(results: Results): string {
   const blocks = [
     ["Mean write latency by write quorum", ...latencyChart(results)],
     wrap(explainLatency(results), COLUMNS),
@@ -27,7 +26,6 @@ export function terminalReport(results: Results, options: { showTargets: boolean
     hasMismatch(results) ? [...render(differenceTable(results)), ...differenceLines(results)] : [],
     wrap(explainConsistency(results), COLUMNS),
     titled("Latency in ms, and throughput", render(narrowLatencyTable(results))),
-    options.showTargets ? titled("Performance targets", renderTargets(results)) : [],
   ];
   return blocks
     .filter((lines) => lines.length > 0)
@@ -59,11 +57,6 @@ function narrowLatencyTable(results: Results): Table {
 
 function render({ head, rows }: Table): string[] {
   return rows.length === 0 ? [] : [terminalTable(head, rows, "right")];
-}
-
-function renderTargets(results: Results): string[] {
-  const { head, rows } = targetTable(results);
-  return [terminalTable(head, rows, "left", { ruled: true, widths: [32, 30, 14] })];
 }
 
 function titled(title: string, lines: readonly string[]): string[] {

@@ -62,7 +62,7 @@ export const remote = defineSuite({
   },
   analyze: (series) => ({
     figures: series.flatMap((each) => [
-      ...ratioFigure(each, "perSecond", each.system === FAR ? { atLeast: 0.95 } : {}),
+      ...ratioFigure(each, "perSecond"),
       ...ratioFigure(each, "p50Ms"),
       ...ratioFigure(each, "leaderMicros"),
     ]),

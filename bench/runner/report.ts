@@ -144,15 +144,11 @@ export function failuresOf(series: readonly Series[]): number {
 }
 
 /** The median ratio to the baseline as a figure; none if no round has both systems. */
-export function ratioFigure(
-  series: Series,
-  measure: Measure,
-  target: Pick<Figure, "atLeast" | "atMost"> = {},
-): Figure[] {
+export function ratioFigure(series: Series, measure: Measure): Figure[] {
   const [value] = spreadOf(series.ratios(measure)) ?? [];
   const { part, point, system, baseline } = series;
   const name = `${point}: ${AXES[measure] ?? measure}, ${system} / ${baseline}`;
-  return value === undefined ? [] : [{ part, name, value, unit: "×", digits: 2, ...target }];
+  return value === undefined ? [] : [{ part, name, value, unit: "×", digits: 2 }];
 }
 
 export const AXES: Partial<Record<Measure, string>> = {

@@ -17,16 +17,14 @@ export function terminalTable(
   head: readonly string[],
   rows: Rows,
   sides: Side | readonly Side[],
-  look: { readonly ruled?: boolean; readonly widths?: readonly number[] } = {},
+  { ruled = false } = {},
 ): string {
-  const { ruled = false, widths } = look;
   const table = new CliTable({
     head: [...head],
     colAligns: head.map((_, column) =>
       typeof sides === "string" ? sides : sides[column],
     ) as Side[],
     style: { head: [], border: [], compact: !ruled },
-    ...(widths === undefined ? {} : { colWidths: [...widths], wordWrap: true }),
   });
   table.push(...rows.map((row) => [...row]));
   return table.toString();

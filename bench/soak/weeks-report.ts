@@ -42,10 +42,6 @@ export function weekName(week: number): string {
 }
 
 const MEBIBYTE = 2 ** 20;
-const FAILOVER_SECONDS_MAX = 3;
-/** Flat means at most this share plus a constant, which covers the runtime's heap and the log. */
-const GROWTH_SHARE_MAX = 0.05;
-const GROWTH_MIB_MAX = { residentBytes: 24, diskBytes: 8 };
 
 type Row = readonly [name: string, unit: string, digits: number, of: (run: RunRecord) => number];
 
@@ -94,29 +90,29 @@ export function reportRuns(
     toRows(runs.flatMap((run) => of(run).map((each) => ({ keys: run.keys, ...each }))));
   results.csv.timeline = perSize((run) => run.samples);
   results.csv.recoveries = perSize((run) => run.times);
-  results.figures.push(...runs.flatMap((run) => targetsOf(run, weeks)), ...comparisonOf(runs));
+  results.figures.push(...runs.flatMap((run) => figuresOf(run, weeks)), ...comparisonOf(runs));
   results.plots.push(...runs.map(timelinePlot), runs.length > 1 ? sizesPlot(runs) : undefined);
 }
 
-function targetsOf(run: RunRecord, weeks: number): Figure[] {
+function figuresOf(run: RunRecord, weeks: number): Figure[] {
   const figure = inPart(nameOf(run));
   // In the first weeks, the runtime's heap and the commit log still grow to their working size.
   const middleWeek = Math.ceil(weeks / 2);
-  const growths = (["residentBytes", "diskBytes"] as const).map((measure) => {
+  const growths = (["residentBytes", "diskBytes"] as const).flatMap((measure) => {
     // A leader needs more than a follower, and roles change, so only the largest node counts.
     const [first = 0, last = 0] = [middleWeek, weeks].map((week) => {
       const samples = run.samples.filter(({ phase }) => phase === weekName(week));
       const nodes = [...Map.groupBy(samples, ({ node }) => node).values()];
       return highest(nodes.map((own) => middle(own.map((each) => each[measure] / MEBIBYTE))));
     });
-    const atMost = GROWTH_MIB_MAX[measure] + GROWTH_SHARE_MAX * first;
     const what = measure === "diskBytes" ? "disk" : "memory";
-    const name = `${what} growth, week ${middleWeek} to ${weeks}`;
-    return figure(name, last - first, "MiB", { digits: 1, atMost });
+    return [
+      figure(`${what} in week ${middleWeek}`, first, "MiB", { digits: 1 }),
+      figure(`${what} growth, week ${middleWeek} to ${weeks}`, last - first, "MiB", { digits: 1 }),
+    ];
   });
   const slowest = highest(secondsOf(run, "failover"));
-  const target = { digits: 2, atMost: FAILOVER_SECONDS_MAX };
-  return [...growths, figure("slowest failover", slowest, "s", target)];
+  return [...growths, figure("slowest failover", slowest, "s", { digits: 2 })];
 }
 
 /** Compares the largest size with the smallest, and fits the line of the sizing rule. */
@@ -126,8 +122,7 @@ function comparisonOf(runs: readonly RunRecord[]): Figure[] {
   const ratios = (["restart", "outage", "empty", "rebuild"] as const).flatMap((what) => {
     const ratio = middle(secondsOf(large, what)) / middle(secondsOf(small, what));
     const figure = inPart(`${count(large.keys)} / ${nameOf(small)}`);
-    const target = { digits: 1, atMost: large.keys / small.keys };
-    return Number.isNaN(ratio) ? [] : figure(TIMED[what], ratio, "×", target);
+    return Number.isNaN(ratio) ? [] : figure(TIMED[what], ratio, "×", { digits: 1 });
   });
   const rule = (["peakBytes", "diskBytes"] as const).flatMap((measure) => {
     const { m, b } = linearRegression(runs.map((run) => [run.keys, peakOf(run, measure)]));

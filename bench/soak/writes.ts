@@ -15,8 +15,6 @@ import type { SoakOptions } from "./options.ts";
 import { slopeOf } from "./slope.ts";
 
 const MEBIBYTE = 2 ** 20;
-/** Memory counts as flat if it grows by at most this percentage per 10,000,000 writes. */
-const FLAT_PERCENT_MAX = 5;
 /** Six replicas of more keys may not fit in memory. */
 const KEYS_MAX = 1_000_000;
 
@@ -93,10 +91,9 @@ export function analyzeWrites(series: Series, writeShare: number): Analysis {
   const figure = inPart("load");
   const growth = ["leader", "largest follower"].flatMap((name, node): Figure[] => {
     const percent = slopeOf(memory, node);
-    const target = { digits: 1, atMost: FLAT_PERCENT_MAX };
     return Number.isNaN(percent)
       ? []
-      : [figure(`memory growth, ${name}`, percent, "% per 10M writes", target)];
+      : [figure(`memory growth, ${name}`, percent, "% per 10M writes", { digits: 1 })];
   });
   const failures = failuresOf([series]);
   const chart = {

@@ -22,7 +22,7 @@ export const PACKAGES = { "redis-server": "redis-server", etcd: "etcd-server" } 
 
 const overResp = (point: ResolvedPoint) => !point.conditional && !point.readPath;
 const atLeader = (point: ResolvedPoint) => isPlain(point) && !point.atFollower && !point.quorum;
-/** Earlier builds have no scripts, no pub/sub and no fresh reads at a follower. */
+/** Release 0.2 has no scripts, no pub/sub and no fresh reads at a follower. */
 const inEarlierBuilds = (point: ResolvedPoint) =>
   overResp(point) && isPlain(point) && point.workload !== "follower-reads";
 /** Published messages never reach a disk. */

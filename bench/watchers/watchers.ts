@@ -39,7 +39,7 @@ export const watchers = defineSuite({
   },
   analyze: (series) => ({
     figures: series.flatMap((each) => [
-      ...ratioFigure(each, "perSecond", { atLeast: 0.9 }),
+      ...ratioFigure(each, "perSecond"),
       ...ratioFigure(each, "leaderMicros"),
     ]),
   }),

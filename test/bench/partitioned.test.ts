@@ -233,7 +233,7 @@ test("a failover case with zero rounds is skipped", () => {
   expect(groupCases(quick).map(({ boundMs }) => boundMs)).toEqual([1_500]);
 });
 
-test("the target of a failover follows from the heartbeat settings", () => {
+test("the expected time of a failover follows from the heartbeat settings", () => {
   const extent = partitioned.read(["--rounds", "2", "--short-rounds", "4"]);
   if (extent === undefined) throw new Error("expected options, not help");
   const bounds = [...clusterCases(extent), ...groupCases(extent)].map(({ boundMs, rounds }) => {

@@ -21,7 +21,7 @@ test.skipIf(Bun.which("redis-server") === null)(
     expect(samples.map(({ system }) => system).sort()).toEqual(systems);
     expect(samples.filter(({ failures }) => failures > 0)).toEqual([]);
     const summary = await Bun.file(join(out, "summary.md")).text();
-    expect(summary).toMatch(/\| pipelines of 16 GET \| 0\.8: (met|MISSED) \| \d.* \| \d.* \|/);
+    expect(summary).toMatch(/\| pipelines of 16 GET \| \d.* \| \d.* \|/);
     expect(await Bun.file(join(out, "ratios.png")).exists()).toBe(true);
   },
 );

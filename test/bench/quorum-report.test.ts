@@ -157,7 +157,7 @@ for (const [title, explain, cases] of [
         const paragraph = explain(given);
         for (const text of says) expect(paragraph).toContain(text);
         for (const text of omits) expect(paragraph).not.toContain(text);
-        for (const report of reports(given, true)) {
+        for (const report of reports(given)) {
           expect(report).not.toMatch(/NaN|undefined|Infinity|∞/);
         }
       });
@@ -165,9 +165,9 @@ for (const [title, explain, cases] of [
   });
 }
 
-function reports(given: Results, showTargets = false): string[] {
+function reports(given: Results): string[] {
   const plots = ["latency", "percentiles"];
-  return [terminalReport(given, { showTargets }), summaryMarkdown(given, { plots, showTargets })];
+  return [terminalReport(given), summaryMarkdown(given, plots)];
 }
 
 describe("the terminal output and the summary page", () => {
@@ -180,11 +180,6 @@ describe("the terminal output and the summary page", () => {
       expect(positions).not.toContain(-1);
       expect(positions).toEqual(positions.toSorted((one, other) => one - other));
     }
-  });
-
-  test("show the performance targets only on request", () => {
-    for (const report of reports(healthy)) expect(report).not.toMatch(/\b(met|missed)\b/);
-    for (const report of reports(healthy, true)) expect(report).toMatch(/\bmet\b/);
   });
 
   test("name the keys that differ", () => {

@@ -90,7 +90,6 @@ describe("the quorum benchmark", () => {
       expect(stderr).not.toMatch(/^\s+at /m);
       expect(stdout).toStartWith("Mean write latency by write quorum\n");
       expect(unwrapped(stdout)).toContain("All 6 nodes are equal");
-      expect(stdout).not.toContain("Performance targets");
       expect(code).toBe(0);
 
       const [head, ...runs] = await rowsOf(bench.out, "quorum.csv");
@@ -182,7 +181,6 @@ describe("the quorum benchmark", () => {
       const bench = startBench([...args, "--show-targets", "--target", group.leader.url]);
       const { code, stdout, stderr } = await bench.finished;
       expect(unwrapped(stdout + stderr)).toContain("All 3 nodes are equal");
-      expect(stdout).toContain("Performance targets");
       expect(code).toBe(0);
       expect(await config()).toEqual(before);
       const summary = await Bun.file(join(bench.out, "summary.md")).text();

@@ -4,7 +4,6 @@ import { batchesOf, growth, plotsOf } from "../../bench/growth/growth.ts";
 import { analyze } from "../../bench/peers/analysis.ts";
 import { peers } from "../../bench/peers/peers.ts";
 import { pointsOf, runsPart, TWINS } from "../../bench/peers/plan.ts";
-import { isMet } from "../../bench/runner/figures.ts";
 import { bytesPerKey } from "../../bench/runner/memory.ts";
 import { emptyResults, toReport } from "../../bench/runner/report.ts";
 import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samples.ts";
@@ -69,13 +68,13 @@ describe("a ratio", () => {
   });
 });
 
-test("the summary names skipped systems, shows targets, and omits empty tables", () => {
+test("the summary names skipped systems, shows ratios, and omits empty tables", () => {
   const results = emptyResults(new Map([["etcd-5", "skipped"]]));
   const series = toSeries([ours(1, 150), redis(1, 100)]);
   const report = toReport("bench:peers", results, series, analyze(series));
   const page = report.summary(["latency"]);
   expect(page).toContain("- etcd-5: skipped");
-  expect(page).toContain("| 1.50 × | ≥ 1.00: met |");
+  expect(page).toContain("| INCR | 1.50 |");
   expect(page).toContain("![latency](latency.png)");
   expect(report.failed).toBe(false);
   expect(toReport("bench:peers", results, series).summary([])).not.toContain("## Figures");
@@ -132,7 +131,7 @@ describe("bench:peers", () => {
     expect(parts.map((part) => runsPart(peers.read(["--only", only])!, part))).toEqual(expected);
   });
 
-  test("judges each row against Redis, and SET against the previous build and SET … EX", () => {
+  test("compares each row with Redis, and SET with another build and with SET … EX", () => {
     const samples = [
       ...at("SET", { "kvnode-resp": 150, "kvnode-previous": 200, redis: 100 }),
       ...at("SET … EX", {
@@ -143,14 +142,13 @@ describe("bench:peers", () => {
       }),
     ];
     const { figures = [], tables = [] } = analyze(toSeries(samples));
-    expect(figures.map((each) => [each.name, each.value, isMet(each)])).toEqual([
-      ["SET / previous build", 0.75, false],
-      ["SET … EX / SET", 0.96, true],
-      ["SET … EX / Redis", 1.2, true],
+    expect(figures.map((each) => [each.name, each.value])).toEqual([
+      ["SET / other build", 0.75],
+      ["SET … EX / SET", 0.96],
     ]);
     expect(tables[0]?.rows).toEqual([
-      ["SET", "", "1.50", "2.00", "", ""],
-      ["SET … EX", "1.0: met", "1.20", "", "2.40", "0.50"],
+      ["SET", "1.50", "2.00", "", ""],
+      ["SET … EX", "1.20", "", "2.40", "0.50"],
     ]);
   });
 
@@ -160,8 +158,8 @@ describe("bench:peers", () => {
       ...at("INCR", { "kvnode-resp": 100, redis: 100 }, { failures: 1 }),
     ];
     expect(analyze(toSeries(samples)).tables?.[0]?.rows).toEqual([
-      ["session read", "0.9: MISSED", "0.50 †"],
-      ["INCR", "1.0: met", "1.00 ‡"],
+      ["session read", "0.50 †"],
+      ["INCR", "1.00 ‡"],
     ]);
   });
 
@@ -176,10 +174,7 @@ describe("bench:peers", () => {
       cold("kvnode b", 1, 90),
     ];
     const { figures = [] } = analyze(toSeries(samples));
-    expect(figures.map((each) => [each.value, isMet(each)])).toEqual([
-      [0.6, false],
-      [0.9, true],
-    ]);
+    expect(figures.map(({ value }) => value)).toEqual([0.6, 0.9]);
   });
 
   test("prints the packages to install and the services to disable", () => {

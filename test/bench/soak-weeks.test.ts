@@ -17,9 +17,12 @@ test("weeks of sessions, counters, locks and faults lose nothing and stay flat",
   const read = async (name: string) =>
     parse<Record<string, string>>(await Bun.file(join(out, name)).text(), { columns: true });
   // Times are not checked, because other tests share the machine.
-  const growth = (await read("figures.csv")).filter(({ figure }) => figure?.includes("growth"));
-  expect(growth.filter(({ met }) => met !== "true")).toEqual([]);
-  expect(growth).toHaveLength(2);
+  const figures = await read("figures.csv");
+  const mebibytes = (name: string) =>
+    Number(figures.find(({ figure }) => figure?.startsWith(name))?.value);
+  // The constants cover the runtime's heap and the commit log.
+  expect(mebibytes("memory growth")).toBeLessThanOrEqual(24 + 0.05 * mebibytes("memory in week"));
+  expect(mebibytes("disk growth")).toBeLessThanOrEqual(8 + 0.05 * mebibytes("disk in week"));
   const sizes = await read("sizes.csv");
   expect(sizes.filter(({ value }) => !(Number(value) > 0))).toEqual([]);
   expect(await Bun.file(join(out, "weeks-2000.png")).exists()).toBe(true);

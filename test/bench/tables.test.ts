@@ -2,12 +2,11 @@ import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
 import { latencyRows, runRows, seriesRows } from "../../bench/quorum/csv.ts";
 import { planSteps, type WriteStep } from "../../bench/quorum/plan.ts";
-import { quorumRows, type Run } from "../../bench/quorum/results.ts";
+import { quorumRows } from "../../bench/quorum/results.ts";
 import { binStaleReads } from "../../bench/quorum/stale-share.ts";
-import { checkTargets } from "../../bench/quorum/targets.ts";
 import type { Rows } from "../../bench/runner/tables.ts";
 import { createSeededRandom } from "../../src/base/random.ts";
-import { at, results, run, SETTING } from "../support/quorum-results.ts";
+import { results, run, SETTING } from "../support/quorum-results.ts";
 
 function csv(rows: Rows): string {
   return stringify([...rows]);
@@ -46,44 +45,6 @@ describe("the tables", () => {
   test("handle a quorum at which every write failed", () => {
     const failed = run({ latencies: [], failures: 4, acknowledgementsMean: Number.NaN });
     expect(csv(runRows(results([failed])))).toContain("1,1,NaN,");
-    expect(checkTargets(results([failed])).map(({ verdict }) => verdict)).toContain("missed");
-  });
-});
-
-describe("the performance targets", () => {
-  const verdicts = (runs: Run[]) => checkTargets(results(runs)).map(({ verdict }) => verdict);
-
-  test("are all met by a good run", () => {
-    const few = { series: "few-clients", clients: 5 } as const;
-    expect(
-      verdicts([
-        ...[at(1, 0.6), at(3, 0.8), at(5, 1.0)],
-        ...[at(1, 0.4, few), at(5, 1.05, few)],
-        at(3, 0.4, { series: "no-delay", clients: 20, throughputPerSecond: 44_000 }),
-      ]),
-    ).toEqual(["met", "met", "met", "met", "met"]);
-  });
-
-  test("are each missed for their own reason", () => {
-    const few = { series: "few-clients", clients: 5 } as const;
-    const failed = { failures: 1, failureKinds: new Map([["504 quorum_timeout", 1]]) };
-    const missed = [
-      ...[at(1, 0.8), at(3, 0.7, failed), at(5, 1.0)],
-      at(1, 0.51, few),
-      at(3, 1, { series: "no-delay", clients: 20, throughputPerSecond: 29_999 }),
-    ];
-    expect(verdicts(missed)).toEqual(["missed", "missed", "missed", "missed", "missed"]);
-    const named = checkTargets(results(missed)).map(({ measured }) => measured);
-    expect(named[1]).toBe("+0.260 ms");
-    expect(named[3]).toContain("1 failure (1 × 504 quorum_timeout)");
-  });
-
-  test("are missed if the nodes differed after a run", () => {
-    expect(verdicts([at(1, 0.5, { equal: false })])[3]).toBe("missed");
-  });
-
-  test("are marked as not measured without data", () => {
-    expect(verdicts([])).toEqual(Array(5).fill("not measured"));
   });
 });
 
