@@ -127,7 +127,7 @@ const OF_NODES_AND_WORKERS = {
   "leader.foreign":
     "A leader of another group connected. One of the two nodes has the wrong data directory.",
   "peer.connected": "Another node opened a link to this one.",
-  "peer.outdated": "A node of an earlier release was rejected. `reason` says which to upgrade.",
+  "peer.outdated": "A node was rejected because it is too old. `reason` says which to upgrade.",
   "subscriber.dropped":
     "A subscriber was disconnected because it did not read its messages fast enough.",
   "peer.missed":
