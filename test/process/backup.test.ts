@@ -114,7 +114,7 @@ test("the commands in docs/operate/backup.md run as written", async () => {
     stderr: "pipe",
   });
   expect([await new Response(shell.stderr).text(), await shell.exited]).toEqual([
-    expect.stringMatching(/Restored \d entries.*Imported 1 entry/s),
+    expect.stringMatching(/Restored \d+ entr.*Imported 1 entry/s),
     0,
   ]);
 });
