@@ -39,7 +39,6 @@ export interface Engine {
   readonly evictor: Evictor;
   /** Whether any request is waiting for earlier writes to commit. */
   readonly busy: boolean;
-  /** More writes are committed. */
   committed(): void;
   /** Called about twice a second. */
   tick(): void;

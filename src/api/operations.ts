@@ -129,9 +129,7 @@ export interface RedisCall {
   readonly keys: readonly string[];
   /** The command as byte strings. For a script: the number of keys, the keys and the arguments. */
   readonly args: readonly string[];
-  /** Whether it may write. */
   readonly writes: boolean;
-  /** The version of RESP in which to reply. */
   readonly protocol: 2 | 3;
   readonly database: number;
   readonly script: CalledScript | undefined;
@@ -156,7 +154,6 @@ export interface Result extends Value {
   readonly version: Version | null;
   /** The remaining TTL, if the key expires. */
   readonly ttlMs?: number | undefined;
-  /** For a `delete`: whether the key existed. */
   readonly existed?: boolean | undefined;
   /** For a `delete` that wrote nothing: the version of the key's tombstone, if it has one. */
   readonly tombstone?: Version | undefined;

@@ -28,7 +28,6 @@ export interface Downtime {
   fix(): Pick<GroupMetadata, "epoch" | "originMs">;
 }
 
-/** What the engine needs from the leader of its group. */
 export interface Proposer {
   readonly replica: Replica;
   readonly epoch: number;

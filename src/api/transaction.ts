@@ -104,7 +104,6 @@ export interface Span {
   readonly to: Version;
 }
 
-/** An acknowledged transaction. */
 export interface TransactionAnswer {
   /** The version of its writes, or null if it wrote nothing. */
   readonly version: Version | null;
@@ -112,7 +111,7 @@ export interface TransactionAnswer {
   readonly results: readonly Result[];
   readonly acks: number;
   readonly required: number;
-  /** Set if it wrote nothing. Older leaders may omit it. */
+  /** Set if it wrote nothing. A leader of 0.2 may omit it. */
   readonly span?: Span | undefined;
   /** The node that handled the request, if it was forwarded. */
   readonly node?: string | undefined;

@@ -31,7 +31,6 @@ export interface Attempt {
 /** Undefined if the wait timed out. It has then taken nothing, and never will. */
 export type WaitAnswer = TransactionAnswer | undefined;
 
-/** A wait in progress. */
 export interface Waiting<Answer = WaitAnswer> {
   readonly answer: Promise<Answer>;
   /** Makes it take nothing more. It fails, unless an element was taken for it already. */

@@ -20,3 +20,14 @@ export function maxOf(numbers: Iterable<number>, floor = Number.NEGATIVE_INFINIT
   for (const number of numbers) max = Math.max(max, number);
   return max;
 }
+
+/** A binary search. The test must hold up to some position, and fail from there on. */
+export function countWhile(length: number, holds: (at: number) => boolean): number {
+  let low = 0;
+  for (let high = length; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (holds(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

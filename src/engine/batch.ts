@@ -87,7 +87,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (this.#writes === undefined) return true;
     if (this.#bytes > BYTES_MAX || !request.mayJoin) return false;
     const writes = this.#writes;
-    // The first release cannot store two keys under one version.
+    // Release 0.1 cannot store two keys under one version.
     if (this.#isPlain && request.isPlain() && !request.keys().every((key) => writes.get(key))) {
       return false;
     }

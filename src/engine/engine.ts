@@ -41,12 +41,9 @@ export function createEngine(leader: Proposer, interpreter = NO_INTERPRETER): En
 class LeaderEngine implements Engine {
   readonly evictor: Eviction;
   readonly #leader: Proposer;
-  readonly #guard: MemoryGuard;
-  readonly #clock: StoredClock;
   readonly #expiry: Expiry;
   readonly #queues = new KeyQueues();
   readonly #parts: BatchParts;
-  readonly #waiters: Waiters;
   readonly #serving: Serving;
   /** The tickets that are first in all their queues, and wait for a commit or a pause to end. */
   #blocked: Ticket[] = [];
@@ -55,15 +52,14 @@ class LeaderEngine implements Engine {
 
   constructor(leader: Proposer, interpreter: Interpreter) {
     this.#leader = leader;
-    this.#clock = new StoredClock(leader);
-    this.#expiry = new Expiry({ leader, clock: this.#clock, queues: this.#queues });
-    this.evictor = new Eviction(leader, this.#queues);
-    this.#guard = new MemoryGuard(leader, this.evictor);
-    const [clock, guard, queues] = [this.#clock, this.#guard, this.#queues];
+    const queues = this.#queues;
+    this.evictor = new Eviction(leader, queues);
+    const clock = new StoredClock(leader);
+    const guard = new MemoryGuard(leader, this.evictor);
     const waiters = new Waiters(leader, (request) => this.#submit(request));
     const cleanup = new Cleanup(leader);
     this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters };
-    this.#waiters = waiters;
+    this.#expiry = new Expiry(this.#parts);
     this.#serving = new Serving(this.#parts, this.#advance);
   }
 
@@ -83,7 +79,7 @@ class LeaderEngine implements Engine {
 
   block(wait: Wait): Waiting {
     if (this.#leader.featureLevel < 1) throw needsUpgrade("Blocking commands");
-    return this.#waiters.start(wait);
+    return this.#parts.waiters.start(wait);
   }
 
   settle(inDoubt: InDoubtRequest, timing?: Timing): Promise<Settled> {
@@ -106,20 +102,20 @@ class LeaderEngine implements Engine {
   }
 
   committed(): void {
-    if (this.#blocked.length + this.#waiters.ready.size > 0) this.#advance();
-    this.#guard.retry();
+    if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
+    this.#parts.guard.retry();
   }
 
   tick(): void {
     this.#expiry.sweep();
     this.#parts.cleanup.step();
     // The request for which a key is held may have timed out.
-    if (this.#waiters.ready.size > 0) this.#advance();
-    this.#guard.retry();
+    if (this.#parts.waiters.ready.size > 0) this.#advance();
+    this.#parts.guard.retry();
   }
 
   storeClock(): void {
-    this.#leader.propose([this.#clock.store()], undefined);
+    this.#leader.propose([this.#parts.clock.store()], undefined);
   }
 
   expire(nowMs: number): void {
@@ -132,7 +128,7 @@ class LeaderEngine implements Engine {
     this.#parts.cleanup.stop();
     this.#blocked = [];
     this.#serving.stop();
-    this.#waiters.end(error);
+    this.#parts.waiters.end(error);
     for (const { request } of this.#queues.clear()) request.reject(error());
   }
 

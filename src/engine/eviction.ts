@@ -9,8 +9,8 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Evictor } from "../api/memory.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Write } from "../entries/entry.ts";
-import { bytesOf } from "./growth.ts";
 import type { KeyQueues } from "./key-queues.ts";
+import { bytesOf } from "./memory-guard.ts";
 
 /** How many keys are considered at first, and at most. The most take about 40 ms. */
 const CANDIDATES = { first: 64, most: 4_096 };

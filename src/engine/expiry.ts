@@ -5,11 +5,10 @@
  */
 
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Proposer } from "../api/proposer.ts";
 import type { Cancel } from "../base/clock.ts";
 import type { Write } from "../entries/entry.ts";
+import type { BatchParts } from "./batch.ts";
 import { isPopKey, popCutoffFor } from "./blocking/pop-record.ts";
-import type { KeyQueues } from "./key-queues.ts";
 import {
   isRecordKey,
   REMEMBERED_MAX,
@@ -18,7 +17,6 @@ import {
   recordedMs,
   requestClockMs,
 } from "./request-record.ts";
-import type { StoredClock } from "./stored-clock.ts";
 
 /** How many keys one sweep deletes, which takes about 20 ms. */
 const REMOVED_AT_ONCE = 2_000;
@@ -27,18 +25,12 @@ const NEXT_AFTER_MS = 20;
 /** Above this fraction of REMEMBERED_MAX, request records are evicted early. */
 const FULL = 0.75;
 
-export interface ExpiryParts {
-  readonly leader: Proposer;
-  readonly clock: StoredClock;
-  readonly queues: KeyQueues;
-}
-
 export class Expiry {
-  readonly #parts: ExpiryParts;
+  readonly #parts: BatchParts;
   readonly #startedAtMs: number;
   #cancelNext: Cancel | undefined;
 
-  constructor(parts: ExpiryParts) {
+  constructor(parts: BatchParts) {
     this.#parts = parts;
     this.#startedAtMs = parts.leader.monotonicMs();
   }

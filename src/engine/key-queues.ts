@@ -20,7 +20,6 @@ export class KeyQueues {
     return this.#queues.size === 0;
   }
 
-  /** Whether a request is waiting for this key. */
   has(key: string): boolean {
     return this.#queues.has(key);
   }
@@ -50,7 +49,6 @@ export class KeyQueues {
     }
   }
 
-  /** Removes and returns all tickets. */
   clear(): ReadonlySet<Ticket> {
     const all = new Set([...this.#queues.values()].flat());
     this.#queues.clear();

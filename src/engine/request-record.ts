@@ -1,14 +1,19 @@
 /**
- * The record of a request that has an idempotency key. It is an entry in the same batch as the
- * request's writes, so any later leader has either both or neither.
+ * Applies a request with an idempotency key only once, however often it is sent. Its record is an
+ * entry in the same batch as its writes, so any later leader has either both or neither.
  */
+import type { RequestId } from "../api/idempotency-key.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Downtime } from "../api/proposer.ts";
-import type { Entry } from "../entries/entry.ts";
+import type { Downtime, Proposer } from "../api/proposer.ts";
+import type { Once } from "../api/transaction.ts";
+import { refusal } from "../base/errors.ts";
+import { type Entry, versionOf } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
+import type { Replica } from "../entries/replica.ts";
 import { fromJson, toJson } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { absent, type DraftResult, OWN_VERSION } from "./results.ts";
+import type { View } from "./view.ts";
 
 /** How long a record is kept if memory allows. */
 export const REMEMBERED_MS = 600_000;
@@ -61,7 +66,7 @@ export function recordedMs({ expiresAtMs = 0 }: Entry): number {
   return expiresAtMs - REMEMBERED_MS;
 }
 
-export function encodeRecord(record: RequestRecord): string {
+function encodeRecord(record: RequestRecord): string {
   if ("void" in record) return JSON.stringify(record);
   const results = record.results.map(
     ({ type, ...result }): StoredResult => ({
@@ -74,7 +79,7 @@ export function encodeRecord(record: RequestRecord): string {
   return JSON.stringify({ ...record, results });
 }
 
-export function decodeRecord(text: string): RequestRecord {
+function decodeRecord(text: string): RequestRecord {
   const record: RequestRecord<StoredResult> = JSON.parse(text);
   if ("void" in record) return record;
   const results = record.results.map(
@@ -86,4 +91,86 @@ export function decodeRecord(text: string): RequestRecord {
     }),
   );
   return { ...record, results };
+}
+
+export interface Earlier {
+  readonly results: readonly DraftResult[];
+  /** Null if it wrote nothing. */
+  readonly version: Version | null;
+  readonly required: number;
+}
+
+/** Returns the keys that may hold the request's record. A new record uses the first. */
+export function recordKeysOf({ idempotencyKey, alias }: RequestId): string[] {
+  return (alias === undefined ? [idempotencyKey] : [idempotencyKey, alias]).map(recordKeyOf);
+}
+
+/**
+ * Returns the request's record, with the version of the request's writes. Release 0.2 may have
+ * left a record under each spelling of the key. The record of an applied request wins.
+ */
+export function findRecord(
+  id: RequestId,
+  replica: Replica,
+): { readonly record: RequestRecord; readonly version: Version | null } | undefined {
+  const found = recordKeysOf(id).flatMap((key) => {
+    const entry = replica.get(key);
+    if (entry?.value === undefined) return [];
+    const record = decodeRecord(entry.value);
+    return { record, version: "void" in record || !record.wrote ? null : versionOf(entry) };
+  });
+  return found.find(({ record }) => !("void" in record)) ?? found[0];
+}
+
+/**
+ * Returns the original response to a request that was already applied. Throws if the idempotency
+ * key belongs to a different request or to one that was declared void.
+ */
+export function findEarlier(once: Once, replica: Replica): Earlier | undefined {
+  const found = findRecord(once, replica);
+  if (found === undefined) return undefined;
+  const { record, version } = found;
+  if ("void" in record) {
+    throw refusal(
+      "settled_void",
+      "POST /settle has declared this request void, so it was not applied; to apply it, " +
+        "send it again with a new Idempotency-Key.",
+    );
+  }
+  if (record.fingerprint !== once.fingerprint) {
+    throw refusal(
+      "key_reused",
+      "This Idempotency-Key belongs to another request; use a new key for each request.",
+    );
+  }
+  return { results: record.results, version, required: record.required };
+}
+
+/** Adds the record of a request that is being applied to its batch. */
+export function remember(
+  applied: { once: Once; results: readonly DraftResult[]; wrote: boolean },
+  view: View,
+  leader: Proposer,
+): void {
+  const { once, results, wrote } = applied;
+  const record = { fingerprint: once.fingerprint, results, wrote, required: leader.writeQuorum };
+  putRecord({ id: once, record }, view, leader);
+}
+
+/** Writes a record. Throws `overloaded` if there are too many. */
+export function putRecord(
+  { id, record }: { readonly id: RequestId; readonly record: RequestRecord },
+  view: View,
+  { replica, downtime }: Proposer,
+): void {
+  if (replica.internalKeys >= REMEMBERED_MAX) {
+    throw refusal(
+      "overloaded",
+      `${REMEMBERED_MAX} requests with an Idempotency-Key arrived within a minute; try again in ` +
+        "a moment, or raise the number of partitions.",
+    );
+  }
+  const value = encodeRecord(record);
+  const expiresAtMs = Math.ceil(requestClockMs(view.clockMs, downtime) + REMEMBERED_MS);
+  view.put(recordKeyOf(id.idempotencyKey), { value }, expiresAtMs);
 }

@@ -29,7 +29,7 @@ export interface Request {
   readonly mayJoin: boolean;
   /** Whether its client learns versions, so that no later request may share its batch. */
   readonly versioned: boolean;
-  /** Whether the first release could store what it writes. */
+  /** Whether release 0.1 could store what it writes. */
   isPlain(): boolean;
   /** Runs it against the view. Throws a refusal if it must not be applied. */
   evaluate(view: View, leader: Proposer): void;

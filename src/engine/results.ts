@@ -9,7 +9,6 @@ export type DraftResult = { -readonly [Field in keyof Result]: Result[Field] };
 /** Stands for the version of the request's own batch until the leader has assigned it. */
 export const OWN_VERSION: Version = { epoch: 0, sequence: 0 };
 
-/** The result for a key that does not exist. */
 export function absent(key: string): DraftResult {
   return {
     key,
@@ -47,7 +46,6 @@ export function shown(item: Item, view: View): DraftResult {
   return result;
 }
 
-/** Replaces OWN_VERSION in these results. */
 export function assignVersion(results: readonly DraftResult[], version: Version | null): void {
   for (const result of results) {
     if (result.version === OWN_VERSION) result.version = version;

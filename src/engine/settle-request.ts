@@ -7,9 +7,14 @@ import type { Proposer } from "../api/proposer.ts";
 import type { Timing } from "../api/timing.ts";
 import type { InDoubtRequest, Settled } from "../api/transaction.ts";
 import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
-import { findRecord, putRecord, recordKeysOf } from "./idempotency.ts";
 import type { KeyFilter, Request } from "./request.ts";
-import { REMEMBERED_MS, requestClockMs } from "./request-record.ts";
+import {
+  findRecord,
+  putRecord,
+  REMEMBERED_MS,
+  recordKeysOf,
+  requestClockMs,
+} from "./request-record.ts";
 import type { View } from "./view.ts";
 
 export class SettleRequest implements Request {

@@ -5,7 +5,7 @@
  * continues from the last clock that it finds. So a write must rest on a recent clock of this
  * leader: one that is already committed, or one in the write's own batch. It never waits for one.
  *
- * The entry also marks a group whose data the first release cannot handle, and whose versions must
+ * The entry also marks a group whose data release 0.1 cannot handle, and whose versions must
  * survive elections for preconditions to work. So everything but a plain write rests on it.
  */
 

@@ -12,9 +12,9 @@ import {
 } from "../api/transaction.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
-import { type Earlier, findEarlier, recordKeysOf, remember } from "./idempotency.ts";
 import { readsKey, runOperations } from "./operations/table.ts";
 import type { KeyFilter, Outcome, Request } from "./request.ts";
+import { type Earlier, findEarlier, recordKeysOf, remember } from "./request-record.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
 import { type View, wrongType } from "./view.ts";
 

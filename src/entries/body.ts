@@ -38,7 +38,6 @@ const EXPIRY_BYTES = 8;
 const VERSION_BYTES = 16;
 const HEADER_BYTES_MAX = FIXED_BYTES + EXPIRY_BYTES + VERSION_BYTES;
 
-/** The exact length of the body. */
 export function bodyLength({ value, type, expiresAtMs, clientVersion }: Write): number {
   if (value === undefined) return FIXED_BYTES;
   const expiry = expiresAtMs === undefined ? 0 : EXPIRY_BYTES;
@@ -80,14 +79,12 @@ export function writeBody(write: Write, to: TextBytes, start: number): number {
   );
 }
 
-/** The location of a body in a buffer. */
 export interface BodyBytes {
   readonly bytes: TextBytes;
   readonly bodyStart: number;
   readonly bodyEnd: number;
 }
 
-/** Decodes a valid body into an entry with this key and version. */
 export function readBody(body: BodyBytes, key: string, { epoch, sequence }: Version): Entry {
   const { bytes, bodyStart } = body;
   return {
@@ -101,7 +98,6 @@ export function readBody(body: BodyBytes, key: string, { epoch, sequence }: Vers
   };
 }
 
-/** Decodes the value of a valid body. */
 export function valueIn({ bytes, bodyStart, bodyEnd }: BodyBytes): string | undefined {
   const type = bytes[bodyStart];
   if (type === TOMBSTONE_TYPE) return undefined;
@@ -109,17 +105,14 @@ export function valueIn({ bytes, bodyStart, bodyEnd }: BodyBytes): string | unde
   return type === JSON_TYPE ? bytes.utf8Slice(start, bodyEnd) : bytes.latin1Slice(start, bodyEnd);
 }
 
-/** The value type of the body that starts here. */
 export function typeAt(bytes: TextBytes, start: number): ValueType | undefined {
   return TYPES[bytes[start] as number];
 }
 
-/** Whether the body that starts here is a collection's metadata. */
 export function isCollectionAt(bytes: TextBytes, start: number): boolean {
   return (bytes[start] as number) > BYTES_TYPE;
 }
 
-/** Where the value of the body that starts here begins. */
 export function valueStartAt(bytes: TextBytes, start: number): number {
   const flags = bytes[start + 1] as number;
   const expiry = flags & HAS_EXPIRY ? EXPIRY_BYTES : 0;

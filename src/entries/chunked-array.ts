@@ -34,7 +34,6 @@ export class ChunkedArray {
     chunk[place] = value;
   }
 
-  /** Releases the chunks after the one that holds this index. */
   releaseAbove(index: number): void {
     this.#chunks.length = Math.min(this.#chunks.length, (index >>> CHUNK_BITS) + 1);
   }

@@ -1,6 +1,4 @@
-/** How many keys each database has, and how many of them expire, in constant time. */
-import { ALL_DATABASES } from "./databases.ts";
-import { ExpiryTotals } from "./expiry-totals.ts";
+/** How many keys a database has, and how many of them expire, in constant time. */
 
 export interface DatabaseStats {
   readonly keys: number;
@@ -10,30 +8,29 @@ export interface DatabaseStats {
   readonly totalTtlMs: number;
 }
 
-interface Counts {
-  keys: number;
-  readonly expiries: ExpiryTotals;
-}
+/** Times are summed in two parts, so that the sum stays exact beyond 2^53 and never drifts. */
+const SPLIT_MS = 2 ** 20;
 
 export class DatabaseCounts {
-  readonly #counts = ALL_DATABASES.map((): Counts => ({ keys: 0, expiries: new ExpiryTotals() }));
+  #keys = 0;
+  #expiring = 0;
+  #high = 0;
+  #low = 0;
 
-  add(database: number, expiresAtMs: number | undefined): void {
-    const counts = this.#counts[database] as Counts;
-    counts.keys += 1;
-    if (expiresAtMs !== undefined) counts.expiries.add(expiresAtMs);
-  }
-
-  remove(database: number, expiresAtMs: number | undefined): void {
-    const counts = this.#counts[database] as Counts;
-    counts.keys -= 1;
-    if (expiresAtMs !== undefined) counts.expiries.remove(expiresAtMs);
+  /** Counts a key that was added, or with `sign` −1, removed. */
+  count(expiresAtMs: number | undefined, sign: 1 | -1): void {
+    this.#keys += sign;
+    if (expiresAtMs === undefined) return;
+    const high = Math.floor(expiresAtMs / SPLIT_MS);
+    this.#expiring += sign;
+    this.#high += sign * high;
+    this.#low += sign * (Math.floor(expiresAtMs) - high * SPLIT_MS);
   }
 
   /** `nowMs` is called only if some key has a TTL. */
-  stats(database: number, nowMs: () => number): DatabaseStats {
-    const { keys, expiries } = this.#counts[database] as Counts;
-    const { keys: expiring, totalTtlMs } = expiries.at(nowMs);
-    return { keys, expiring, totalTtlMs };
+  stats(nowMs: () => number): DatabaseStats {
+    const expiring = this.#expiring;
+    const totalMs = expiring === 0 ? 0 : this.#high * SPLIT_MS + this.#low - expiring * nowMs();
+    return { keys: this.#keys, expiring, totalTtlMs: Math.max(0, totalMs) };
   }
 }

@@ -16,7 +16,6 @@ const PREFIXES = Array.from({ length: DATABASES }, (_, database) =>
 /** How much longer a stored key may be than its client's, in bytes and in UTF-16 units. */
 export const DATABASE_PREFIX_LENGTH = DATABASE_PREFIX.length + 1;
 
-/** The numbers of all databases. */
 export const ALL_DATABASES: readonly number[] = [...PREFIXES.keys()];
 
 /** The name under which a valid key is stored. For a prefix, see `storedPrefix`. */
@@ -24,7 +23,6 @@ export function storedKey(database: number, key: string): string {
   return database === 0 ? key : PREFIXES[database] + key;
 }
 
-/** The database that a stored key belongs to. */
 export function databaseOf(stored: string): number {
   if (stored.charCodeAt(0) !== 0 || !stored.startsWith(DATABASE_PREFIX)) return 0;
   return Math.max(0, PREFIXES.indexOf(stored.slice(0, DATABASE_PREFIX_LENGTH)));

@@ -8,9 +8,11 @@
  * The halves use multiply-and-shift mixing as in MurmurHash3 (Austin Appleby, public domain).
  */
 
+import { mixBits } from "../base/hash.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { FRACTION_STEPS } from "./epoch.ts";
+import { isInternal } from "./internal-keys.ts";
 import { sealedValueOf } from "./legacy/sealed-value.ts";
 
 const FIRST_FACTOR = 0x85ebca6b;
@@ -28,17 +30,14 @@ export class Digest {
     return this.#keys;
   }
 
-  /** Adds one live entry; the order of the calls does not matter. */
   add(entry: Entry): void {
     this.#count(entry, 1);
   }
 
-  /** Undoes the `add` of this entry. */
   remove(entry: Entry): void {
     this.#count(entry, -1);
   }
 
-  /** Adds all entries of another digest. */
   addAll(other: Digest): void {
     this.#high = (this.#high + other.#high) >>> 0;
     this.#low = (this.#low + other.#low) >>> 0;
@@ -61,7 +60,7 @@ export class Digest {
     // Scale the epoch to an integer, because two epochs may differ only in their fraction.
     takeNumber(entry.epoch * FRACTION_STEPS);
     takeNumber(entry.sequence);
-    // Hash the old format, so that replicas agree during a rolling upgrade.
+    // Hash the format of 0.2, so that replicas agree during a rolling upgrade.
     const value = sealedValueOf(entry) ?? "";
     for (let at = 0; at < entry.key.length; at++) {
       take(entry.key.charCodeAt(at));
@@ -70,8 +69,8 @@ export class Digest {
     for (let at = 0; at < value.length; at++) {
       take(value.charCodeAt(at));
     }
-    this.#high = (this.#high + times * mix(high)) >>> 0;
-    this.#low = (this.#low + times * mix(low)) >>> 0;
+    this.#high = (this.#high + times * mixBits(high)) >>> 0;
+    this.#low = (this.#low + times * mixBits(low)) >>> 0;
     if (!isMemberKey(entry.key)) this.#keys += times;
   }
 
@@ -82,10 +81,24 @@ export class Digest {
   }
 }
 
-function mix(hash: number): number {
-  let mixed = hash ^ (hash >>> 16);
-  mixed = Math.imul(mixed, FIRST_FACTOR);
-  mixed ^= mixed >>> 13;
-  mixed = Math.imul(mixed, SECOND_FACTOR);
-  return (mixed ^ (mixed >>> 16)) >>> 0;
+/**
+ * Computes a digest while writes continue, by walking the records in number order. A write to a
+ * record that the walk has passed updates the digest, and the others are picked up when it reaches
+ * them. So the result describes the moment when the walk ends.
+ */
+export class DigestWalk {
+  readonly digest = new Digest();
+  /** The number of the last record visited. */
+  #number = 0;
+
+  visit(number: number, entry: Entry): void {
+    this.#number = number;
+    this.changed(number, entry, "add");
+  }
+
+  /** Leaves out tombstones, which nodes drop at different times, and a group's own keys. */
+  changed(number: number, entry: Entry, how: "add" | "remove"): void {
+    if (number > this.#number || entry.value === undefined) return;
+    if (!isInternal(entry.key) || isMemberKey(entry.key)) this.digest[how](entry);
+  }
 }

@@ -17,7 +17,6 @@ export class ExpiryIndex {
   readonly #positions = new ChunkedArray(Int32Array);
   #size = 0;
 
-  /** How many records have a TTL. */
   get size(): number {
     return this.#size;
   }

@@ -11,7 +11,6 @@
 /** How much slower a follower's clock runs. This exceeds the drift of any working clock. */
 const SLOWER = 1 / 1_000;
 
-/** A time that a leader has stored. */
 interface StoredTime {
   readonly clockMs: number;
   readonly epoch: number;

@@ -1,6 +1,6 @@
 /**
  * A group's metadata other than its quorum, stored as an internal entry. The entry exists as soon
- * as the group holds anything that the first release can't store: batches, TTLs, raw bytes and
+ * as the group holds anything that release 0.1 can't store: batches, TTLs, raw bytes and
  * internal keys.
  */
 import type { Entry } from "./entry.ts";
@@ -45,7 +45,6 @@ export function metadataOf(entry: Entry | undefined): GroupMetadata {
   return entry?.value === undefined ? NO_METADATA : { ...NO_METADATA, ...JSON.parse(entry.value) };
 }
 
-/** Encodes the value of the entry at METADATA_KEY. */
 export function metadataToValue(metadata: Partial<GroupMetadata>): string {
   const { clockMs = 0, forgottenMs = 0, downtimeMs, epoch, originMs } = metadata;
   const times = { clockMs: Math.floor(clockMs), forgottenMs: Math.floor(forgottenMs) };

@@ -50,7 +50,7 @@ export function* walkAll(
 ): Generator<Entry | undefined> {
   const current = (key: string) => {
     const number = store.find(key);
-    return number === NO_RECORD ? undefined : store.entry(number, key);
+    return number === NO_RECORD ? undefined : store.records.entry(number, key);
   };
   yield* store.from("");
   for (let from = INTERNAL_PREFIX; ; ) {
@@ -74,10 +74,10 @@ function tombstonesAbove(store: EntryStore, tombstones: VersionIndex, after: num
   let last = after;
   let left = PAGE;
   for (const number of tombstones.above(after)) {
-    const sequence = store.sequence(number);
+    const sequence = store.records.sequence(number);
     if (left-- <= 0 && sequence !== last) break;
     last = sequence;
-    if (!store.isInKeyIndex(number)) keys.push(store.key(number));
+    if (!store.isInKeyIndex(number)) keys.push(store.records.key(number));
   }
   return { keys, last };
 }

@@ -1,15 +1,15 @@
 /** Counts a replica's records that have a value, and indexes those with a TTL by expiry time. */
 import { DatabaseCounts } from "./database-counts.ts";
+import { ALL_DATABASES } from "./databases.ts";
 import { ExpiryIndex } from "./expiry-index.ts";
 import type { EntryStore } from "./store/entry-store.ts";
 
 export class LiveKeys {
-  /** The client keys. */
-  readonly databases = new DatabaseCounts();
   readonly expiries = new ExpiryIndex();
   /** Internal keys are indexed apart, because eviction must not find them. */
   readonly internalExpiries = new ExpiryIndex();
   readonly #store: EntryStore;
+  readonly #databases = ALL_DATABASES.map(() => new DatabaseCounts());
   #internal = 0;
 
   constructor(store: EntryStore) {
@@ -26,10 +26,14 @@ export class LiveKeys {
     return this.expiries.size + this.internalExpiries.size;
   }
 
+  countsOf(database: number): DatabaseCounts {
+    return this.#databases[database] as DatabaseCounts;
+  }
+
   add(number: number, expiresAtMs: number | undefined): void {
     const database = this.#store.databaseOf(number);
     if (database === undefined) this.#internal += 1;
-    else this.databases.add(database, expiresAtMs);
+    else this.countsOf(database).count(expiresAtMs, 1);
     if (expiresAtMs === undefined) return;
     (database === undefined ? this.internalExpiries : this.expiries).add(number, expiresAtMs);
   }
@@ -42,8 +46,8 @@ export class LiveKeys {
       this.internalExpiries.remove(number);
       return;
     }
-    const expiresAtMs = this.#store.expiresAtMs(number);
-    this.databases.remove(database, expiresAtMs);
+    const expiresAtMs = this.#store.records.expiresAtMs(number);
+    this.countsOf(database).count(expiresAtMs, -1);
     if (expiresAtMs !== undefined) this.expiries.remove(number);
   }
 

@@ -3,7 +3,7 @@
  * quorum means nothing without them. A group that has never changed has no such record, and its
  * members are those of its identity.
  */
-import type { IncarnationRecord } from "./incarnation-record.ts";
+import type { Version } from "./version.ts";
 
 /**
  *   joining ──► voter ──► leaving ──► removing ──► (gone)
@@ -35,6 +35,17 @@ export interface GroupMember {
   readonly role: MemberRole;
 }
 
+/**
+ * A member's incarnation ID, as recorded by another member. The version orders these records: it is
+ * the epoch of the admitting leader and the number of that admission. A candidate that lost its
+ * data has its own incarnation recorded, with its epoch and sequence 0.
+ */
+export interface IncarnationRecord extends Version {
+  /** The member's position in the group, or its worker's number. */
+  readonly slot: number;
+  readonly incarnation: string;
+}
+
 /** A set of voters, of which `writeQuorum` + 1 hold each acknowledged write. */
 export interface Electorate {
   readonly slots: readonly number[];
@@ -45,7 +56,6 @@ export interface Membership {
   /** Counts the changes. It is 0 for the members that the group was created with. */
   readonly revision: number;
   readonly members: readonly GroupMember[];
-  /** The slot of the next member. */
   readonly nextSlot: number;
   /** Set in a joint configuration: the previous voters, whose quorum is needed as well. */
   readonly outgoing?: Electorate | undefined;
@@ -65,7 +75,6 @@ export function isVoter({ role }: GroupMember): boolean {
   return role === "voter" || role === "leaving";
 }
 
-/** Whether the member's removal is in progress. */
 export function isLeaving({ role }: GroupMember): boolean {
   return role === "leaving" || role === "removing";
 }

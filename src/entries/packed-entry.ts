@@ -68,7 +68,6 @@ export class PackedEntry implements Entry, PackedBytes {
   }
 }
 
-/** Returns the entry with its key and body decoded. */
 export function unpacked(entry: Entry): Entry {
   return entry instanceof PackedEntry ? readBody(entry, entry.key, entry) : entry;
 }

@@ -46,7 +46,6 @@ export interface QuorumState extends QuorumTerms {
 type StoredQuorum = Record<"writes" | "takeovers" | "target", number> &
   Pick<QuorumState, "revert" | "defaultQuorum" | "membership">;
 
-/** A quorum that is not being changed. */
 export function stableQuorum(followers: number): QuorumState {
   return { writes: followers, elections: followers, target: followers };
 }
@@ -68,12 +67,10 @@ export function jointQuorum(
   };
 }
 
-/** Whether no change is in progress. */
 export function isStable({ writes, elections, target }: QuorumState): boolean {
   return writes === target && elections === target;
 }
 
-/** Encodes the value of the entry at QUORUM_KEY. */
 export function quorumToValue(quorum: QuorumState): string {
   const { writes, elections, target, revert, defaultQuorum, membership } = quorum;
   return JSON.stringify({

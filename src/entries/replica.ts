@@ -12,8 +12,7 @@
 import { type BodyBytes, isCollectionAt, readBody, valueStartAt } from "./body.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
 import type { DatabaseStats } from "./database-counts.ts";
-import type { Digest } from "./digest.ts";
-import { DigestWalk } from "./digest-walk.ts";
+import { type Digest, DigestWalk } from "./digest.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
 import type { ExpiryIndex } from "./expiry-index.ts";
 import { isInternal } from "./internal-keys.ts";
@@ -38,6 +37,7 @@ export interface ListOptions extends KeyRange {
 
 export class Replica {
   readonly #store = new EntryStore();
+  readonly #records = this.#store.records;
   /** The replicated entries by sequence number. Injected entries (epoch 0) are excluded. */
   readonly #byVersion = new VersionIndex();
   /** The tombstones by sequence number. */
@@ -46,7 +46,6 @@ export class Replica {
   #horizon = 0;
   readonly #live = new LiveKeys(this.#store);
   readonly #collections = new CollectionIndex(this.#store);
-  /** The digests in progress. */
   readonly #walks = new Set<DigestWalk>();
   #newest = 0;
   /** The highest epoch of any replicated entry ever stored, or -1. */
@@ -144,7 +143,7 @@ export class Replica {
       left -= 1;
       last = number;
     }
-    return last === NO_RECORD ? 0 : this.#store.sequence(last);
+    return last === NO_RECORD ? 0 : this.#records.sequence(last);
   }
 
   /** The manually inserted entries; see Version. */
@@ -154,13 +153,11 @@ export class Replica {
     return hasAny ? [...this.all().filter(({ epoch }) => epoch === 0)] : [];
   }
 
-  /** Whether any key has a TTL. */
   get hasExpiringKeys(): boolean {
     this.flush();
     return this.#live.expiring > 0;
   }
 
-  /** How many client keys have a TTL. */
   get expiringKeys(): number {
     this.flush();
     return this.#live.expiries.size;
@@ -169,7 +166,7 @@ export class Replica {
   /** Counts the keys of one database. `nowMs` reads the group clock. */
   databaseStats(database: number, nowMs: () => number): DatabaseStats {
     this.flush();
-    return this.#live.databases.stats(database, nowMs);
+    return this.#live.countsOf(database).stats(nowMs);
   }
 
   /** How many internal keys have a value, apart from the members of collections. */
@@ -196,14 +193,14 @@ export class Replica {
 
   #expiredIn(index: ExpiryIndex, nowMs: number, limit: number): string[] {
     this.flush();
-    return index.expired(nowMs, limit).map((number) => this.#store.key(number));
+    return index.expired(nowMs, limit).map((number) => this.#records.key(number));
   }
 
   /** The key's entry, which may be a tombstone. */
   get(key: string): Entry | undefined {
     this.flush();
     const number = this.#store.find(key);
-    return number === NO_RECORD ? undefined : this.#store.entry(number, key);
+    return number === NO_RECORD ? undefined : this.#records.entry(number, key);
   }
 
   /** Like `get`, but a value other than metadata is empty, so its size costs no time. */
@@ -213,11 +210,14 @@ export class Replica {
     if (number === NO_RECORD) {
       return undefined;
     }
-    const { bytes, bodyStart } = this.#store.body(number);
+    const { bytes, bodyStart } = this.#records.body(number);
     if (isCollectionAt(bytes, bodyStart)) {
-      return this.#store.entry(number, key);
+      return this.#records.entry(number, key);
     }
-    const version = { epoch: this.#store.epoch(number), sequence: this.#store.sequence(number) };
+    const version = {
+      epoch: this.#records.epoch(number),
+      sequence: this.#records.sequence(number),
+    };
     return readBody({ bytes, bodyStart, bodyEnd: valueStartAt(bytes, bodyStart) }, key, version);
   }
 
@@ -225,14 +225,14 @@ export class Replica {
   peek(key: string): BodyBytes | undefined {
     this.flush();
     const number = this.#store.find(key);
-    return number === NO_RECORD ? undefined : this.#store.body(number);
+    return number === NO_RECORD ? undefined : this.#records.body(number);
   }
 
   /** The sequence number of the key's entry, or 0 if it has none. */
   sequenceOf(key: string): number {
     this.flush();
     const number = this.#store.find(key);
-    return number === NO_RECORD ? 0 : this.#store.sequence(number);
+    return number === NO_RECORD ? 0 : this.#records.sequence(number);
   }
 
   /**
@@ -270,10 +270,10 @@ export class Replica {
   #merge(entry: Entry): boolean {
     const current = this.#store.findFor(entry);
     if (current !== NO_RECORD) {
-      const epoch = this.#store.epoch(current);
+      const epoch = this.#records.epoch(current);
       const isNewer =
         entry.epoch > epoch ||
-        (entry.epoch === epoch && entry.sequence > this.#store.sequence(current));
+        (entry.epoch === epoch && entry.sequence > this.#records.sequence(current));
       if (!isNewer) {
         if (entry.epoch > 0) {
           this.#recent?.putOvertaken(unpacked(entry));
@@ -306,7 +306,7 @@ export class Replica {
   *all(): Generator<Entry> {
     this.flush();
     for (const number of this.#store.numbers()) {
-      yield this.#store.entry(number);
+      yield this.#records.entry(number);
     }
   }
 
@@ -348,12 +348,12 @@ export class Replica {
     let spent = 0;
     let last = 0;
     for (const number of this.#byVersion.above(sequence)) {
-      const at = this.#store.sequence(number);
+      const at = this.#records.sequence(number);
       if ((spent >= budget && at !== last) || at > upTo) {
         break;
       }
       last = at;
-      const entry = this.#store.entry(number);
+      const entry = this.#records.entry(number);
       page.push(entry);
       spent += sizeOf(entry) + ENTRY_OVERHEAD;
     }
@@ -369,10 +369,10 @@ export class Replica {
     const dropped: string[] = [];
     let last = 0;
     for (const number of this.#tombstones.above(0)) {
-      if (dropped.length === DROPPED_AT_ONCE || this.#store.sequence(number) > upTo) {
+      if (dropped.length === DROPPED_AT_ONCE || this.#records.sequence(number) > upTo) {
         break;
       }
-      const tombstone = this.#store.entry(number);
+      const tombstone = this.#records.entry(number);
       dropped.push(tombstone.key);
       last = tombstone.sequence;
       this.#remember(unpacked(tombstone));
@@ -413,8 +413,8 @@ export class Replica {
     try {
       let left = DIGEST_STEP;
       for (const number of this.#store.numbers()) {
-        const entry = this.#store.entry(number);
-        walk.take(number, entry);
+        const entry = this.#records.entry(number);
+        walk.visit(number, entry);
         left -= sizeOf(entry) + ENTRY_OVERHEAD;
         if (left <= 0) {
           yield;
@@ -438,12 +438,11 @@ export class Replica {
 
   /** Updates the indexes after the store has given a record another number. */
   #renumber(from: number, to: number): void {
-    const store = this.#store;
-    if (store.isTombstone(to)) {
-      this.#tombstones.renumber(store.sequence(to), from, to);
+    if (this.#records.isTombstone(to)) {
+      this.#tombstones.renumber(this.#records.sequence(to), from, to);
     }
-    if (store.epoch(to) > 0) {
-      this.#byVersion.renumber(store.sequence(to), from, to);
+    if (this.#records.epoch(to) > 0) {
+      this.#byVersion.renumber(this.#records.sequence(to), from, to);
     }
     this.#collections.renumber(from, to);
     this.#live.renumber(from, to);
@@ -451,7 +450,7 @@ export class Replica {
 
   #put(entry: Entry, current: number): void {
     if (this.#recent !== undefined && entry.epoch > 0) {
-      const replaced = current === NO_RECORD ? undefined : this.#store.entry(current);
+      const replaced = current === NO_RECORD ? undefined : this.#records.entry(current);
       this.#recent.put(unpacked(entry), replaced);
     }
     const keepsPlace = current !== NO_RECORD && this.#collections.keepsPlace(current, entry);
@@ -463,7 +462,7 @@ export class Replica {
     if (!keepsPlace) this.#collections.add(number);
     if (this.#walks.size > 0) {
       for (const walk of this.#walks) {
-        walk.entryAdded(number, entry);
+        walk.changed(number, entry, "add");
       }
     }
     this.#addToIndexes(number, entry);
@@ -478,10 +477,9 @@ export class Replica {
 
   /** Counts a record, and indexes it if it is a tombstone or expires. */
   #addToIndexes(number: number, { sequence, expiresAtMs }: Entry): void {
-    const store = this.#store;
-    if (store.isTombstone(number)) {
+    if (this.#records.isTombstone(number)) {
       this.#tombstones.add(sequence, number);
-      this.#tombstoneBytes += TOMBSTONE_BYTES + store.keyBytes(number);
+      this.#tombstoneBytes += TOMBSTONE_BYTES + this.#records.keyBytes(number);
       return;
     }
     this.#live.add(number, expiresAtMs);
@@ -489,28 +487,26 @@ export class Replica {
 
   /** Removes a record's entry from the indexes and digests before it leaves the store. */
   #takeOut(number: number): void {
-    const store = this.#store;
     if (this.#walks.size > 0) {
-      const entry = store.entry(number);
+      const entry = this.#records.entry(number);
       for (const walk of this.#walks) {
-        walk.entryRemoved(number, entry);
+        walk.changed(number, entry, "remove");
       }
     }
-    if (store.isTombstone(number)) {
-      this.#tombstones.remove(store.sequence(number), number);
-      this.#tombstoneBytes -= TOMBSTONE_BYTES + store.keyBytes(number);
+    if (this.#records.isTombstone(number)) {
+      this.#tombstones.remove(this.#records.sequence(number), number);
+      this.#tombstoneBytes -= TOMBSTONE_BYTES + this.#records.keyBytes(number);
     } else {
       this.#live.remove(number);
     }
-    if (store.epoch(number) > 0) {
-      this.#byVersion.remove(store.sequence(number), number);
+    if (this.#records.epoch(number) > 0) {
+      this.#byVersion.remove(this.#records.sequence(number), number);
     }
   }
 }
 
 /** What the indexes take for each entry on average, and in addition for one with a TTL. */
 const INDEX_BYTES = 36;
-/** What the index of expiry times needs for a key with a TTL. */
 export const EXPIRY_INDEX_BYTES = 20;
 const MEMBER_INDEX_BYTES = 6;
 /** What an entry adds to `bytes` besides its key and body: header, padding and indexes. */

@@ -12,7 +12,6 @@
  */
 import { invariant } from "../base/invariant.ts";
 
-/** The capacity of a block. */
 const BLOCK = 512;
 const FIRST_BLOCK = 16;
 /** Neighbors are merged when they hold at most this many pairs together. */
@@ -48,7 +47,6 @@ export class VersionIndex {
   /** The block in which `#find` found its pair. A field avoids an allocation per write. */
   #found = 0;
 
-  /** The number of pairs. */
   get size(): number {
     return this.#size;
   }

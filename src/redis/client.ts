@@ -23,7 +23,6 @@ export interface Server extends RedisParts {
   readonly clients: Set<Client>;
 }
 
-/** A key command translated into store operations. */
 export interface Plan {
   readonly operations: readonly Operation[];
   /** Builds the reply from one result per operation. May throw. */
@@ -117,7 +116,6 @@ export type NamedCommand = Command & { readonly typed: string };
 /** Commands by lowercase name. Subcommands are written as `client|id`. */
 export type Commands = Readonly<Record<string, Command>>;
 
-/** The commands queued since MULTI. */
 export interface Queue {
   readonly commands: { readonly command: Command; readonly args: Args }[];
   /** A command was rejected, so EXEC will fail. */

@@ -79,7 +79,6 @@ export class Connection {
     this.#timer = new CommandTimer(this.client);
   }
 
-  /** Whether a command is in progress. */
   get busy(): boolean {
     return this.#busy;
   }

@@ -34,7 +34,6 @@ export function tooManyArgs(): ReplyError {
 const LINE_BYTES_MAX = 64 * 1024;
 const ARGS_MAX = 2 ** 31 - 1;
 const ARG_BYTES_MAX = 512 * 1024 * 1024;
-/** The approximate memory overhead of one argument. */
 export const ARG_OVERHEAD_BYTES = 64;
 /** Commands up to this size skip the size check. */
 const SMALL_BYTES = 16 * 1024;

@@ -51,7 +51,6 @@ export function keysUsedBy(command: ViewCommand, args: Args, session: Session): 
   );
 }
 
-/** Returns the arguments that are keys. */
 export function keysOf({ keys }: Command, args: Args): Args {
   if (keys === undefined || keys[0] === 0) return [];
   const [first, last, step] = keys;
@@ -69,7 +68,6 @@ export function sharesOf(plans: readonly Pick<Plan, "operations">[], results: re
   });
 }
 
-/** Builds a plan's reply from its share of the results. */
 export function replyOrError(plan: Plan, share: readonly Found[], client: Client): Reply {
   try {
     return plan.reply(share, client);
@@ -78,7 +76,6 @@ export function replyOrError(plan: Plan, share: readonly Found[], client: Client
   }
 }
 
-/** Estimates a command's memory use. */
 export function bytesOf(args: Args): number {
   return args.reduce((sum, { length }) => sum + length + ARG_OVERHEAD_BYTES, 0);
 }

@@ -59,7 +59,6 @@ export function verbatim(protocol: Protocol, text: string): Reply {
   return protocol === 3 ? `=${Buffer.byteLength(text) + 4}\r\ntxt:${text}\r\n` : bulk(text);
 }
 
-/** Concatenates replies. */
 export function joined(replies: readonly Reply[]): Reply {
   if (replies.length === 1) return replies[0] as Reply;
   if (replies.every((reply) => typeof reply === "string")) return replies.join("");

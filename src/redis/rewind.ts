@@ -11,7 +11,6 @@ import { clientKey, databaseOf } from "../entries/databases.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { Found } from "./keyspace.ts";
 
-/** A key that a command created (`made`) or deleted. */
 export interface Change {
   readonly key: string;
   readonly made: boolean;
@@ -44,7 +43,6 @@ export class Rewind {
     for (const { key, made } of changes) this.#note(key, made);
   }
 
-  /** Advances past the next changes. */
   pass(changes: readonly Change[]): void {
     for (const { key, made } of changes) this.#note(key, !made);
   }

@@ -1,5 +1,5 @@
 /**
- * Transactions as the second release spells them: in `POST /transact`, with which its nodes forward
+ * Transactions as 0.2 spells them: in `POST /transact`, with which its nodes forward
  * Redis commands, and in the fingerprints of idempotency keys. Values are JSON text with a flag for
  * base64, and INCR is an `add` that does not abort its transaction.
  */
@@ -49,7 +49,7 @@ export function needsTransact({ bytesMax }: Transaction): boolean {
   return bytesMax !== undefined;
 }
 
-/** Returns undefined if the second release can't run the transaction. */
+/** Returns undefined if 0.2 can't run the transaction. */
 export function toOldTransaction(transaction: Transaction): OldTransaction | undefined {
   const { conditions, holdersOf } = transaction;
   const operations = transaction.operations.map(toOldOperation);

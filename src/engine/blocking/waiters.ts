@@ -60,7 +60,6 @@ export class Waiters implements WaitLists {
     }
   }
 
-  /** Refuses all blocked requests. */
   end(error: () => KvError): void {
     this.ready.clear();
     if (this.#lists.size === 0) return;

@@ -3,6 +3,7 @@
  * on top. The replica does not change while a batch is open, so the changes refer to its ranks.
  */
 
+import { countWhile } from "../../base/arrays.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { AFTER_ALL, type CollectionIndex } from "../../entries/store/collection-index.ts";
 
@@ -87,15 +88,4 @@ export class MemberOrder {
     const added = this.#added;
     return countWhile(added.length, (at) => (added[at] as Added).sortKey < sortKey);
   }
-}
-
-/** A binary search. The test must hold up to some position, and fail from there on. */
-export function countWhile(length: number, holds: (at: number) => boolean): number {
-  let low = 0;
-  for (let high = length; low < high; ) {
-    const middle = (low + high) >> 1;
-    if (holds(middle)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

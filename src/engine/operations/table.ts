@@ -41,7 +41,6 @@ export function handlerOf(name: (typeof OPERATION_NAMES)[number]): Handler<Opera
   return HANDLERS[name] as Handler<Operation>;
 }
 
-/** Whether the operation may change its key. */
 export function mayWrite(operation: Operation): boolean {
   return operation.do === "call" ? operation.writes : handlerOf(operation.do).readOnly !== true;
 }

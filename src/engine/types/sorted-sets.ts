@@ -1,9 +1,13 @@
 /** Sorted sets: a member's value is its score, and the order is by score, then by name. */
 
-import { type Scored, toScored } from "../../entries/collections/scored-member.ts";
-import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
+import { countWhile } from "../../base/arrays.ts";
+import {
+  fromSortable,
+  type Scored,
+  toScored,
+  toSortable,
+} from "../../entries/collections/sortable.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
-import { countWhile } from "../collections/member-order.ts";
 import type { View } from "../view.ts";
 import { Collection } from "./collection.ts";
 import { MemberSet } from "./sets.ts";
@@ -107,7 +111,6 @@ export function difference([first, ...others]: readonly Operand[]): Scored[] {
     .map(({ name, value }) => ({ member: name, score: scoreOf(value) }));
 }
 
-/** The order of a sorted set. */
 export function compareScored(one: Scored, other: Scored): number {
   if (one.score !== other.score) return one.score < other.score ? -1 : 1;
   return one.member < other.member ? -1 : 1;

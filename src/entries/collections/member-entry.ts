@@ -54,7 +54,6 @@ export function isMemberKey(key: string): boolean {
   );
 }
 
-/** The ID of the collection that this member key belongs to. */
 export function idOfMember(key: string): string {
   return key.slice(KIND_AT, PREFIX_LENGTH);
 }
@@ -74,7 +73,6 @@ export function shortNameIn(key: string): string {
   return key.slice(isPositional(key) ? PREFIX_LENGTH : NAME_AT);
 }
 
-/** The value of the member's entry. */
 export function storedValue(prefix: string, { name, value }: CollectionMember): string {
   if (name.length <= INLINE_LENGTH) return value;
   const rest = name.slice(INLINE_LENGTH);
@@ -96,7 +94,6 @@ export function sortKeyOf(key: string, { name, value }: CollectionMember): strin
   return isScored(key) ? key.slice(0, PREFIX_LENGTH) + value + name : key;
 }
 
-/** Whether this key or prefix belongs to a sorted set. */
 export function isScored(key: string): boolean {
   return key[KIND_AT] === KINDS.zset;
 }

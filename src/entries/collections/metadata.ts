@@ -15,7 +15,6 @@ export const MEMBER_BYTES = 96;
 
 export interface Metadata {
   readonly id: string;
-  /** The number of members. */
   readonly size: number;
   /** The bytes of their names and values. */
   readonly bytes: number;

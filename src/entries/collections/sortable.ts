@@ -1,4 +1,5 @@
-/** Doubles as eight bytes that sort like the numbers. */
+/** Doubles as eight bytes that sort like the numbers: scores, and the positions in a list. */
+import type { CollectionMember } from "./member-entry.ts";
 
 const scratch = new DataView(new ArrayBuffer(8));
 const SIGN = 0x80000000;
@@ -28,4 +29,19 @@ export function fromSortable(bytes: string): number {
   scratch.setUint8(0, bytes.charCodeAt(0) ^ (flip | 0x80));
   for (let at = 1; at < 8; at++) scratch.setUint8(at, bytes.charCodeAt(at) ^ flip);
   return scratch.getFloat64(0);
+}
+
+export interface Scored {
+  /** A byte string. */
+  readonly member: string;
+  /** It may be infinite, but is never NaN. */
+  readonly score: number;
+}
+
+export function toScored({ name, value }: CollectionMember): Scored {
+  return { member: name, score: fromSortable(value) };
+}
+
+export function fromScored({ member, score }: Scored): CollectionMember {
+  return { name: member, value: toSortable(score) };
 }

@@ -62,7 +62,6 @@ function nextPart(part: string): string {
   return String(part.length < 16 ? Number(part) + 1 : BigInt(part) + 1n);
 }
 
-/** The name of the member with this ID. */
 export function nameOfId({ ms, sequence }: StreamId): string {
   const letterOf = ({ length }: string) => String.fromCharCode(BEFORE_A + length);
   return letterOf(ms) + ms + letterOf(sequence) + sequence;

@@ -1,6 +1,7 @@
 /**
- * Values in protocol 3 and in node files 2 and 3, which hold only strings. A value is JSON text,
- * with raw bytes as base64. One with an expiry time, a client version or raw bytes is *sealed*:
+ * Values in releases 0.1 and 0.2 (protocol 3, node files 2 and 3), which hold only strings. A value
+ * is JSON text, with raw bytes as base64. One with an expiry time, a client version or raw bytes is
+ * *sealed*:
  *
  *   U+0001 · the header as JSON · a line feed · the value as JSON
  *
@@ -24,7 +25,6 @@ export interface SealedEntry extends Version {
   readonly value: string | undefined;
 }
 
-/** Whether this value of an old format has a header. */
 export function isSealed(value: string | undefined): boolean {
   return value?.startsWith(SEAL) === true;
 }

@@ -17,6 +17,7 @@ import type { Entry } from "../entry.ts";
 import { isCollection } from "../value.ts";
 import type { EntryStore } from "./entry-store.ts";
 import { difference, RankedIndex } from "./ranked-index.ts";
+import type { Records } from "./records.ts";
 import { ScoreProbe } from "./score-probe.ts";
 
 /** Sorts after every byte. */
@@ -29,6 +30,7 @@ export class CollectionIndex {
   /** Called with the ID of a collection whose key has been deleted or replaced. */
   onReleased: ((id: string) => void) | undefined;
   readonly #store: EntryStore;
+  readonly #records: Records;
   readonly #members = new RankedIndex((number, from) => this.#compareMember(number, from));
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
@@ -39,6 +41,7 @@ export class CollectionIndex {
 
   constructor(store: EntryStore) {
     this.#store = store;
+    this.#records = store.records;
   }
 
   /** The number of members in all collections, including those that await cleanup. */
@@ -62,7 +65,7 @@ export class CollectionIndex {
   }
 
   keyAt(rank: number): string {
-    return this.#store.key(this.#members.at(rank));
+    return this.#records.key(this.#members.at(rank));
   }
 
   /**
@@ -85,13 +88,13 @@ export class CollectionIndex {
 
   memberAt(rank: number): CollectionMember {
     const number = this.#members.at(rank);
-    return memberOf(this.#store.key(number), valueIn(this.#store.body(number)) as string);
+    return memberOf(this.#records.key(number), valueIn(this.#records.body(number)) as string);
   }
 
   /** The lowest ID from this one on that has members. */
   firstId(from: string): string | undefined {
     const number = this.#membersAt(prefixOf(from)).first();
-    return number === undefined ? undefined : idOfMember(this.#store.key(number));
+    return number === undefined ? undefined : idOfMember(this.#records.key(number));
   }
 
   /** Whether a key refers to this collection, even one that has expired. */
@@ -100,34 +103,35 @@ export class CollectionIndex {
     return number !== undefined && this.#compareOwner(number, 0) === 0;
   }
 
-  /** The key that refers to this collection. */
   ownerOf(id: string): string | undefined {
-    return this.isOwned(id) ? this.#store.key(this.#owners.first() as number) : undefined;
+    return this.isOwned(id) ? this.#records.key(this.#owners.first() as number) : undefined;
   }
 
   /** Whether this entry, which replaces the record, takes the same place in the indexes. */
   keepsPlace(number: number, entry: Entry): boolean {
-    const store = this.#store;
-    if (store.isCollection(number)) {
+    if (this.#records.isCollection(number)) {
       if (!isCollection(entry.type)) return false;
       this.#ownerTarget = entry.value ?? "";
       return this.#compareOwner(number, 0) === 0;
     }
-    const kind = store.memberKind(number);
+    const kind = this.#records.memberKind(number);
     return (
-      kind !== 0 && kind !== SCORED_KIND && !store.isTombstone(number) && entry.type !== undefined
+      kind !== 0 &&
+      kind !== SCORED_KIND &&
+      !this.#records.isTombstone(number) &&
+      entry.type !== undefined
     );
   }
 
   /** Call this right after any entry is stored, while the store's probe holds its key. */
   add(number: number): void {
-    if (this.#store.isCollection(number)) this.#ownersAt(this.#idIn(number)).add(number);
+    if (this.#records.isCollection(number)) this.#ownersAt(this.#idIn(number)).add(number);
     else if (this.#targetsMember(number)) this.#members.add(number);
   }
 
   /** Call this after an entry was looked up, and before it is removed or replaced. */
   remove(number: number): void {
-    if (this.#store.isCollection(number)) {
+    if (this.#records.isCollection(number)) {
       const id = this.#idIn(number);
       this.#ownersAt(id).remove(number);
       this.onReleased?.(id);
@@ -136,7 +140,7 @@ export class CollectionIndex {
 
   /** Call this right after the store has given a record another number. */
   renumber(from: number, to: number): void {
-    if (this.#store.isCollection(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
+    if (this.#records.isCollection(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
     else if (this.#targetsMember(to)) this.#members.renumber(from, to);
   }
 
@@ -154,20 +158,20 @@ export class CollectionIndex {
 
   /** If the record that the probe names is a live member, makes it the target and returns true. */
   #targetsMember(number: number): boolean {
-    const store = this.#store;
-    const kind = store.memberKind(number);
-    if (kind === 0 || store.isTombstone(number)) return false;
+    const kind = this.#records.memberKind(number);
+    if (kind === 0 || this.#records.isTombstone(number)) return false;
     this.#isScored = kind === SCORED_KIND;
-    if (this.#isScored) scoreProbe.setOf(store.body(number), store.keyBytes(number));
+    if (this.#isScored)
+      scoreProbe.setOf(this.#records.body(number), this.#records.keyBytes(number));
     return true;
   }
 
   #idIn(number: number): string {
-    return (valueIn(this.#store.body(number)) as string).slice(0, ID_LENGTH);
+    return (valueIn(this.#records.body(number)) as string).slice(0, ID_LENGTH);
   }
 
   #compareOwner(number: number, from: number): number {
-    const { bytes, bodyStart } = this.#store.body(number);
+    const { bytes, bodyStart } = this.#records.body(number);
     const start = valueStartAt(bytes, bodyStart);
     for (let at = from; at < ID_LENGTH; at++) {
       const order = (bytes[start + at] as number) - this.#ownerTarget.charCodeAt(at);
@@ -177,8 +181,7 @@ export class CollectionIndex {
   }
 
   #compareMember(number: number, from: number): number {
-    const store = this.#store;
-    if (!this.#isScored) return store.compareKey(number, from);
-    return scoreProbe.compare(store.body(number), store.keyBytes(number), from);
+    if (!this.#isScored) return this.#store.compareKey(number, from);
+    return scoreProbe.compare(this.#records.body(number), this.#records.keyBytes(number), from);
   }
 }

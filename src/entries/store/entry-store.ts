@@ -7,17 +7,16 @@
  */
 
 import { invariant } from "../../base/invariant.ts";
-import type { BodyBytes } from "../body.ts";
 import { SCORED_KIND } from "../collections/member-entry.ts";
 import { databaseOf } from "../databases.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
-import { KeyIndex } from "./key-index.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyRun } from "./key-run.ts";
 import { KeyTable } from "./key-table.ts";
 import { NO_RECORD, Places } from "./places.ts";
+import { RankedIndex } from "./ranked-index.ts";
 import { Reclaimer } from "./reclaimer.ts";
 import { Records } from "./records.ts";
 import { Segments } from "./segments.ts";
@@ -48,10 +47,12 @@ export interface RunStart {
 export class EntryStore {
   readonly #places = new Places();
   readonly #segments = new Segments();
-  readonly #records = new Records(this.#places, this.#segments);
+  /** For reading a record by its number. Only this class may change them. */
+  readonly records = new Records(this.#places, this.#segments);
   readonly #table = new KeyTable(this.#places);
-  readonly #index = new KeyIndex(this.#records, probe);
-  readonly #reclaimer = new Reclaimer(this.#segments, this.#records);
+  /** The numbers in key order. Updating an existing key does not touch it. */
+  readonly #index = new RankedIndex((number, from) => this.records.compareKey(number, probe, from));
+  readonly #reclaimer = new Reclaimer(this.#segments, this.records);
   /** How many iterations by number are in progress. Renumbering would make them miss records. */
   #iterations = 0;
 
@@ -98,7 +99,7 @@ export class EntryStore {
     const places = this.#places;
     let number = this.#table.first(probe.hash);
     while (number !== NO_RECORD) {
-      if (places.hash(number) === probe.hash && this.#records.hasKey(number, probe)) {
+      if (places.hash(number) === probe.hash && this.records.hasKey(number, probe)) {
         return number;
       }
       number = places.next(number);
@@ -113,40 +114,15 @@ export class EntryStore {
 
   /** Compares a record with the key that was last looked up or renumbered; see `Compare`. */
   compareKey(number: number, from: number): number {
-    return this.#records.compareKey(number, probe, from);
-  }
-
-  sequence(number: number): number {
-    return this.#records.sequence(number);
-  }
-
-  epoch(number: number): number {
-    return this.#records.epoch(number);
-  }
-
-  isTombstone(number: number): boolean {
-    return this.#records.isTombstone(number);
-  }
-
-  expiresAtMs(number: number): number | undefined {
-    return this.#records.expiresAtMs(number);
+    return this.records.compareKey(number, probe, from);
   }
 
   /** The database of the record's key, or undefined if the key is internal. */
   databaseOf(number: number): number | undefined {
-    if (!this.#records.mayBeInternal(number)) return 0;
-    if (this.#records.memberKind(number) !== 0) return undefined;
-    const key = this.#records.key(number);
+    if (!this.records.mayBeInternal(number)) return 0;
+    if (this.records.memberKind(number) !== 0) return undefined;
+    const key = this.records.key(number);
     return isInternal(key) ? undefined : databaseOf(key);
-  }
-
-  isCollection(number: number): boolean {
-    return this.#records.isCollection(number);
-  }
-
-  /** See Records. */
-  memberKind(number: number): number {
-    return this.#records.memberKind(number);
   }
 
   /**
@@ -154,16 +130,8 @@ export class EntryStore {
    * order already, and a second search would double the cost of storing one.
    */
   isInKeyIndex(number: number): boolean {
-    const kind = this.#records.memberKind(number);
+    const kind = this.records.memberKind(number);
     return kind === 0 || kind === SCORED_KIND;
-  }
-
-  keyBytes(number: number): number {
-    return this.#records.keyBytes(number);
-  }
-
-  key(number: number): string {
-    return this.#records.key(number);
   }
 
   /**
@@ -192,18 +160,8 @@ export class EntryStore {
     }
     for (let at = 0; at < count; at++) {
       const number = found[at] as number;
-      touched[at] = number === NO_RECORD ? 0 : this.#records.touch(number);
+      touched[at] = number === NO_RECORD ? 0 : this.records.touch(number);
     }
-  }
-
-  /** The location of the record's body, which is valid until the next write. */
-  body(number: number): BodyBytes {
-    return this.#records.body(number);
-  }
-
-  /** Decodes a record. Pass `key` if it is known, to avoid decoding it. */
-  entry(number: number, key?: string): Entry {
-    return this.#records.entry(number, key);
   }
 
   /**
@@ -214,11 +172,11 @@ export class EntryStore {
     let number = current;
     if (number === NO_RECORD) {
       number = this.#places.take(probe.hash);
-      this.#records.create(number, probe, entry);
+      this.records.create(number, probe, entry);
       this.#table.add(number);
       if (this.isInKeyIndex(number)) this.#index.add(number);
     } else {
-      this.#reclaimer.work(this.#records.replace(number, probe, entry));
+      this.#reclaimer.work(this.records.replace(number, probe, entry));
     }
     return number;
   }
@@ -227,7 +185,7 @@ export class EntryStore {
   remove(number: number): void {
     if (this.isInKeyIndex(number)) this.#index.remove(number);
     this.#table.remove(number);
-    const freed = this.#records.remove(number);
+    const freed = this.records.remove(number);
     this.#places.release(number);
     this.#reclaimer.work(freed);
   }
@@ -279,9 +237,9 @@ export class EntryStore {
     // This record has a number above `size`, so one up to `size` is free.
     const to = places.nextFree(size);
     if (to !== NO_RECORD) {
-      probe.set(this.#records.key(highest));
+      probe.set(this.records.key(highest));
       this.#table.remove(highest);
-      this.#records.renumber(highest, to);
+      this.records.renumber(highest, to);
       this.#table.add(to);
       if (this.isInKeyIndex(to)) this.#index.renumber(highest, to);
       renumbered(highest, to);
@@ -294,12 +252,12 @@ export class EntryStore {
     probe.set(after ?? prefix);
     const next = this.#index.numbersFrom(after !== null, count);
     const numbers = INTERNAL_PREFIX.startsWith(prefix) ? this.#skipReserved(next, count) : next;
-    return new KeyRun(this.#records, { numbers, prefix, nowMs });
+    return new KeyRun(this.records, { numbers, prefix, nowMs });
   }
 
   /** Makes a run of database 0 jump over the internal keys and the other databases. */
   #skipReserved(numbers: Int32Array, count: number): Int32Array {
-    const records = this.#records;
+    const records = this.records;
     // They sort near the start of all keys, so a run that starts later has none.
     if (numbers.length === 0 || !records.mayBeInternal(numbers[0] as number)) return numbers;
     const first = numbers.findIndex((n) => records.mayBeInternal(n) && isReserved(records.key(n)));
@@ -309,11 +267,33 @@ export class EntryStore {
     return Int32Array.from([...numbers.subarray(0, first), ...rest]);
   }
 
-  /** Yields the entries with keys ≥ `first` in key order; see KeyIndex and `isInKeyIndex`. */
+  /** Yields the entries with keys ≥ `first` in key order; see `isInKeyIndex`. */
   from(first: string, values = true): IteratorObject<WalkedEntry> {
-    const entries = this.#index.from(first.slice(0, LONGEST_FIRST), values);
+    const entries = this.#from(first.slice(0, LONGEST_FIRST), values);
     // A key that sorts after the truncated `first` may still sort before the full one.
     const isShort = first.length <= LONGEST_FIRST;
     return isShort ? entries : entries.filter(({ key }) => compareKeys(key, first) >= 0);
+  }
+
+  /**
+   * Yields the entries with keys ≥ `first` in order, including tombstones. The store may change
+   * during the iteration, and each key is still greater than the previous one.
+   */
+  *#from(first: string, values: boolean): Generator<WalkedEntry> {
+    probe.set(first);
+    let slices = this.#index.slices(false);
+    for (let next = slices.next(); next.done !== true; next = slices.next()) {
+      const numbers = next.value;
+      for (let at = 0; at < numbers.length; at++) {
+        const number = numbers[at] as number;
+        const entry = values ? this.records.entry(number) : this.records.withoutValue(number);
+        const { changes } = this.#index;
+        yield entry;
+        if (changes === this.#index.changes) continue;
+        probe.set(entry.key);
+        slices = this.#index.slices(true);
+        break;
+      }
+    }
   }
 }

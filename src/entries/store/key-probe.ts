@@ -2,7 +2,7 @@
  * The key being looked up, as bytes. It is compared with stored key bytes directly, so a lookup
  * creates no string. UTF-8 byte order is the key order (key-order.ts).
  */
-import { HASH_FACTOR, HASH_SEED } from "../../base/hash.ts";
+import { HASH_FACTOR, HASH_SEED, mixBits } from "../../base/hash.ts";
 import { createTextBytes, utf8Length } from "../../base/utf8.ts";
 import type { Entry } from "../entry.ts";
 import { PackedEntry } from "../packed-entry.ts";
@@ -13,14 +13,11 @@ export const LONGEST_KEY_BYTES = 4_095;
 /** The length of a key that does not fit in the probe. */
 export const TOO_LONG = -1;
 
-/** FNV-1a, 32 bits (Fowler, Noll, Vo; public domain), with a random seed and multiplier. */
-const FIRST_HASH = HASH_SEED;
-
 export class KeyProbe {
   readonly bytes = createTextBytes(LONGEST_KEY_BYTES);
   /** The key's length in bytes, or TOO_LONG if it is longer than any stored key can be. */
   length = 0;
-  /** A signed 32-bit hash. */
+  /** FNV-1a (Fowler, Noll, Vo; public domain), mixed because the table uses only its low bits. */
   hash = 0;
 
   set(key: string): void {
@@ -29,7 +26,7 @@ export class KeyProbe {
       this.length = TOO_LONG;
       return;
     }
-    let hash = FIRST_HASH;
+    let hash = HASH_SEED;
     for (let at = 0; at < key.length; at++) {
       const unit = key.charCodeAt(at);
       if (unit > 0x7f) {
@@ -40,10 +37,9 @@ export class KeyProbe {
       hash = Math.imul(hash ^ unit, HASH_FACTOR);
     }
     this.length = key.length;
-    this.hash = mix(hash);
+    this.hash = mixBits(hash);
   }
 
-  /** Sets the probe to this entry's key. */
   setOf(entry: Entry): void {
     if (entry instanceof PackedEntry) {
       this.#setBytes(entry);
@@ -58,7 +54,7 @@ export class KeyProbe {
       this.length = TOO_LONG;
       return;
     }
-    let hash = FIRST_HASH;
+    let hash = HASH_SEED;
     // Copy and hash in one pass, because a follower does this for every entry.
     for (let at = 0; at < keyLength; at++) {
       const byte = from[keyStart + at] as number;
@@ -66,7 +62,7 @@ export class KeyProbe {
       hash = Math.imul(hash ^ byte, HASH_FACTOR);
     }
     this.length = keyLength;
-    this.hash = mix(hash);
+    this.hash = mixBits(hash);
   }
 
   #setUnicode(key: string): void {
@@ -77,20 +73,11 @@ export class KeyProbe {
       return;
     }
     bytes.utf8Write(key, 0, length);
-    let hash = FIRST_HASH;
+    let hash = HASH_SEED;
     for (let at = 0; at < length; at++) {
       hash = Math.imul(hash ^ (bytes[at] as number), HASH_FACTOR);
     }
     this.length = length;
-    this.hash = mix(hash);
+    this.hash = mixBits(hash);
   }
-}
-
-/** Spreads differences over all bits, because the key table uses only the lowest ones. */
-function mix(hash: number): number {
-  let mixed = hash ^ (hash >>> 16);
-  mixed = Math.imul(mixed, 0x85ebca6b);
-  mixed ^= mixed >>> 13;
-  mixed = Math.imul(mixed, 0xc2b2ae35);
-  return mixed ^ (mixed >>> 16);
 }

@@ -2,6 +2,8 @@
  * The next records of a range in key order, for adding up their sizes. It reads the stored bytes,
  * and decodes a key only where the common prefix changes. A write to the store invalidates it.
  */
+
+import { countWhile } from "../../base/arrays.ts";
 import { isInternal } from "../internal-keys.ts";
 import { KeyProbe } from "./key-probe.ts";
 import type { Records } from "./records.ts";
@@ -85,13 +87,6 @@ export class KeyRun {
 
 /** Returns the leading numbers that pass a test which, once failed, fails for all later ones. */
 function takeWhile(numbers: Int32Array, passes: (number: number) => boolean): Int32Array {
-  let low = 0;
-  let high = numbers.length;
-  if (high === 0 || passes(numbers[high - 1] as number)) return numbers;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (passes(numbers[middle] as number)) low = middle + 1;
-    else high = middle;
-  }
-  return numbers.subarray(0, low);
+  const taken = countWhile(numbers.length, (at) => passes(numbers[at] as number));
+  return numbers.subarray(0, taken);
 }

@@ -27,7 +27,6 @@ export class KeyTable {
     this.#places = places;
   }
 
-  /** The number of records. */
   get size(): number {
     return this.#size;
   }

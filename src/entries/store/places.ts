@@ -25,7 +25,6 @@ const PREVIOUS = HASH;
 /** No record has this number. */
 export const NO_RECORD = 0;
 
-/** The segment value that marks a free number. */
 const NOWHERE = -1;
 
 /** Record offsets are multiples of this. */
@@ -57,7 +56,6 @@ export class Places {
     return this.#highest;
   }
 
-  /** Allocates an unused number. */
   take(hash: number): number {
     let number = this.#free;
     if (number === NO_RECORD) {
@@ -140,7 +138,6 @@ export class Places {
     return (place >>> KEY_BITS) << ALIGNMENT_BITS;
   }
 
-  /** The key's length in bytes. */
   keyLength(number: number): number {
     return (this.#chunkOf(number)[wordOf(number) + PLACE] as number) & KEY_MASK;
   }
@@ -153,7 +150,6 @@ export class Places {
     chunk[word + PLACE] = ((offset >> ALIGNMENT_BITS) << KEY_BITS) | keyLength;
   }
 
-  /** Removes a number from the free list. */
   #unlink(number: number): void {
     const next = this.next(number);
     if (number === this.#free) {

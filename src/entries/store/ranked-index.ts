@@ -7,6 +7,7 @@
  * knows. A Fenwick tree over the sizes of the blocks finds a rank in logarithmic time. It is built
  * only when a rank is needed after a block was split or removed.
  */
+
 import { invariant } from "../../base/invariant.ts";
 
 const BLOCK = 512;
@@ -31,6 +32,8 @@ interface Block {
 }
 
 export class RankedIndex {
+  /** Counts additions and removals, so that iterators notice them. */
+  changes = 0;
   readonly #compare: Compare;
   /** No block is empty, unless it is the only one. */
   readonly #blocks: Block[] = [{ numbers: new Int32Array(FIRST_BLOCK), count: 0 }];
@@ -79,6 +82,19 @@ export class RankedIndex {
       const { numbers, count } = this.#blocks[at] as Block;
       yield numbers.subarray(place, count);
     }
+  }
+
+  /** The numbers of the first `count` records of `slices`. */
+  numbersFrom(isAfter: boolean, count: number): Int32Array {
+    const numbers = new Int32Array(count);
+    let filled = 0;
+    for (const slice of this.slices(isAfter)) {
+      const taken = slice.subarray(0, count - filled);
+      numbers.set(taken, filled);
+      filled += taken.length;
+      if (filled === count) break;
+    }
+    return numbers.subarray(0, filled);
   }
 
   /** The record with this rank, which must be below `size`. */
@@ -143,6 +159,7 @@ export class RankedIndex {
   /**
    * Finds the first record that does not sort before the target, or else the end. Neighbors tend to
    * share a long prefix, so each comparison skips the bytes that both bounds share with the target.
+   * The two searches are written out, because `countWhile` makes an insert a quarter slower.
    */
   #seek(compare: Compare): void {
     const blocks = this.#blocks;
@@ -188,6 +205,7 @@ export class RankedIndex {
   #resize(block: Block, change: 1 | -1): void {
     block.count += change;
     this.#size += change;
+    this.changes += 1;
     this.#recent = undefined;
     const tree = this.#tree;
     if (tree === undefined) return;

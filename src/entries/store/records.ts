@@ -268,7 +268,6 @@ export class Records {
     return true;
   }
 
-  /** Where the cached record's body starts. */
   get #bodyStart(): number {
     return this.#offset + HEADER + this.#keyLength;
   }

@@ -49,7 +49,6 @@ export class Segments {
   /** Whether a segment was started since the last `trim`. */
   #isGrowing = false;
 
-  /** The total bytes of live records. */
   get live(): number {
     return this.#live;
   }
@@ -66,12 +65,10 @@ export class Segments {
     return this.#capacity + LARGEST * this.#spares.length;
   }
 
-  /** The capacity of the segment that is being filled, or 0. */
   get fillingCapacity(): number {
     return this.#all[this.#filling]?.capacity ?? 0;
   }
 
-  /** The offset in bytes of the last allocation. */
   get offset(): number {
     return this.#offset;
   }

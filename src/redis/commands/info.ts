@@ -166,7 +166,6 @@ function withHuman(name: string, bytes: number): Fields {
   return { [name]: bytes, [`${name}_human`]: `${(bytes / unit).toFixed(2)}${letter}` };
 }
 
-/** Returns the Redis name of EVICTION. */
 function policyOf(status: MemoryStatus | undefined): string {
   return status?.eviction === "expiring" ? "volatile-ttl" : "noeviction";
 }

@@ -2,7 +2,7 @@
 import { formatDouble, parseDoubleInRange } from "../../base/double-text.ts";
 import { SortedSet } from "../../engine/types/sorted-sets.ts";
 import type { View } from "../../engine/view.ts";
-import { fromScored, type Scored } from "../../entries/collections/scored-member.ts";
+import { fromScored, type Scored } from "../../entries/collections/sortable.ts";
 import { toKey } from "../arguments.ts";
 import { fromBytes, integer, nil, type Reply, ReplyError } from "../reply.ts";
 import type { Session } from "../session.ts";

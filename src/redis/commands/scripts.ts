@@ -3,7 +3,7 @@ import type { CalledScript } from "../../api/operations.ts";
 import { toInteger, toKey } from "../arguments.ts";
 import type { Client, Commands, Plan } from "../client.ts";
 import type { Found } from "../keyspace.ts";
-import type { Script } from "../lua/lua.ts";
+import type { Script } from "../lua/run.ts";
 import { shebangOf } from "../lua/shebang.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";

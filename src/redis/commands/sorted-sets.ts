@@ -2,8 +2,7 @@
 import { formatDouble } from "../../base/double-text.ts";
 import type { End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
-import { type Scored, toScored } from "../../entries/collections/scored-member.ts";
-import { fromSortable } from "../../entries/collections/sortable.ts";
+import { fromSortable, type Scored, toScored } from "../../entries/collections/sortable.ts";
 import { toInteger, toValue } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";

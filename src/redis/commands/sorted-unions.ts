@@ -9,7 +9,7 @@ import {
   type Weighting,
 } from "../../engine/types/sorted-sets.ts";
 import type { View } from "../../engine/view.ts";
-import type { Scored } from "../../entries/collections/scored-member.ts";
+import type { Scored } from "../../entries/collections/sortable.ts";
 import { toInteger, toKey } from "../arguments.ts";
 import type { Command, Commands } from "../client.ts";
 import { syntaxError } from "../errors.ts";

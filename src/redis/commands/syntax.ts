@@ -27,7 +27,6 @@ const TYPES = Object.entries({
 
 const CLOSING: Readonly<Record<string, string>> = { "[": "]", "<": ">" };
 
-/** Parses what follows the command's name. */
 export function parseSyntax(syntax: string): Argument[] {
   const words = syntax.match(/[[\]<>|]|[^\s[\]<>|]+/g) ?? [];
   const all = sequence(words);

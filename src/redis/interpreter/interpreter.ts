@@ -4,7 +4,7 @@ import { refusal } from "../../base/errors.ts";
 import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
-import { BudgetExceeded, type Script } from "../lua/lua.ts";
+import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { isNil, type Reply, toBytes } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";

@@ -8,7 +8,7 @@ import { beyondPrefix, checkRole } from "../../security/scope.ts";
 import type { NamedCommand } from "../client.ts";
 import { findCommand } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
-import { BudgetExceeded, type Script, type ScriptHost } from "../lua/lua.ts";
+import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import type { Args } from "../parser.ts";
 import { keysUsedBy } from "../plans.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";

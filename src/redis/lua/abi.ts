@@ -67,6 +67,9 @@ type OwnExport =
 /** The number of imported functions, which precede the module's own in the indexes. */
 export const IMPORTS = 21;
 
+/** The indexes of the module's own global that metering reads, and of the two that it appends. */
+export const WASM_GLOBALS = { stackPointer: 0, fuel: 2, temporary: 3 } as const;
+
 /** The import that metered code calls. Only the package's `redis.setresp` used it. */
 export const INTERRUPT = { name: "host_redis_setresp", index: 3 } as const;
 

@@ -1,7 +1,7 @@
 /** Converts the reply of a command to a Lua value, by Redis's rules. */
 import { invariant } from "../../base/invariant.ts";
-import { BudgetExceeded } from "./budget.ts";
 import type { Machine } from "./machine.ts";
+import { BudgetExceeded } from "./run.ts";
 
 /** The stack slots that one level of a reply needs. */
 const SLOTS = 5;

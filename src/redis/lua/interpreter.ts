@@ -63,7 +63,6 @@ export class Interpreter {
     api.lua_settop(main, COMPILED_INDEX);
   }
 
-  /** The size of the interpreter's memory. */
   get sizeBytes(): number {
     return this.#machine.sizeBytes;
   }

@@ -1,12 +1,9 @@
 /** Runs Redis scripts within budgets for time and memory. See DESIGN.md. */
-import { BudgetExceeded } from "./budget.ts";
+
 import { Interpreter } from "./interpreter.ts";
 import { HostFailure } from "./redis-library.ts";
-import type { Run, Script } from "./run.ts";
+import { BudgetExceeded, type Run, type Script } from "./run.ts";
 import { errorReply } from "./to-resp.ts";
-
-export type { Run, Script, ScriptHost } from "./run.ts";
-export { BudgetExceeded };
 
 /** WebAssembly memory never shrinks, so an interpreter that has grown beyond this is dropped. */
 export const MAX_IDLE_BYTES = 32 * 1024 * 1024;

@@ -16,9 +16,9 @@ import {
   STRING,
   VALUE,
 } from "./abi.ts";
-import { BudgetExceeded } from "./budget.ts";
 import { OUT_OF_STACK } from "./metering.ts";
 import { adapter } from "./rewrite.ts";
+import { BudgetExceeded } from "./run.ts";
 import { luaModule } from "./wasm-file.ts";
 
 /** A function that Lua can call. It takes the calling thread and returns the number of results. */
@@ -62,7 +62,6 @@ const GRACE_MS = 10;
 /** A Lua state with the standard libraries. It can reach nothing but the functions pushed here. */
 export class Machine {
   readonly api: Api;
-  /** The main thread. */
   readonly main: number;
   /** Views of the memory. They are replaced when it grows, so never keep one across a call. */
   #bytes!: Memory;
@@ -194,7 +193,6 @@ export class Machine {
     this.#bytes.latin1Write(text, address);
   }
 
-  /** Copies a value to a slot of a stack. */
   copyValue(from: number, to: number): void {
     this.#bytes.copyWithin(to, from, from + VALUE.size);
   }

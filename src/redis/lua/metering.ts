@@ -23,7 +23,6 @@ export interface Meter {
   readonly stackPointer: number;
   readonly fuel: number;
   readonly temporary: number;
-  /** The lowest address that the stack pointer may have. */
   readonly stackLimit: number;
 }
 

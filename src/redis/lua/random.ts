@@ -6,7 +6,6 @@ const INCREMENT = 0xbn;
 const LOW_BITS_OF_SEED = 0x330en;
 const RANGE = 2 ** 31 - 1;
 
-/** The random numbers of one run. */
 export class Random {
   readonly #machine: Machine;
   /** Undefined until the script sets a seed, so that a new instance repeats no numbers. */

@@ -30,7 +30,6 @@ export class HostFailure extends Error {}
 
 /** The functions of the `redis` table, and their state during one run. */
 export class RedisLibrary {
-  /** The host of the running script. */
   host: ScriptHost | undefined;
   /** The protocol that the running script chose. */
   protocol: 2 | 3 = 2;
@@ -42,7 +41,6 @@ export class RedisLibrary {
     this.#machine = machine;
   }
 
-  /** Pushes the table. */
   push(): void {
     const machine = this.#machine;
     const { api, main } = machine;

@@ -1,4 +1,5 @@
 /** Turns the package's module into one that is metered, can grow, and exports Lua's C API. */
+
 import { createHash } from "node:crypto";
 import { invariant } from "../../base/invariant.ts";
 import {
@@ -9,6 +10,7 @@ import {
   INTERRUPT,
   STACK_LIMIT,
   TABLE_SIZE,
+  WASM_GLOBALS,
   WASM_SHA256,
 } from "./abi.ts";
 import { metering } from "./metering.ts";
@@ -50,13 +52,10 @@ export function rewrite(original: Uint8Array): Uint8Array<ArrayBuffer> {
       joined([sized(Buffer.from(name)), [FUNCTION_EXPORT], leb(index)]),
     ),
   );
-  // The module has two globals, of which the first is the stack pointer.
   append(SECTION.global, [MUTABLE_GLOBAL, MUTABLE_GLOBAL]);
   const metered = metering({
+    ...WASM_GLOBALS,
     interrupt: INTERRUPT.index,
-    stackPointer: 0,
-    fuel: 2,
-    temporary: 3,
     stackLimit: STACK_LIMIT,
   });
   replace(SECTION.code, (reader) => {

@@ -1,6 +1,5 @@
-/** What a script is run with. All strings are byte strings: one Latin-1 character per byte. */
+/** What a script is run with, and stopped by. All strings have one Latin-1 character per byte. */
 
-/** A script and the SHA-1 of its source. */
 export interface Script {
   readonly sha: string;
   readonly source: string;
@@ -18,7 +17,6 @@ export interface ScriptHost {
   log(level: number, message: string): void;
 }
 
-/** One run of a script. */
 export interface Run {
   readonly script: Script;
   readonly keys: readonly string[];
@@ -28,4 +26,15 @@ export interface Run {
   /** When the script is stopped, on the clock of `performance.now()`. */
   readonly deadlineMs: number;
   readonly host: ScriptHost;
+}
+
+/** A script used more time or memory than it may. The script cannot catch this. */
+export class BudgetExceeded extends Error {
+  readonly budget: "time" | "memory";
+
+  constructor(budget: "time" | "memory") {
+    super(`The script exceeded its ${budget} budget.`);
+    this.name = "BudgetExceeded";
+    this.budget = budget;
+  }
 }

@@ -12,7 +12,6 @@ const FLAGS = [
 /** Parsing is not metered, so the line must be short. */
 const MAX_SHEBANG_BYTES = 1024;
 
-/** A flag that a script can declare. */
 export type ScriptFlag = (typeof FLAGS)[number];
 
 /** The flags of a script, or the error reply for an invalid shebang. */

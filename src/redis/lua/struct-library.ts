@@ -31,7 +31,6 @@ interface Item {
   readonly bigEndian: boolean;
 }
 
-/** Returns the functions of the library. */
 export function structLibrary(machine: Machine): Record<string, HostFunction> {
   return {
     pack: (thread) => pack(machine, thread),

@@ -22,7 +22,6 @@ type Field = (typeof FIELDS)[number];
 /** Finds values in tables. A table is its address, and a value is the address of its slot. */
 export class Tables {
   readonly #machine: Machine;
-  /** The addresses of the interned names. */
   readonly #names = {} as Record<Field, number>;
 
   /** Leaves a table on the main thread's stack, which keeps the names from being collected. */

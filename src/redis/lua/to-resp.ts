@@ -30,7 +30,6 @@ function oneLine(text: string): string {
   return bytes.toString("latin1");
 }
 
-/** Encodes Lua values. */
 export class ReplyEncoder {
   readonly #machine: Machine;
   readonly #tables: Tables;

@@ -4,7 +4,6 @@ import { invariant } from "../../base/invariant.ts";
 /** The magic number and the version, with which every module starts. */
 const HEADER = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
 
-/** Section IDs. */
 export const SECTION = {
   type: 1,
   import: 2,
@@ -119,7 +118,6 @@ export function leb(value: number): number[] {
 /** Bytes, as a slice of a module or written out. */
 export type Bytes = Uint8Array | readonly number[];
 
-/** Concatenates the parts. */
 export function joined(parts: readonly Bytes[]): Uint8Array<ArrayBuffer> {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;

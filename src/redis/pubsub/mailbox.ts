@@ -41,7 +41,6 @@ export interface MailboxOptions {
   /** The connection's output so far, which is sent first. */
   readonly earlier: Output;
   readonly ledger: Ledger;
-  /** The client's address, for the log. */
   readonly address: string;
   /** Whether more messages may come, so that commands can't wait until all have been sent. */
   isListening(): boolean;

@@ -82,7 +82,6 @@ export class Subscriber implements Recipient {
     this.prefix = prefix;
   }
 
-  /** Called when the connection has ended. */
   close(): void {
     this.clear();
     this.useToken(undefined);

@@ -2,9 +2,10 @@
  * The scripts that a node knows, by their SHA-1. They are not replicated data: each node tells the
  * others about a new script, and asks them for one that it lacks, as it does after a restart.
  */
+
 import { hash } from "node:crypto";
 import type { Peers } from "../../api/peers.ts";
-import type { Script } from "../lua/lua.ts";
+import type { Script } from "../lua/run.ts";
 import { ScriptShelf } from "./shelf.ts";
 
 /** `SCRIPT LOAD` and `EVAL` have separate limits, so generated scripts can't evict loaded ones. */

@@ -5,7 +5,8 @@ import type { Clock } from "../../base/clock.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { BudgetExceeded, Lua, type Script } from "../lua/lua.ts";
+import { Lua } from "../lua/lua.ts";
+import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { ScriptCache } from "./cache.ts";
 import { Pacer } from "./pacer.ts";
 

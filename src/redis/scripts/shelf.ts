@@ -1,5 +1,5 @@
 /** A bounded set of scripts. When it is full, it evicts those that were not used recently. */
-import type { Script } from "../lua/lua.ts";
+import type { Script } from "../lua/run.ts";
 
 interface Kept extends Script {
   /** Set by a lookup. It saves the script from one round of eviction (the clock algorithm). */

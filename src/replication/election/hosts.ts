@@ -6,7 +6,7 @@
 import type { Assignment, ClusterIdentity } from "../../api/assignment.ts";
 import type { GroupRecord } from "../../api/group-record.ts";
 import type { Change } from "../../api/storage.ts";
-import type { IncarnationRecord } from "../../entries/incarnation-record.ts";
+import type { IncarnationRecord } from "../../entries/membership.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { ClockKeeper } from "../clock/clock-keeper.ts";
 import type { ClockHost } from "../clock/host.ts";

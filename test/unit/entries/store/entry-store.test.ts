@@ -34,7 +34,7 @@ class Pair {
 
   get(key: string): Entry | undefined {
     const number = this.store.find(key);
-    return number === NO_RECORD ? undefined : this.store.entry(number);
+    return number === NO_RECORD ? undefined : this.store.records.entry(number);
   }
 
   check(keys: Iterable<string>): void {
@@ -46,12 +46,15 @@ class Pair {
     const all = [...model.values()].sort(byKey);
     expect([...store.from("")]).toEqual(all);
     const numbers = [...store.numbers()];
-    expect(numbers.map((number) => store.entry(number)).sort(byKey)).toEqual(all);
+    expect(numbers.map((number) => store.records.entry(number)).sort(byKey)).toEqual(all);
     for (const number of numbers) {
-      const { key, value, epoch, sequence } = store.entry(number);
+      const { key, value, epoch, sequence } = store.records.entry(number);
       expect(store.find(key)).toBe(number);
-      expect(store.isTombstone(number)).toBe(value === undefined);
-      expect([store.epoch(number), store.sequence(number)]).toEqual([epoch, sequence]);
+      expect(store.records.isTombstone(number)).toBe(value === undefined);
+      expect([store.records.epoch(number), store.records.sequence(number)]).toEqual([
+        epoch,
+        sequence,
+      ]);
     }
   }
 }
@@ -244,7 +247,7 @@ describe("iterating over a packed store", () => {
     const seen: string[] = [];
     let change = 0;
     for (const number of pair.store.numbers()) {
-      seen.push(pair.store.entry(number).key);
+      seen.push(pair.store.records.entry(number).key);
       change += 1;
       if (change < 5_000) {
         pair.put(`stays-${(change * 7) % 2_000}`, "y".repeat(change % 90));

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
-import { BudgetExceeded } from "../../../../src/redis/lua/budget.ts";
 import {
   MAX_COMPILED_SCRIPTS,
   MAX_COMPILED_SOURCE_BYTES,
 } from "../../../../src/redis/lua/interpreter.ts";
 import { Lua, MAX_IDLE_BYTES } from "../../../../src/redis/lua/lua.ts";
+import { BudgetExceeded } from "../../../../src/redis/lua/run.ts";
 import { MIB, OK_HOST, run, scriptOf } from "./scripts.ts";
 
 /** Returns the budget that stops the work, and checks that the runtime still works. */
