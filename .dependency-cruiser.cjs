@@ -35,7 +35,8 @@ function library(name, path) {
 
 /** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
 const PURE_BASE =
-  "^src/base/(databases|arrays|codec|deadline-heap|invariant|errors|hash|utf8|value-bytes)\\.ts$";
+  "^src/base/(databases|arrays|codec|collection-types|deadline-heap|invariant|errors|hash|utf8|" +
+  "value-bytes)\\.ts$";
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
 const PURE_REPLICATION =
@@ -234,7 +235,7 @@ module.exports = {
       from: { path: inside("http/ui") },
       to: [
         inside("http/ui"),
-        "^src/base/(arrays|databases|json-text|words|collection-words|duration|order-statistic)\\.ts$",
+        "^src/base/(arrays|databases|json-text|words|collection-types|duration|order-statistic)\\.ts$",
         "^src/api/quorum-risk\\.ts$",
         "^node_modules/preact/",
       ],

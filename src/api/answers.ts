@@ -2,10 +2,11 @@
  * The responses to key requests, as a client sees them. The OpenAPI examples and the client library
  * share these types.
  */
+import type { CollectionType } from "../base/collection-types.ts";
 
 /** The fields that are present if a key holds a collection, which Redis commands write. */
 export interface CollectionInfo {
-  readonly type?: "hash" | "set" | "zset" | "list" | "stream";
+  readonly type?: CollectionType;
   /** The number of members. */
   readonly size?: number;
 }

@@ -1,7 +1,8 @@
 /** The steps of a transaction, and their results. src/engine/operations runs and encodes them. */
 
+import type { CollectionType } from "../base/collection-types.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
-import type { CollectionType, PresentValue, Value } from "../entries/value.ts";
+import type { PresentValue, Value } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 
 /** One step of a transaction. Steps apply in order, and a key may occur more than once. */

@@ -1,6 +1,7 @@
 /** A blocking command: a call that waits at the leader until it has something to reply. */
+
+import type { CollectionType } from "../base/collection-types.ts";
 import { refusal } from "../base/errors.ts";
-import type { CollectionType } from "../entries/value.ts";
 import type { RedisCall } from "./operations.ts";
 import type { TransactionAnswer } from "./transaction.ts";
 

@@ -1,6 +1,6 @@
 /** Prints keys as a table with their versions, remaining TTLs and values. */
 import type { CollectionInfo } from "../api/answers.ts";
-import { describeCollection } from "../base/collection-words.ts";
+import { describeCollection } from "../base/collection-types.ts";
 import { count, printable, printTable, showKey, showTtl } from "./output.ts";
 
 /** One entry, as returned by a node. */

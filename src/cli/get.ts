@@ -1,7 +1,7 @@
 /** `kvnode get`: reads one key. */
 
 import { type Command, Option } from "commander";
-import { type CollectionKind, describeCollection } from "../base/collection-words.ts";
+import { type CollectionType, describeCollection } from "../base/collection-types.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { requestAtLeader } from "./at-leader.ts";
@@ -88,7 +88,7 @@ function printMembers(reply: Reply, { raw, all }: GetOptions): void {
   const terminal = process.stdout.isTTY;
   const lines = elementTexts(memberTexts(reply.text).get("members") ?? "[]");
   if (lines.length > 0) printLine((terminal ? lines.map(printable) : lines).join("\n"));
-  const what = describeCollection(type as CollectionKind, Number(size));
+  const what = describeCollection(type as CollectionType, Number(size));
   if (next === null && terminal) printNote(`${what}, ${showVersion(reply)}`);
   if (next !== null && !all) printNote(`${what}; more: --after ${next} or --all`);
 }

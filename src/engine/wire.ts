@@ -18,7 +18,7 @@ import {
   optional,
   TEXT,
 } from "../base/codec.ts";
-import { COLLECTION_TYPES } from "../entries/value.ts";
+import { COLLECTION_TYPES } from "../base/collection-types.ts";
 import type { Version } from "../entries/version.ts";
 import { CALL_HANDLERS, KEYS } from "./operations/calls.ts";
 import { KEY, VALUE } from "./operations/handler.ts";

@@ -12,10 +12,12 @@
  *
  * Numbers are little-endian doubles.
  */
+
+import { COLLECTION_TYPES } from "../base/collection-types.ts";
 import { isUtf8Between, type TextBytes, utf8Length } from "../base/utf8.ts";
 import { ID_LENGTH } from "./collections/metadata.ts";
 import type { Entry, Write } from "./entry.ts";
-import { COLLECTION_TYPES, type ValueType } from "./value.ts";
+import type { ValueType } from "./value.ts";
 import type { Version } from "./version.ts";
 
 export const TOMBSTONE_TYPE = 0;

@@ -12,15 +12,12 @@
  * string as those bytes, and creates one much faster than a buffer.
  */
 
+import type { CollectionType } from "../base/collection-types.ts";
 import { fromByteString, isAscii, toByteString, utf8Length } from "../base/utf8.ts";
 import { type JsonValue, toBytes } from "../base/value-bytes.ts";
 import { parseMetadata } from "./collections/metadata.ts";
 
-/** The value of a key of these types is its metadata; see collections/metadata.ts. */
-export const COLLECTION_TYPES = ["hash", "set", "zset", "list", "stream"] as const;
-
-export type CollectionType = (typeof COLLECTION_TYPES)[number];
-
+/** A collection's value is its metadata; see collections/metadata.ts. */
 export type ValueType = "string" | "bytes" | CollectionType;
 
 export function isCollection(type: ValueType | undefined): type is CollectionType {

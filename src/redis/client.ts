@@ -2,8 +2,8 @@
 
 import type { Operation } from "../api/operations.ts";
 import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
+import type { CollectionType } from "../base/collection-types.ts";
 import type { View } from "../engine/view.ts";
-import type { CollectionType } from "../entries/value.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";

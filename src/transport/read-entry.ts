@@ -1,9 +1,10 @@
 /** Parses an entry in the HTTP API's format, given the JSON text of each member. */
 
 import type { FoundEntry } from "../api/service.ts";
+import type { CollectionType } from "../base/collection-types.ts";
 import { durationMs, readDuration } from "../base/duration.ts";
 import { collectionId, formatMetadata } from "../entries/collections/metadata.ts";
-import { type CollectionType, type Value, valueIn } from "../entries/value.ts";
+import { type Value, valueIn } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 
 export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {

@@ -3,7 +3,7 @@
  * names ("items", "header") would become keys.
  */
 
-import { COLLECTION_TYPES } from "../../entries/value.ts";
+import { COLLECTION_TYPES } from "../../base/collection-types.ts";
 
 type JsonObject = Readonly<Record<string, unknown>>;
 

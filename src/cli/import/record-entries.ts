@@ -1,11 +1,15 @@
 /** Turns JSON records into entries: kvnode's own, those with selected fields, and foreign ones. */
-import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
+
 import {
-  lastIdFromJson,
-  MEMBER_FORMS,
-  placedMemberFromJson,
-} from "../../entries/collections/member-transfer.ts";
-import { COLLECTION_TYPES, type CollectionType } from "../../entries/value.ts";
+  COLLECTION_TYPES,
+  type CollectionType,
+  DESCRIPTORS,
+  hasIds,
+  hasPositions,
+} from "../../base/collection-types.ts";
+import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
+import { memberFromJson } from "../../entries/collections/member-json.ts";
+import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
 import type { Contents } from "../transfer/operations.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { foreignEntry, foreignStoreOf, refuseKeysOnly } from "./foreign-records.ts";
@@ -149,14 +153,14 @@ export function readContents(record: JsonRecord, fail: Fail): Contents {
     throw fail(`this ${type} lacks members; import the output of kvnode export instead.`);
   }
   if (!Array.isArray(listed)) throw fail('expected an array in the field "members".');
-  if (listed.length === 0 && type !== "stream") {
+  if (listed.length === 0 && !hasIds(type)) {
     throw fail(`a ${type} can't be empty; to delete the key, use "deleted": true.`);
   }
   const highest = checkMembers(type, listed, fail);
   const members = listed.map((json) => JSON.stringify(json));
   const lastId = fieldOf(record, "lastId");
   if (lastId === null) return { type, members };
-  const name = type === "stream" ? lastIdFromJson(lastId) : undefined;
+  const name = hasIds(type) ? idNameFromJson(lastId) : undefined;
   if (name === undefined || name < highest) {
     throw fail(
       '"lastId" is only for a stream, and must be an ID no lower than those of its members.',
@@ -170,14 +174,14 @@ function checkMembers(type: CollectionType, listed: readonly unknown[], fail: Fa
   const numbers = new Map<string, number>();
   let highest = "";
   for (const [at, json] of listed.entries()) {
-    const name = placedMemberFromJson(type, json)?.name;
+    const name = memberFromJson(type, json)?.name;
     // JSON.stringify would turn a score that overflows into null.
     const isHuge = Math.abs((json as { score?: number } | null)?.score ?? 0) === Infinity;
-    if (name === undefined || (type === "list" && name !== "") || isHuge) {
+    if (name === undefined || (hasPositions(type) && name !== "") || isHuge) {
       const found = quote(JSON.stringify(json));
-      throw fail(`member ${at + 1} must look like ${MEMBER_FORMS[type]}, but is ${found}.`);
+      throw fail(`member ${at + 1} must look like ${DESCRIPTORS[type].example}, but is ${found}.`);
     }
-    if (type === "list") continue;
+    if (hasPositions(type)) continue;
     const first = numbers.get(name);
     if (first !== undefined) {
       throw fail(`member ${at + 1} repeats member ${first}; keep only one of them.`);

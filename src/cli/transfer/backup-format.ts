@@ -2,12 +2,12 @@
 
 import { createHash } from "node:crypto";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
+import type { CollectionType } from "../../base/collection-types.ts";
 import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { shortName } from "../../entries/collections/member-entry.ts";
-import { placedMemberFromJson, typeOfId } from "../../entries/collections/member-transfer.ts";
-import { ID_LENGTH } from "../../entries/collections/metadata.ts";
-import type { CollectionType } from "../../entries/value.ts";
+import { memberFromJson } from "../../entries/collections/member-json.ts";
+import { ID_LENGTH, typeOfId } from "../../entries/collections/metadata.ts";
 import { count } from "../output.ts";
 
 export interface BackupEntry {
@@ -67,7 +67,7 @@ export function typeOfBackupId(id: string): CollectionType {
 }
 
 export function shortNameOf(type: CollectionType, member: string): string {
-  return shortName(placedMemberFromJson(type, JSON.parse(member))?.name ?? "");
+  return shortName(memberFromJson(type, JSON.parse(member))?.name ?? "");
 }
 
 /**

@@ -1,7 +1,8 @@
 /** Turns entries into the operations of batches: a `put`, or the `load`s of a collection. */
 
-import { partsOf, placedMemberFromJson } from "../../entries/collections/member-transfer.ts";
-import { type CollectionType, toJson } from "../../entries/value.ts";
+import type { CollectionType } from "../../base/collection-types.ts";
+import { memberFromJson, partsOf } from "../../entries/collections/member-json.ts";
+import { toJson } from "../../entries/value.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
 
 /** What a collection holds. */
@@ -77,7 +78,7 @@ export function largestMemberOf({ type, members }: Contents) {
   let largest: { bytes: number; member: string | undefined } = { bytes: 0, member: undefined };
   for (const member of members) {
     if (Buffer.byteLength(member) <= largest.bytes) continue;
-    const parsed = placedMemberFromJson(type, JSON.parse(member));
+    const parsed = memberFromJson(type, JSON.parse(member));
     for (const value of parsed ? partsOf(type, parsed) : []) {
       const bytes = Buffer.byteLength(toJson({ value, type: "string" }).value);
       if (bytes > largest.bytes) largest = { bytes, member };

@@ -2,10 +2,10 @@
 
 import { isEntryLine, isMemberLine } from "../../api/backup.ts";
 import { pushAll } from "../../base/arrays.ts";
+import { hasScores } from "../../base/collection-types.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import { type CollectionMember, shortName } from "../../entries/collections/member-entry.ts";
-import { memberToJson } from "../../entries/collections/member-json.ts";
-import { placedMemberFromJson } from "../../entries/collections/member-transfer.ts";
+import { memberFromJson, memberToJson } from "../../entries/collections/member-json.ts";
 import { requestAtLeader } from "../at-leader.ts";
 import { ForbiddenError } from "../call-errors.ts";
 import { selectedDatabase } from "../database.ts";
@@ -148,7 +148,7 @@ class GatheredMembers {
     const { id, member: text, removed = "" } = readBackupMember(line);
     const members = this.#members.get(id) ?? new Map<string, CollectionMember>();
     this.#members.set(id, members);
-    const member = text && placedMemberFromJson(typeOfBackupId(id), JSON.parse(text));
+    const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
     if (member) members.set(shortName(member.name), member);
     else members.delete(removed);
   }
@@ -159,7 +159,7 @@ class GatheredMembers {
 
   /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
   take({ id, type, lastId }: BackupCollection): Contents {
-    const sortKey = ({ name, value }: CollectionMember) => (type === "zset" ? value + name : name);
+    const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
     const members = [...(this.#members.get(id)?.values() ?? [])]
       .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
       .map((member) => JSON.stringify(memberToJson(type, member)));

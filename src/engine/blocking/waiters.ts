@@ -1,9 +1,10 @@
 /** The blocked requests of one leadership, in order of arrival for each key. */
 import type { Proposer } from "../../api/proposer.ts";
 import type { Wait, Waiting } from "../../api/wait.ts";
+import type { CollectionType } from "../../base/collection-types.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { Write } from "../../entries/entry.ts";
-import { type CollectionType, isCollection } from "../../entries/value.ts";
+import { isCollection } from "../../entries/value.ts";
 import { type Request, rejectOrThrow } from "../request.ts";
 import { type WaitLists, WaitRequest } from "./wait-request.ts";
 

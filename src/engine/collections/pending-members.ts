@@ -3,9 +3,9 @@
  * only when a command asks for one, which `HSET`, `SADD` and `ZADD` never do.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { CollectionType } from "../../base/collection-types.ts";
 import { collectionId } from "../../entries/collections/metadata.ts";
 import type { CollectionIndex } from "../../entries/store/collection-index.ts";
-import type { CollectionType } from "../../entries/value.ts";
 import { type MemberChange, MemberOrder } from "./member-order.ts";
 
 interface Changes {

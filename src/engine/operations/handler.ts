@@ -2,8 +2,9 @@
 import { checkStoredKey } from "../../api/keys.ts";
 import type { Operation, TimeToLive } from "../../api/operations.ts";
 import { type Codec, FrameError, oneOf } from "../../base/codec.ts";
+import { COLLECTION_TYPES } from "../../base/collection-types.ts";
 import { KvError } from "../../base/errors.ts";
-import { COLLECTION_TYPES, type PresentValue } from "../../entries/value.ts";
+import type { PresentValue } from "../../entries/value.ts";
 import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";
 

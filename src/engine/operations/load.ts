@@ -2,9 +2,9 @@
 
 import type { Load } from "../../api/operations.ts";
 import { BYTE_STRING, constant, FLAG, fields, list, oneOf, optional } from "../../base/codec.ts";
+import { COLLECTION_TYPES, hasIds, hasPositions } from "../../base/collection-types.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { idOfName, nameOfId } from "../../entries/collections/stream-entry.ts";
-import { COLLECTION_TYPES } from "../../entries/value.ts";
 import { absent, described } from "../results.ts";
 import { Collection } from "../types/collection.ts";
 import { List } from "../types/lists.ts";
@@ -17,7 +17,7 @@ export const LOAD_HANDLERS: Handlers<Load> = {
     run(load, view) {
       const { key, ttlMs } = load;
       if (load.replaces && view.outline(key)?.value !== undefined) view.delete(key);
-      if (load.type === "stream") addEntries(load, view);
+      if (hasIds(load.type)) addEntries(load, view);
       else addMembers(load, view);
       const item = view.get(key);
       if (item === undefined) return absent(key);
@@ -39,8 +39,8 @@ export const LOAD_HANDLERS: Handlers<Load> = {
 };
 
 function addMembers({ key, type, members }: Load, view: View): void {
-  if (type === "list") {
-    const elements = new List(view, key);
+  if (hasPositions(type)) {
+    const elements = new List(view, key, type);
     for (const { name, value } of members) {
       if (name === "") elements.push("last", [value]);
       else elements.set(name, value);
@@ -51,8 +51,8 @@ function addMembers({ key, type, members }: Load, view: View): void {
   for (const { name, value } of members) collection.set(name, value);
 }
 
-function addEntries({ key, members, lastId = "" }: Load, view: View): void {
-  const stream = new Stream(view, key);
+function addEntries({ key, type, members, lastId = "" }: Load, view: View): void {
+  const stream = new Stream(view, key, type);
   for (const { name, value } of members) stream.set(name, value);
   const names = [nameOfId(stream.lastId), lastId, ...members.map(({ name }) => name)];
   stream.lastId = idOfName(names.reduce((highest, name) => (name > highest ? name : highest)));

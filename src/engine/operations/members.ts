@@ -6,6 +6,7 @@
 import type { ReadMembers } from "../../api/operations.ts";
 import type { ReadSource } from "../../api/proposer.ts";
 import { BYTE_STRING, COUNT, constant, fields } from "../../base/codec.ts";
+import { hasIds } from "../../base/collection-types.ts";
 import {
   type CollectionMember,
   memberKey,
@@ -82,7 +83,7 @@ function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
       next = formatCursor({ position: start, skip: rank - collection.rank(start) });
     }
   }
-  const lastId = item.type === "stream" ? collection.extra : undefined;
+  const lastId = hasIds(item.type) ? collection.extra : undefined;
   return JSON.stringify({ lastId, offset, members, next });
 }
 

@@ -1,11 +1,13 @@
 /**
- * What all five types have in common: named members with values, in an order. A command opens a
+ * What all types have in common: named members with values, in an order. A command opens a
  * collection, uses it, and does not keep it. An absent key opens as an empty collection, which its
  * first member creates.
  *
  * Every change also writes the collection's key. So a request that has waited for that key sees
  * only committed members, and WATCH and watchers notice the change.
  */
+
+import { type CollectionType, hasIds } from "../../base/collection-types.ts";
 import {
   type CollectionMember,
   isScored,
@@ -23,7 +25,6 @@ import {
   parseMetadata,
   toDigits,
 } from "../../entries/collections/metadata.ts";
-import type { CollectionType } from "../../entries/value.ts";
 import type { MemberOrder } from "../collections/member-order.ts";
 import { type View, wrongType } from "../view.ts";
 
@@ -234,7 +235,7 @@ export class Collection {
   }
 
   #save(): void {
-    this.#exists = this.#size > 0 || this.type === "stream";
+    this.#exists = this.#size > 0 || hasIds(this.type);
     if (!this.#exists) {
       this.#view.delete(this.key);
       return;

@@ -2,13 +2,15 @@
  * Lists: a member's name is its position, a number that says nothing about its index. Pushes count
  * outward in whole steps, an insert takes the midpoint, and a removal leaves a gap.
  */
+
+import type { CollectionType } from "../../base/collection-types.ts";
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
 import type { View } from "../view.ts";
 import { Collection, type End } from "./collection.ts";
 
 export class List extends Collection {
-  constructor(view: View, key: string) {
-    super(view, key, "list");
+  constructor(view: View, key: string, type: CollectionType = "list") {
+    super(view, key, type);
   }
 
   push(end: End, elements: readonly string[]): void {

@@ -1,17 +1,18 @@
 /** Streams: a member's name is its ID. The last ID is in the metadata, so it outlives its entry. */
 
+import type { CollectionType } from "../../base/collection-types.ts";
 import {
   compareIds,
   formatId,
-  fromStreamEntry,
   idOfName,
+  joinFields,
   MIN_ID,
   nameOfId,
   nextId,
   parseId,
   type StreamEntry,
   type StreamId,
-  toStreamEntry,
+  splitFields,
 } from "../../entries/collections/stream-entry.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import type { View } from "../view.ts";
@@ -26,8 +27,8 @@ const TRIMMED_BYTES_MAX = 1024 * 1024;
 export class Stream extends Collection {
   #lastId: StreamId | undefined;
 
-  constructor(view: View, key: string) {
-    super(view, key, "stream");
+  constructor(view: View, key: string, type: CollectionType = "stream") {
+    super(view, key, type);
   }
 
   /** New entries must have a greater ID. */
@@ -56,10 +57,9 @@ export class Stream extends Collection {
   }
 
   /** The entry's ID must be greater than the last one. */
-  append(entry: StreamEntry): void {
-    const { name, value } = fromStreamEntry(entry);
-    this.set(name, value);
-    this.lastId = entry.id;
+  append({ id, fields }: StreamEntry): void {
+    this.set(nameOfId(id), joinFields(fields));
+    this.lastId = id;
   }
 
   /** How many entries have a smaller ID, or with `orEqual`, no greater one. */
@@ -69,7 +69,10 @@ export class Stream extends Collection {
 
   /** Like `slice`. */
   entries(start: number, end: number): StreamEntry[] {
-    return this.slice(start, end).map(toStreamEntry);
+    return this.slice(start, end).map(({ name, value }) => ({
+      id: idOfName(name),
+      fields: splitFields(value),
+    }));
   }
 
   /** Removes the oldest entries, and returns how many. */

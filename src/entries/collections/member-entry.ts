@@ -13,9 +13,11 @@
  * The *slot* is a hash of the name. It serves as the cursor of a scan, which is thus valid at every
  * node. A *long* name is cut off in the key and followed by its digest. Its rest is in the value.
  */
+
+import { DESCRIPTORS, type Descriptor } from "../../base/collection-types.ts";
 import { sha256Text } from "../../base/hash.ts";
 import { INTERNAL_PREFIX } from "../internal-keys.ts";
-import { ID_LENGTH, KINDS, toDigits } from "./metadata.ts";
+import { ID_LENGTH, toDigits } from "./metadata.ts";
 
 export interface CollectionMember {
   readonly name: string;
@@ -24,7 +26,7 @@ export interface CollectionMember {
 
 export const KIND_AT = INTERNAL_PREFIX.length;
 /** The code at KIND_AT for a sorted set. It is the highest of the kinds. */
-export const SCORED_KIND = KINDS.zset.charCodeAt(0);
+export const SCORED_KIND = DESCRIPTORS.zset.code.charCodeAt(0);
 export const PREFIX_LENGTH = KIND_AT + ID_LENGTH;
 export const SLOT_LENGTH = 5;
 /** Slots are below this number. */
@@ -34,6 +36,9 @@ export const INLINE_LENGTH = 128;
 export const SCORE_LENGTH = 8;
 const DIGEST_LENGTH = 27;
 const NAME_AT = PREFIX_LENGTH + SLOT_LENGTH;
+
+const BY_KIND: Descriptor[] = [];
+for (const each of Object.values(DESCRIPTORS)) BY_KIND[each.code.charCodeAt(0)] = each;
 
 /** The start of the keys of this collection's members. */
 export function prefixOf(id: string): string {
@@ -76,14 +81,14 @@ export function shortNameIn(key: string): string {
 export function storedValue(prefix: string, { name, value }: CollectionMember): string {
   if (name.length <= INLINE_LENGTH) return value;
   const rest = name.slice(INLINE_LENGTH);
-  return prefix[KIND_AT] === KINDS.hash ? `${value.length}:${value}${rest}` : value + rest;
+  return hasValueLength(prefix) ? `${value.length}:${value}${rest}` : value + rest;
 }
 
 /** The opposite of `memberKey` and `storedValue`. */
 export function memberOf(key: string, stored: string): CollectionMember {
   if (isPositional(key)) return { name: key.slice(PREFIX_LENGTH), value: stored };
   if (key.length <= NAME_AT + INLINE_LENGTH) return { name: key.slice(NAME_AT), value: stored };
-  const start = key[KIND_AT] === KINDS.hash ? stored.indexOf(":") + 1 : 0;
+  const start = hasValueLength(key) ? stored.indexOf(":") + 1 : 0;
   const length = start > 0 ? Number(stored.slice(0, start - 1)) : isScored(key) ? SCORE_LENGTH : 0;
   const name = key.slice(NAME_AT, NAME_AT + INLINE_LENGTH) + stored.slice(start + length);
   return { name, value: stored.slice(start, start + length) };
@@ -95,12 +100,17 @@ export function sortKeyOf(key: string, { name, value }: CollectionMember): strin
 }
 
 export function isScored(key: string): boolean {
-  return key[KIND_AT] === KINDS.zset;
+  return key.charCodeAt(KIND_AT) === SCORED_KIND;
 }
 
 function isPositional(key: string): boolean {
-  const kind = key[KIND_AT];
-  return kind === KINDS.list || kind === KINDS.stream;
+  const form = BY_KIND[key.charCodeAt(KIND_AT)]?.name.form;
+  return form === "position" || form === "id";
+}
+
+/** A value whose length varies must state it before the rest of a long name. */
+function hasValueLength(key: string): boolean {
+  return BY_KIND[key.charCodeAt(KIND_AT)]?.value !== undefined && !isScored(key);
 }
 
 /** FNV-1a (Fowler, Noll, Vo; public domain) of the ID and the name. It must never change. */

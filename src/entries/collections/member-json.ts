@@ -1,77 +1,131 @@
 /**
- * A member as JSON, in HTTP responses, backups and exports.
- *
- * | type | JSON |
- * |---|---|
- * | hash | `{"field", "value"}` |
- * | set | `{"member"}` |
- * | zset | `{"member", "score"}`; the score is a number, `"inf"` or `"-inf"` |
- * | list | `{"value"}` |
- * | stream | `{"id", "fields": [name, value, …]}` |
+ * A member as JSON, in HTTP responses, backups, exports and the `load` operation. The descriptor of
+ * its type names the fields, and this file converts each form.
  */
+
+import {
+  type CollectionType,
+  DESCRIPTORS,
+  hasIds,
+  hasPositions,
+  type NameForm,
+  type Part,
+  type ValueForm,
+} from "../../base/collection-types.ts";
 import { fromByteString, toByteString } from "../../base/utf8.ts";
-import type { CollectionType } from "../value.ts";
-import type { CollectionMember } from "./member-entry.ts";
+import { type CollectionMember, SCORE_LENGTH } from "./member-entry.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
-import { formatId, fromStreamEntry, parseId, toStreamEntry } from "./stream-entry.ts";
+import {
+  areJoinedFields,
+  formatId,
+  idNameFromJson,
+  idOfName,
+  isIdName,
+  joinFields,
+  MIN_ID,
+  nameOfId,
+  parseId,
+  splitFields,
+} from "./stream-entry.ts";
+
+/** Converts between JSON and the byte string that is stored. */
+interface Form {
+  toJson(stored: string): unknown;
+  /** Returns undefined if the JSON has the wrong shape. */
+  fromJson(json: unknown): string | undefined;
+  isValid(stored: string): boolean;
+  /** The bytes that count toward MAX_VALUE_BYTES, if any. */
+  limited?(stored: string): string;
+}
+
+/** Beyond this, a push could not take the next position. */
+const POSITION_MAX = 2 ** 52;
+
+const FORMS: Readonly<Record<NameForm | ValueForm, Form>> = {
+  bytes: {
+    toJson: bytesToJson,
+    fromJson: bytesFromJson,
+    isValid: () => true,
+    limited: (stored) => stored,
+  },
+  score: {
+    toJson: (stored) => scoreToJson(fromSortable(stored)),
+    fromJson: (json) =>
+      numberFromJson(json === "inf" ? Infinity : json === "-inf" ? -Infinity : json),
+    isValid: (stored) => !Number.isNaN(numberIn(stored)),
+  },
+  // An element without a position has an empty name, and is appended.
+  position: {
+    toJson: fromSortable,
+    fromJson: (json) => (json === undefined ? "" : numberFromJson(json)),
+    isValid: (stored) => stored === "" || Math.abs(numberIn(stored)) <= POSITION_MAX,
+  },
+  id: {
+    toJson: (stored) => formatId(idOfName(stored)),
+    fromJson: idNameFromJson,
+    isValid: (stored) => isIdName(stored) && stored !== nameOfId(MIN_ID),
+  },
+  fields: {
+    toJson: (stored) => splitFields(stored).map(bytesToJson),
+    fromJson: fieldsFromJson,
+    isValid: areJoinedFields,
+    limited: (stored) => splitFields(stored).join(""),
+  },
+};
+
+/** A position is left out, unless the member must be `placed` whatever the order of the members. */
+export function memberToJson(type: CollectionType, member: CollectionMember, placed = false) {
+  const { name, value } = DESCRIPTORS[type];
+  const json: Record<string, unknown> = {};
+  if (placed || !hasPositions(type)) json[name.field] = FORMS[name.form].toJson(member.name);
+  if (value !== undefined) json[value.field] = FORMS[value.form].toJson(member.value);
+  return json;
+}
+
+/** Returns undefined if the JSON is no member of this type, or has other fields. */
+export function memberFromJson(type: CollectionType, json: unknown): CollectionMember | undefined {
+  if (typeof json !== "object" || json === null) return undefined;
+  const parts = DESCRIPTORS[type];
+  const isKnown = (field: string) => field === parts.name.field || field === parts.value?.field;
+  const read = ({ field, form }: Part<keyof typeof FORMS>) =>
+    FORMS[form].fromJson((json as Record<string, unknown>)[field]);
+  const name = read(parts.name);
+  const value = parts.value === undefined ? "" : read(parts.value);
+  if (name === undefined || value === undefined || !Object.keys(json).every(isKnown))
+    return undefined;
+  return isWellFormed(type, { name, value }) ? { name, value } : undefined;
+}
+
+/** Whether `memberFromJson` can have returned this member. */
+export function isWellFormed(type: CollectionType, member: CollectionMember): boolean {
+  const { name, value } = DESCRIPTORS[type];
+  const isValue =
+    value === undefined ? member.value === "" : FORMS[value.form].isValid(member.value);
+  return isValue && FORMS[name.form].isValid(member.name);
+}
+
+/** The strings of a member that MAX_VALUE_BYTES limits. */
+export function partsOf(type: CollectionType, member: CollectionMember): string[] {
+  const { name, value } = DESCRIPTORS[type];
+  const parts = [
+    FORMS[name.form].limited?.(member.name),
+    value && FORMS[value.form].limited?.(member.value),
+  ];
+  return parts.filter((part) => part !== undefined);
+}
+
+/** Returns `,"lastId":"5-0"` for a stream with this `extra`, and nothing for other types. */
+export function lastIdField(type: CollectionType, extra: string): string {
+  return hasIds(type) ? `,"lastId":"${formatId(parseId(extra) ?? MIN_ID)}"` : "";
+}
 
 /** Bytes are a string if they are UTF-8. */
-export type BytesJson = string | { readonly base64: string };
-
-export type MemberJson =
-  | { readonly field: BytesJson; readonly value: BytesJson }
-  | { readonly member: BytesJson; readonly score?: number | "inf" | "-inf" }
-  | { readonly value: BytesJson }
-  | { readonly id: string; readonly fields: readonly BytesJson[] };
-
-export function memberToJson(type: CollectionType, { name, value }: CollectionMember): MemberJson {
-  switch (type) {
-    case "hash":
-      return { field: bytesToJson(name), value: bytesToJson(value) };
-    case "set":
-      return { member: bytesToJson(name) };
-    case "zset":
-      return { member: bytesToJson(name), score: scoreToJson(fromSortable(value)) };
-    case "list":
-      return { value: bytesToJson(value) };
-    case "stream": {
-      const { id, fields } = toStreamEntry({ name, value });
-      return { id: formatId(id), fields: fields.map(bytesToJson) };
-    }
-  }
-}
-
-/**
- * The opposite of `memberToJson`, or undefined if the JSON is no member of this type. `index` is
- * the member's place in its collection, which becomes the position of a list's element.
- */
-export function memberFromJson(
-  type: CollectionType,
-  json: unknown,
-  index: number,
-): CollectionMember | undefined {
-  if (typeof json !== "object" || json === null) return undefined;
-  const { field, member, value, score, id, fields } = json as Record<string, unknown>;
-  switch (type) {
-    case "hash":
-      return whole(bytesFromJson(field), bytesFromJson(value));
-    case "set":
-      return whole(bytesFromJson(member), "");
-    case "zset":
-      return whole(bytesFromJson(member), scoreFromJson(score));
-    case "list":
-      return whole(toSortable(index), bytesFromJson(value));
-    case "stream":
-      return entryFromJson(id, fields);
-  }
-}
-
-export function bytesToJson(bytes: string): BytesJson {
+export function bytesToJson(bytes: string): string | { readonly base64: string } {
   return fromByteString(bytes) ?? { base64: btoa(bytes) };
 }
 
 /** Returns a byte string, or undefined if the JSON is neither valid text nor valid base64. */
-export function bytesFromJson(json: unknown): string | undefined {
+function bytesFromJson(json: unknown): string | undefined {
   if (typeof json === "string") return json.isWellFormed() ? toByteString(json) : undefined;
   const base64 = (json as { readonly base64?: unknown } | null | undefined)?.base64;
   if (typeof base64 !== "string") return undefined;
@@ -87,19 +141,15 @@ function scoreToJson(score: number): number | "inf" | "-inf" {
   return Number.isFinite(score) ? score : score > 0 ? "inf" : "-inf";
 }
 
-function scoreFromJson(json: unknown): string | undefined {
-  if (json === "inf") return toSortable(Number.POSITIVE_INFINITY);
-  if (json === "-inf") return toSortable(Number.NEGATIVE_INFINITY);
+function numberFromJson(json: unknown): string | undefined {
   return typeof json === "number" && !Number.isNaN(json) ? toSortable(json) : undefined;
 }
 
-function entryFromJson(idJson: unknown, fieldsJson: unknown): CollectionMember | undefined {
-  const id = typeof idJson === "string" ? parseId(idJson) : undefined;
-  const fields = Array.isArray(fieldsJson) ? fieldsJson.map(bytesFromJson) : [];
-  if (id === undefined || fields.length === 0 || fields.length % 2 === 1) return undefined;
-  return fields.every((field) => field !== undefined) ? fromStreamEntry({ id, fields }) : undefined;
+function numberIn(stored: string): number {
+  return stored.length === SCORE_LENGTH ? fromSortable(stored) : Number.NaN;
 }
 
-function whole(name: string | undefined, value: string | undefined): CollectionMember | undefined {
-  return name === undefined || value === undefined ? undefined : { name, value };
+function fieldsFromJson(json: unknown): string | undefined {
+  const fields = Array.isArray(json) ? json.map(bytesFromJson) : [];
+  return fields.every((field) => field !== undefined) ? joinFields(fields) : undefined;
 }

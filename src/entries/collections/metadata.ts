@@ -2,9 +2,7 @@
  * The value of a collection's own key. It names the collection's members, which are separate
  * entries (member-entry.ts), and is written again by every command that changes one.
  */
-
-/** The first character of an ID. It tells how the members are encoded and ordered. */
-export const KINDS = { hash: "H", set: "S", zset: "Z", list: "L", stream: "X" } as const;
+import { COLLECTION_TYPES, type CollectionType, DESCRIPTORS } from "../../base/collection-types.ts";
 
 const SEQUENCE_DIGITS = 8;
 const INDEX_DIGITS = 3;
@@ -26,8 +24,10 @@ export interface Metadata {
  * The ID of the collection that a batch creates as its `index`th. A sequence number is used again
  * only if nothing is left of its batch, so no stored member ever belongs to an earlier collection.
  */
-export function collectionId(type: keyof typeof KINDS, sequence: number, index: number): string {
-  return KINDS[type] + toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
+export function collectionId(type: CollectionType, sequence: number, index: number): string {
+  return (
+    DESCRIPTORS[type].code + toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS)
+  );
 }
 
 export function formatMetadata({ id, size, bytes, extra }: Metadata): string {
@@ -70,4 +70,8 @@ export function fromDigits(digits: string): number {
     number = number * BASE + digits.charCodeAt(at) - FIRST_DIGIT;
   }
   return number;
+}
+
+export function typeOfId(id: string): CollectionType {
+  return COLLECTION_TYPES.find((type) => DESCRIPTORS[type].code === id[0]) as CollectionType;
 }

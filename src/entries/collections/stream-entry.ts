@@ -4,7 +4,6 @@
  * value is its fields and their values, each after its length and a colon. The metadata's `extra`
  * is the last ID, as in `15-0`.
  */
-import type { CollectionMember } from "./member-entry.ts";
 
 /** Two unsigned 64-bit integers in decimal without leading zeros, so that few need a BigInt. */
 export interface StreamId {
@@ -73,18 +72,41 @@ export function idOfName(name: string): StreamId {
   return { ms: name.slice(1, end), sequence: name.slice(end + 1) };
 }
 
-export function fromStreamEntry({ id, fields }: StreamEntry): CollectionMember {
-  let value = "";
-  for (const field of fields) value += `${field.length}:${field}`;
-  return { name: nameOfId(id), value };
+export function isIdName(name: string): boolean {
+  return idNameFromJson(formatId(idOfName(name))) === name;
 }
 
-export function toStreamEntry({ name, value }: CollectionMember): StreamEntry {
+/** Returns the name for an ID in JSON, or undefined if it is invalid. */
+export function idNameFromJson(json: unknown): string | undefined {
+  const id = typeof json === "string" ? parseId(json) : undefined;
+  return id && nameOfId(id);
+}
+
+export function joinFields(fields: readonly string[]): string {
+  let value = "";
+  for (const field of fields) value += `${field.length}:${field}`;
+  return value;
+}
+
+export function splitFields(value: string): string[] {
   const fields: string[] = [];
   for (let at = 0; at < value.length; ) {
     const start = value.indexOf(":", at) + 1;
     at = start + Number(value.slice(at, start - 1));
     fields.push(value.slice(start, at));
   }
-  return { id: idOfName(name), fields };
+  return fields;
+}
+
+/** Whether `joinFields` can have returned this for at least one field and its value. */
+export function areJoinedFields(value: string): boolean {
+  const length = /\d{1,9}:/y;
+  let [at, count] = [0, 0];
+  for (; at < value.length; count++) {
+    length.lastIndex = at;
+    const found = length.exec(value)?.[0];
+    if (found === undefined) return false;
+    at += found.length + Number.parseInt(found, 10);
+  }
+  return at === value.length && count > 0 && count % 2 === 0;
 }

@@ -1,12 +1,8 @@
 /** Formats entries as the lines that src/api/backup.ts describes. */
 
 import { idOfMember, memberOf, shortNameIn } from "../../entries/collections/member-entry.ts";
-import {
-  lastIdField,
-  placedMemberToJson,
-  typeOfId,
-} from "../../entries/collections/member-transfer.ts";
-import { parseMetadata } from "../../entries/collections/metadata.ts";
+import { lastIdField, memberToJson } from "../../entries/collections/member-json.ts";
+import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { isCollection } from "../../entries/value.ts";
@@ -34,7 +30,7 @@ export function memberLine({ key, value }: ReadEntry, partition: number | undefi
   const id = idOfMember(key);
   const head = `{"in":${idText(id, partition)}`;
   if (value === undefined) return `${head},"removed":"${btoa(shortNameIn(key))}"}`;
-  const member = placedMemberToJson(typeOfId(id), memberOf(key, value));
+  const member = memberToJson(typeOfId(id), memberOf(key, value), true);
   return `${head},"member":${JSON.stringify(member)}}`;
 }
 

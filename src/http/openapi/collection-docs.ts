@@ -1,5 +1,4 @@
 /** The OpenAPI description of a page of a collection's members. */
-import type { MemberJson } from "../../entries/collections/member-json.ts";
 import { closedObject, type ParameterDoc } from "./openapi.ts";
 
 export const PAGE_IN_QUERY: readonly ParameterDoc[] = [
@@ -51,7 +50,7 @@ export const PAGE_FIELDS = {
     example: [
       { field: "name", value: "Ada" },
       { field: "avatar", value: { base64: "/9j/" } },
-    ] satisfies MemberJson[],
+    ],
   },
   next: {
     type: "string",

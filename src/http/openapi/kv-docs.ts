@@ -1,7 +1,7 @@
 /** The OpenAPI descriptions of the single-key endpoints. */
 
 import type { Deleted, Entry, Written } from "../../api/answers.ts";
-import { COLLECTION_TYPES } from "../../entries/value.ts";
+import { COLLECTION_TYPES } from "../../base/collection-types.ts";
 import { PAGE_FIELDS, PAGE_IN_QUERY } from "./collection-docs.ts";
 import {
   ANY_VALUE,

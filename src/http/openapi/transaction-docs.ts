@@ -1,7 +1,7 @@
 /** The OpenAPI descriptions of `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
 
 import type { BatchAnswer, Confirmed, Entry, Settled } from "../../api/answers.ts";
-import { COLLECTION_TYPES } from "../../entries/value.ts";
+import { COLLECTION_TYPES } from "../../base/collection-types.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import { INDETERMINATE, STORED, UNAVAILABLE, VERSION } from "./kv-docs.ts";
 import {

@@ -1,12 +1,9 @@
 /** Parses the `load` operation of a batch. */
 import { checkLoad } from "../../api/check-load.ts";
 import type { Load } from "../../api/operations.ts";
-import {
-  lastIdFromJson,
-  MEMBER_FORMS,
-  placedMemberFromJson,
-} from "../../entries/collections/member-transfer.ts";
-import { COLLECTION_TYPES } from "../../entries/value.ts";
+import { COLLECTION_TYPES, DESCRIPTORS, hasIds } from "../../base/collection-types.ts";
+import { memberFromJson } from "../../entries/collections/member-json.ts";
+import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
 import { invalidRequest } from "./body.ts";
 
 export interface LoadContext {
@@ -27,11 +24,12 @@ export function readLoad(fields: ReadonlyMap<string, string>, context: LoadConte
   if (!Array.isArray(listed)) throw wrong("members must be a list");
   if (typeof replaces !== "boolean") throw wrong("replace must be true or false");
   const members = listed.map((json, at) => {
-    const member = placedMemberFromJson(type, json);
-    if (member === undefined) throw wrong(`members[${at}] must look like ${MEMBER_FORMS[type]}`);
+    const member = memberFromJson(type, json);
+    if (member === undefined)
+      throw wrong(`members[${at}] must look like ${DESCRIPTORS[type].example}`);
     return member;
   });
-  const lastId = type === "stream" ? lastIdFromJson(read("lastId", "null")) : undefined;
+  const lastId = hasIds(type) ? idNameFromJson(read("lastId", "null")) : undefined;
   if (fields.has("lastId") && lastId === undefined) {
     throw wrong('lastId is only for a stream, and must be an ID such as "5-0"');
   }

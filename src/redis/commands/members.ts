@@ -1,4 +1,6 @@
 /** Building blocks for the commands on collections. */
+
+import { hasScores } from "../../base/collection-types.ts";
 import type { Collection, MemberPage } from "../../engine/types/collection.ts";
 import { MEMBERS_READ_MAX, tooManyMembers, type View } from "../../engine/view.ts";
 import { type CollectionMember, SLOTS } from "../../entries/collections/member-entry.ts";
@@ -101,7 +103,7 @@ export function lookedUp<C extends Collection>(collection: C, { server }: Sessio
 /** The stored order of a hash or set looks random, so a small one is sorted by name. */
 export function allOf(collection: Collection): CollectionMember[] {
   const members = collection.slice();
-  if (collection.type === "zset" || members.length > SMALL_SIZE) return members;
+  if (hasScores(collection.type) || members.length > SMALL_SIZE) return members;
   return members.sort((one, other) => (one.name < other.name ? -1 : 1));
 }
 

@@ -1,9 +1,10 @@
 /** The shapes that the pops of lists and of sorted sets share. */
+
+import type { CollectionType } from "../../base/collection-types.ts";
 import { looksDecimal } from "../../base/long-double.ts";
 import { Collection, type End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
-import type { CollectionType } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
 import type { Command } from "../client.ts";
 import { syntaxError } from "../errors.ts";

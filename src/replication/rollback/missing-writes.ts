@@ -6,9 +6,8 @@ import {
   prefixOf,
   sortKeyOf,
 } from "../../entries/collections/member-entry.ts";
-import { memberToJson } from "../../entries/collections/member-json.ts";
-import { lastIdField, typeOfId } from "../../entries/collections/member-transfer.ts";
-import { parseMetadata } from "../../entries/collections/metadata.ts";
+import { lastIdField, memberToJson } from "../../entries/collections/member-json.ts";
+import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { type Entry, versionOf } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";

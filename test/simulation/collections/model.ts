@@ -1,6 +1,6 @@
 /** What the commands of the collection clients do, written with plain arrays. */
 import type { Operation } from "../../../src/api/operations.ts";
-import type { CollectionType } from "../../../src/entries/value.ts";
+import type { CollectionType } from "../../../src/base/collection-types.ts";
 
 export interface Held {
   readonly type: CollectionType | "string";

@@ -3,11 +3,13 @@ import fc from "fast-check";
 import { memberFromJson, memberToJson } from "../../../src/entries/collections/member-json.ts";
 import {
   compareIds,
-  fromStreamEntry,
+  idOfName,
+  joinFields,
+  MIN_ID,
   nameOfId,
   nextId,
   type StreamId,
-  toStreamEntry,
+  splitFields,
 } from "../../../src/entries/collections/stream-entry.ts";
 
 const RUNS = { seed: 1, numRuns: 500 };
@@ -32,9 +34,11 @@ test("an entry survives as a member and as JSON", () => {
   const bytes = fc.string({ unit: fc.constantFrom("1", ":", "\x00", "\xff") });
   const fields = fc.array(fc.tuple(bytes, bytes), { minLength: 1 }).map((pairs) => pairs.flat());
   const property = fc.property(id, fields, (id, fields) => {
-    const member = fromStreamEntry({ id, fields });
-    expect(toStreamEntry(member)).toEqual({ id, fields });
-    expect(memberFromJson("stream", memberToJson("stream", member), 0)).toEqual(member);
+    const member = { name: nameOfId(id), value: joinFields(fields) };
+    expect([idOfName(member.name), splitFields(member.value)]).toEqual([id, fields]);
+    // No entry may have the ID 0-0.
+    const expected = compareIds(id, MIN_ID) === 0 ? undefined : member;
+    expect(memberFromJson("stream", memberToJson("stream", member))).toEqual(expected);
   });
   fc.assert(property, RUNS);
 });

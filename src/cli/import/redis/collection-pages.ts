@@ -1,13 +1,19 @@
 /** Reads the members of a Redis collection in pages, as the JSON texts that `load` takes. */
+
+import {
+  type CollectionType,
+  DESCRIPTORS,
+  hasIds,
+  hasPositions,
+  type ValueForm,
+} from "../../../base/collection-types.ts";
 import { bytesToJson } from "../../../entries/collections/member-json.ts";
 import { formatId, nextId, parseId } from "../../../entries/collections/stream-entry.ts";
-import type { CollectionType } from "../../../entries/value.ts";
 import type { RedisCommand, RedisConnection } from "./connection.ts";
 
 /** A page aims at this size, but Redis limits only the number of members. */
 const PAGE_UNITS = 1024 * 1024;
 const COUNT = { first: 64, most: 2_000 };
-const SCANS = { hash: "hscan", set: "sscan", zset: "zscan" } as const;
 
 export interface Page {
   readonly members: readonly string[];
@@ -29,9 +35,10 @@ export interface Source {
 export const START: Position = { cursor: "0", count: COUNT.first };
 
 export function pageCommand({ key, type }: Source, { cursor, count }: Position): RedisCommand {
-  if (type === "list") return ["lrange", key, cursor, String(Number(cursor) + count - 1)];
-  if (type === "stream") return ["xrange", key, cursor, "+", "COUNT", String(count)];
-  return [SCANS[type], key, cursor, "COUNT", String(count)];
+  const command = DESCRIPTORS[type].importCommand;
+  if (hasPositions(type)) return [command, key, cursor, String(Number(cursor) + count - 1)];
+  if (hasIds(type)) return [command, key, cursor, "+", "COUNT", String(count)];
+  return [command, key, cursor, "COUNT", String(count)];
 }
 
 export function parsePage(type: CollectionType, reply: unknown, from: Position): Page {
@@ -48,38 +55,44 @@ export async function fetchPage(redis: RedisConnection, source: Source, from: Po
 }
 
 function parse(type: CollectionType, reply: unknown, from: Position) {
-  if (type === "list") {
-    const json = (reply as Buffer[]).map((value) => ({ value: toJson(value) }));
-    const isLast = json.length < from.count;
-    return { json, cursor: isLast ? undefined : String(Number(from.cursor) + json.length) };
+  const { name, value } = DESCRIPTORS[type];
+  const valueFrom = (item: unknown) => value && { [value.field]: VALUES[value.form](item) };
+  switch (name.form) {
+    case "position": {
+      const json = (reply as unknown[]).map(valueFrom);
+      const isLast = json.length < from.count;
+      return { json, cursor: isLast ? undefined : String(Number(from.cursor) + json.length) };
+    }
+    case "id": {
+      const entries = reply as [id: Buffer, value: unknown][];
+      const json = entries.map(([id, item]) => ({ [name.field]: String(id), ...valueFrom(item) }));
+      const isLast = json.length < from.count;
+      return { json, cursor: isLast ? undefined : idAfter(String(entries.at(-1)?.[0])) };
+    }
+    case "bytes": {
+      const [cursor, items] = reply as [Buffer, Buffer[]];
+      const json: object[] = [];
+      for (let at = 0; at < items.length; at += value === undefined ? 1 : 2) {
+        json.push({ [name.field]: toJson(items[at]), ...valueFrom(items[at + 1]) });
+      }
+      return { json, cursor: String(cursor) === "0" ? undefined : String(cursor) };
+    }
   }
-  if (type === "stream") {
-    const entries = reply as [id: Buffer, fields: Buffer[]][];
-    const json = entries.map(([id, fields]) => ({ id: String(id), fields: fields.map(toJson) }));
-    return { json, cursor: json.length < from.count ? undefined : idAfter(json.at(-1)?.id) };
-  }
-  const [cursor, items] = reply as [Buffer, Buffer[]];
-  const json: object[] = [];
-  for (let at = 0; at < items.length; at += type === "set" ? 1 : 2) {
-    const [name, value] = [toJson(items[at] as Buffer), items[at + 1] as Buffer];
-    if (type === "hash") json.push({ field: name, value: toJson(value) });
-    else json.push(type === "set" ? { member: name } : { member: name, score: scoreOf(value) });
-  }
-  return { json, cursor: String(cursor) === "0" ? undefined : String(cursor) };
 }
 
+const VALUES: Readonly<Record<ValueForm, (item: unknown) => unknown>> = {
+  bytes: toJson,
+  score: (item) => (String(item).endsWith("inf") ? String(item) : Number(String(item))),
+  fields: (item) => (item as unknown[]).map(toJson),
+};
+
 /** Redis before 6.2 has no exclusive ranges. Undefined after the highest possible ID. */
-function idAfter(id = ""): string | undefined {
+function idAfter(id: string): string | undefined {
   const last = parseId(id);
   const next = last && nextId(last);
   return next && formatId(next);
 }
 
-function scoreOf(bytes: Buffer): number | string {
-  const text = String(bytes);
-  return text.endsWith("inf") ? text : Number(text);
-}
-
-function toJson(bytes: Buffer) {
-  return bytesToJson(bytes.toString("latin1"));
+function toJson(bytes: unknown) {
+  return bytesToJson((bytes as Buffer).toString("latin1"));
 }

@@ -1,4 +1,6 @@
 /** Writes a stream of entries whose sizes are not known in advance. */
+
+import { hasIds } from "../../../base/collection-types.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
 import {
   type Chunk,
@@ -95,7 +97,7 @@ export async function copyCollection(
   for await (const { members, isLast } of chunksIn(scanned)) {
     size += members.length;
     const leftMs = Math.ceil((expiresAtMs ?? Number.POSITIVE_INFINITY) - performance.now());
-    if (leftMs <= 0 || (isLast && size === 0 && type !== "stream")) return giveUp("gone");
+    if (leftMs <= 0 || (isLast && size === 0 && !hasIds(type))) return giveUp("gone");
     ttl = expiresAtMs === undefined ? undefined : `${leftMs}ms`;
     const chunk = { members, isFirst, ...(isLast && { ttl, lastId }) };
     const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;

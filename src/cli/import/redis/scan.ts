@@ -1,8 +1,8 @@
 /** Reads the keys of one Redis server with their TTLs, a few megabytes at a time. */
 
 import { TTL_MS_MAX } from "../../../api/transaction.ts";
+import { COLLECTION_TYPES, type CollectionType, hasIds } from "../../../base/collection-types.ts";
 import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
-import { COLLECTION_TYPES, type CollectionType } from "../../../entries/value.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import {
   fetchPage,
@@ -144,7 +144,7 @@ async function readCollections(redis: RedisConnection, keys: Buffer[]): Promise<
   const commands = sources.map((source): RedisCommand[] => [
     pageCommand(source, START),
     ["pttl", source.key],
-    ...(source.type === "stream" ? [["xinfo", "stream", source.key] as const] : []),
+    ...(hasIds(source.type) ? [["xinfo", "stream", source.key] as const] : []),
   ]);
   const replies = await redis.pipeline(commands.flat());
   const read = sources.map((source, index) =>

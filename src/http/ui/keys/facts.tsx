@@ -1,7 +1,7 @@
 /** The type, size, version and TTL of a key. */
 
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { countMembers } from "../../../base/collection-words.ts";
+import { countMembers } from "../../../base/collection-types.ts";
 import { size } from "../../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Button, Form } from "../parts/controls.tsx";
@@ -9,7 +9,7 @@ import { useDenial, useSession } from "../shell/contexts.ts";
 import type { Entry } from "./entry.ts";
 import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
-import { sizeOf, TYPE_NAMES } from "./values.ts";
+import { sizeOf, typeNameOf } from "./values.ts";
 import { countdown } from "./wording.ts";
 
 /** Sets the TTL, or removes it with null. Resolves to whether that succeeded. */
@@ -27,7 +27,7 @@ export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
     <dl class="keys-facts">
       <div>
         <dt>Type</dt>
-        <dd>{TYPE_NAMES[isCollection ? value.kind : value.type]}</dd>
+        <dd>{typeNameOf(value)}</dd>
       </div>
       <div>
         <dt>Size</dt>

@@ -2,7 +2,7 @@
  * One open level of the tree. After a change it is listed again instead of patched: an event does
  * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
  */
-import type { CollectionKind } from "../../../base/collection-words.ts";
+import type { CollectionType } from "../../../base/collection-types.ts";
 import type { Ask, Reply } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
@@ -42,7 +42,7 @@ interface Item {
   readonly key: string;
   readonly bytes: number;
   readonly ttl?: string;
-  readonly type?: CollectionKind;
+  readonly type?: CollectionType;
   readonly size?: number;
 }
 

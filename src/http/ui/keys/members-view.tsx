@@ -1,6 +1,14 @@
 /** The members of a collection, a page at a time. */
+
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import type { CollectionKind } from "../../../base/collection-words.ts";
+import {
+  type CollectionType,
+  DESCRIPTORS,
+  hasScores,
+  type NameForm,
+  type Part,
+  type ValueForm,
+} from "../../../base/collection-types.ts";
 import { Button } from "../parts/controls.tsx";
 import { Table } from "../parts/layout.tsx";
 import { Answer, failureNote, type Note } from "../parts/note.tsx";
@@ -22,16 +30,23 @@ export function MembersView(props: { readonly name: string; readonly version: st
     return failure ? <Answer note={failure} /> : <p class="keys-empty">Loading …</p>;
   }
   const { type, size, offset, members, next } = shown.page;
+  const columns = columnsOf(type);
+  const headings = columns.map(({ heading }) => heading);
   const [first, last, total] = [offset + 1, offset + members.length, size].map((number) =>
     number.toLocaleString("en-US"),
   );
   return (
     <div class="keys-members">
-      <Table key={shown.after} label="Members" headings={HEADINGS[type]} class={`keys-${type}`}>
+      <Table
+        key={shown.after}
+        label="Members"
+        headings={headings}
+        class={`keys-by-${columns[0]?.form}`}
+      >
         {members.map((member, at) => (
           <tr key={at}>
-            {cellsOf(type, member, offset + at).map((cell, column) => (
-              <td key={column}>{contentOf(cell)}</td>
+            {columns.map((column) => (
+              <td key={column.field}>{contentOf(cellOf(column, member, offset + at))}</td>
             ))}
           </tr>
         ))}
@@ -111,30 +126,15 @@ function textOf(piece: Piece | undefined) {
 
 type BytesJson = string | { readonly base64: string };
 
-interface Member {
-  readonly field?: BytesJson;
-  readonly value?: BytesJson;
-  readonly member?: BytesJson;
-  readonly score?: number | string;
-  readonly id?: string;
-  readonly fields?: readonly BytesJson[];
-}
+type MemberJson = Readonly<Record<string, BytesJson | BytesJson[] | number>>;
 
 interface MemberPage {
-  readonly type: CollectionKind;
+  readonly type: CollectionType;
   readonly size: number;
   readonly offset: number;
-  readonly members: readonly Member[];
+  readonly members: readonly MemberJson[];
   readonly next: string | null;
 }
-
-const HEADINGS: Readonly<Record<CollectionKind, readonly string[]>> = {
-  hash: ["Field", "Value"],
-  set: ["Member"],
-  zset: ["Score", "Member"],
-  list: ["Index", "Value"],
-  stream: ["ID", "Fields"],
-};
 
 /** A text, or with `isHex` the digits of bytes that are not text. */
 interface Piece {
@@ -150,21 +150,19 @@ const CHARACTERS_MAX = 500;
 const BYTES_MAX = 64;
 const PIECES_MAX = 40;
 
-/** The cells of the member with this rank, one for each of the type's headings. */
-function cellsOf(type: CollectionKind, member: Member, rank: number): Cell[] {
-  const cells = (...texts: (BytesJson | undefined)[]) => texts.map((text) => [pieceOf(text)]);
-  switch (type) {
-    case "hash":
-      return cells(member.field, member.value);
-    case "set":
-      return cells(member.member);
-    case "zset":
-      return cells(String(member.score), member.member);
-    case "list":
-      return cells(String(rank), member.value);
-    case "stream":
-      return [...cells(member.id), (member.fields ?? []).slice(0, PIECES_MAX + 1).map(pieceOf)];
-  }
+type Column = Part<NameForm | ValueForm>;
+
+/** The part that orders the members comes first. */
+function columnsOf(type: CollectionType): Column[] {
+  const { name, value } = DESCRIPTORS[type];
+  if (value === undefined) return [name];
+  return hasScores(type) ? [value, name] : [name, value];
+}
+
+function cellOf({ field, form }: Column, member: MemberJson, rank: number): Cell {
+  const json = form === "position" ? rank : member[field];
+  if (Array.isArray(json)) return json.slice(0, PIECES_MAX + 1).map(pieceOf);
+  return [pieceOf(typeof json === "number" ? String(json) : json)];
 }
 
 function pieceOf(json: BytesJson = ""): Piece {

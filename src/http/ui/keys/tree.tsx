@@ -3,7 +3,7 @@
  * row, so a row that another client deletes does not take the focus with it.
  */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { describeCollection } from "../../../base/collection-words.ts";
+import { describeCollection } from "../../../base/collection-types.ts";
 import { count, size } from "../../../base/words.ts";
 import { explain } from "../net/requests.ts";
 import { navigate } from "../shell/contexts.ts";

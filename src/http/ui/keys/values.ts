@@ -1,5 +1,9 @@
 /** The types of values. To add one, extend `Value`; the compiler then names each switch. */
-import { type CollectionKind, describeCollection } from "../../../base/collection-words.ts";
+import {
+  type CollectionType,
+  DESCRIPTORS,
+  describeCollection,
+} from "../../../base/collection-types.ts";
 import { count } from "../../../base/words.ts";
 import { type Bytes, fromBase64, toHex } from "./hex.ts";
 import { shorten } from "./wording.ts";
@@ -14,22 +18,18 @@ export type Plain =
 /** A collection without its members. */
 export interface Collection {
   readonly type: "collection";
-  readonly kind: CollectionKind;
+  readonly kind: CollectionType;
   readonly size: number;
 }
 
 export type Value = Plain | Collection;
 
-export const TYPE_NAMES: Readonly<Record<Plain["type"] | CollectionKind, string>> = {
-  string: "String",
-  json: "JSON",
-  bytes: "Bytes",
-  hash: "Hash",
-  set: "Set",
-  zset: "Sorted set",
-  list: "List",
-  stream: "Stream",
-};
+const PLAIN_NAMES = { string: "String", json: "JSON", bytes: "Bytes" };
+
+export function typeNameOf(value: Value): string {
+  if (value.type !== "collection") return PLAIN_NAMES[value.type];
+  return DESCRIPTORS[value.kind].nouns[0].replace(/^./, (first) => first.toUpperCase());
+}
 
 /** Reads the value from the members of a response or event. Undefined for a delete. */
 export function valueIn(members: ReadonlyMap<string, string>): Value | undefined {
