@@ -15,7 +15,7 @@ const withoutInjectedBugs: BunPlugin = {
   name: "without-injected-bugs",
   setup(build) {
     build.onLoad(
-      { filter: /[\\/]src[\\/](engine|replication|controller|worker)[\\/].*\.ts$/ },
+      { filter: /[\\/]src[\\/](engine|replication|links|watching|controller|worker)[\\/].*\.ts$/ },
       async (file) => {
         const text = await Bun.file(file.path).text();
         // Leave an empty line, so that line numbers in stack traces stay correct.
