@@ -125,8 +125,13 @@ module.exports = {
       name: "api-declares-interfaces",
       comment: "src/api declares interfaces and may import only entries and PURE_BASE",
       from: { path: inside("api") },
-      // The slow log formats its times.
-      to: [inside("api", "entries"), PURE_BASE, "^src/base/words\\.ts$"],
+      to: [
+        inside("api", "entries"),
+        PURE_BASE,
+        // The slow log formats its times, and the schema of an event lists its types.
+        "^src/base/(words|log-events)\\.ts$",
+        "^node_modules/@sinclair/typebox/",
+      ],
       toTypes: ["^src/base/clock\\.ts$"],
     }),
     ...only({

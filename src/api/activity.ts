@@ -1,73 +1,16 @@
-/** The responses of `GET /slowlog`, `GET /clients` and `GET /events`. */
-
-/** Where a request's time went. The parts add up to its total. */
-export interface TimeSplit {
-  /** Waiting behind other requests for the same keys, or for a leader that accepts the request. */
-  readonly queueMs: number;
-  /** The leader's commit to its own disk. */
-  readonly diskMs: number;
-  /** Waiting for followers, beyond the time of that commit. */
-  readonly followersMs: number;
-  /** Waiting for the leader, if this node is not the leader. Its slow log has the details. */
-  readonly leaderMs: number;
-  /** The rest, such as computing, garbage collection and receiving an HTTP body. */
-  readonly otherMs: number;
-}
-
-/** One entry of the slow log. It never contains values or credentials. */
-export interface SlowRequest extends TimeSplit {
-  /** Counts up from 0 since the node started. */
-  readonly id: number;
-  /** When it ended, in ISO 8601. */
-  readonly at: string;
-  /** `forwarded` means that the node named by `clientName` sent it on behalf of a client. */
-  readonly protocol: "http" | "redis" | "forwarded";
-  /** Such as `PUT /kv` or `INCR`. */
-  readonly operation: string;
-  /** The first few of its `keyCount` keys. */
-  readonly keys: readonly string[];
-  readonly keyCount: number;
-  /** The database of its first key. Absent for database 0. */
-  readonly db?: number;
-  /** The client's address and port. */
-  readonly client: string;
-  /** The name of the Redis connection, or else of the token. Empty if there is neither. */
-  readonly clientName: string;
-  /** `ok`, or the error code that the client received. */
-  readonly outcome: string;
-  readonly totalMs: number;
-}
-
-export interface SlowLogPage {
-  readonly node: string;
-  readonly thresholdMs: number;
-  /** Newest first. */
-  readonly requests: readonly SlowRequest[];
-}
-
-export interface RedisClient {
-  /** As in CLIENT ID. */
-  readonly id: number;
-  readonly address: string;
-  /** This and the next three are empty if unknown. */
-  readonly name: string;
-  readonly library: string;
-  readonly tokenName: string;
-  readonly lastCommand: string;
-  /** Its channels and patterns. */
-  readonly subscriptions: number;
-  readonly ageMs: number;
-  readonly idleMs: number;
-}
-
-export interface OpenWatch {
-  readonly address: string;
-  readonly tokenName: string;
-  /** A `stream` (`GET /watch`) covers a prefix, and a blocking `read` one key. */
-  readonly kind: "stream" | "read";
-  readonly prefix: string;
-  readonly ageMs: number;
-}
+/** The responses of `GET /clients` and `GET /events`. */
+import {
+  choice,
+  list,
+  object,
+  orNull,
+  rare,
+  type Schema,
+  type TypeOf,
+  text,
+  time,
+  whole,
+} from "./schema.ts";
 
 /** The first items of a list of `count`. */
 export interface Excerpt<Item> {
@@ -75,30 +18,53 @@ export interface Excerpt<Item> {
   readonly items: readonly Item[];
 }
 
-export interface ClientList {
-  readonly node: string;
-  /** Most recently active first. Null without REDIS_PORT. */
-  readonly redis: Excerpt<RedisClient> | null;
-  /** Oldest first. */
-  readonly watches: Excerpt<OpenWatch>;
-  /** The HTTP server does not expose single connections. */
-  readonly http: {
-    /** Approximate, and null if the operating system does not report it. */
-    readonly connections: number | null;
-    /** Requests in progress, including watches and this request. */
-    readonly requests: number;
-  };
+function excerpt<Item>(item: Schema<Item>, description: string): Schema<Excerpt<Item>> {
+  return object({ count: whole(1), items: list(item) }, description);
 }
 
-/** An item of `GET /events`, on a node or on a controller. */
-export interface RecentEvent {
-  /** Counts up from 1: on a node since its start, and on a controller since the cluster's. */
-  readonly number: number;
-  /** ISO 8601. */
-  readonly at: string;
-  readonly type: string;
-  readonly message: string;
-  /** Absent on a controller. */
-  readonly level?: "info" | "warn" | "error";
-  readonly partition?: number;
-}
+const REDIS_CLIENT = object({
+  id: whole(7, "As in CLIENT ID."),
+  address: text("10.0.0.7:51234"),
+  name: text("web", "This and the next three are empty if unknown."),
+  library: text("ioredis 5.4.1"),
+  tokenName: text("shop"),
+  lastCommand: text("GET"),
+  subscriptions: whole(0, "Its channels and patterns."),
+  ageMs: whole(60_000),
+  idleMs: whole(12),
+});
+export type RedisClient = TypeOf<typeof REDIS_CLIENT>;
+
+const OPEN_WATCH = object({
+  address: text("10.0.0.8:40112"),
+  tokenName: text("shop"),
+  kind: choice(["stream", "read"], "`GET /watch` covers a prefix, and a blocking read one key."),
+  prefix: text("config/"),
+  ageMs: whole(90_000),
+});
+export type OpenWatch = TypeOf<typeof OPEN_WATCH>;
+
+export const CLIENT_LIST = object({
+  node: text("leader"),
+  redis: orNull(excerpt(REDIS_CLIENT, "Most recently active first. Null without REDIS_PORT.")),
+  watches: excerpt(OPEN_WATCH, "Watches and blocking reads, oldest first."),
+  // The HTTP server does not expose single connections.
+  http: object({
+    connections: orNull(whole(3, "Approximate. Null if the operating system does not report it.")),
+    requests: whole(2, "Requests in progress, including watches and this request."),
+  }),
+});
+export type ClientList = TypeOf<typeof CLIENT_LIST>;
+
+export const RECENT_EVENT = object({
+  number: whole(42, "Counts up from 1 since the node started."),
+  at: time(),
+  type: text("leader.leads", "The name of the log event."),
+  message: text("The node became leader in epoch 2."),
+  level: choice(["info", "warn", "error"]),
+  partition: rare(whole(7)),
+});
+
+/** An event of a node or of a controller, which has no level. */
+export type RecentEvent = Omit<NodeEvent, "level"> & Partial<Pick<NodeEvent, "level">>;
+type NodeEvent = TypeOf<typeof RECENT_EVENT>;

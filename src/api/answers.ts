@@ -1,6 +1,6 @@
 /**
- * The responses to key requests, as a client sees them. The OpenAPI examples and the client library
- * share these types.
+ * The responses that the client library returns. They are interfaces and not schemas, because its
+ * type declarations must not depend on a package.
  */
 import type { CollectionType } from "../base/collection-types.ts";
 
@@ -103,4 +103,49 @@ export interface Usage extends Omit<PrefixUsage, "prefix"> {
 export interface DatabaseList {
   /** Those that have keys. `keys` is absent if counting them would need a scan. */
   readonly databases: readonly { readonly db: number; readonly keys?: number }[];
+}
+
+/** Where a request's time went. The parts add up to its total. */
+export interface TimeSplit {
+  /** Waiting behind other requests for the same keys, or for a leader that accepts the request. */
+  readonly queueMs: number;
+  /** The leader's commit to its own disk. */
+  readonly diskMs: number;
+  /** Waiting for followers, beyond the time of that commit. */
+  readonly followersMs: number;
+  /** Waiting for the leader, if this node is not the leader. Its slow log has the details. */
+  readonly leaderMs: number;
+  /** The rest, such as computing, garbage collection and receiving an HTTP body. */
+  readonly otherMs: number;
+}
+
+/** One entry of the slow log. It never contains values or credentials. */
+export interface SlowRequest extends TimeSplit {
+  /** Counts up from 0 since the node started. */
+  readonly id: number;
+  /** When it ended, in ISO 8601. */
+  readonly at: string;
+  /** `forwarded` means that the node named by `clientName` sent it on behalf of a client. */
+  readonly protocol: "http" | "redis" | "forwarded";
+  /** Such as `PUT /kv` or `INCR`. */
+  readonly operation: string;
+  /** The first few of its `keyCount` keys. */
+  readonly keys: readonly string[];
+  readonly keyCount: number;
+  /** The database of its first key. Absent for database 0. */
+  readonly db?: number;
+  /** The client's address and port. */
+  readonly client: string;
+  /** The name of the Redis connection, or else of the token. Empty if there is neither. */
+  readonly clientName: string;
+  /** `ok`, or the error code that the client received. */
+  readonly outcome: string;
+  readonly totalMs: number;
+}
+
+export interface SlowLogPage {
+  readonly node: string;
+  readonly thresholdMs: number;
+  /** Newest first. */
+  readonly requests: readonly SlowRequest[];
 }

@@ -7,6 +7,7 @@
  * acknowledged writes until its primary is *open*. Until then, the previous generations are kept in
  * `earlier`, and an election needs enough votes from each of them.
  */
+import { object, rare, TRUE, type TypeOf, text, whole } from "./schema.ts";
 
 /** One worker's replica of a partition. */
 export interface AssignedReplica {
@@ -50,22 +51,16 @@ export interface Assignment extends Configuration {
 }
 
 /** The properties that are fixed when a cluster is created. They are the same on every node. */
-export interface ClusterIdentity {
-  /** A random ID that the controller generates on its first start. */
-  readonly id: string;
-  /** The value of CLUSTER. */
-  readonly name: string;
-  readonly partitions: number;
-  /** The number of replicas per partition. */
-  readonly replicas: number;
-  /** Replicas needed to acknowledge a write, including the primary. At most `replicas`. */
-  readonly writeQuorum: number;
-  /**
-   * Keys are placed by their hash tag (see placement.ts). Absent if the cluster's first worker did
-   * not support hash tags. Such a worker can't join a cluster that uses them.
-   */
-  readonly hashTags?: true;
-}
+export const CLUSTER_IDENTITY = object({
+  id: text("5f0c7a9be1d24c11", "Generated when the controller first starts."),
+  name: text("kvnode", "The value of CLUSTER."),
+  partitions: whole(64),
+  replicas: whole(3, "The number of replicas per partition."),
+  writeQuorum: whole(2, "How many must acknowledge a write, including the primary."),
+  // A worker without hash tags (see placement.ts) can't join a cluster that uses them.
+  hashTags: rare(TRUE, "Present if the cluster's first worker supported hash tags."),
+});
+export type ClusterIdentity = TypeOf<typeof CLUSTER_IDENTITY>;
 
 /** Whether `one` was decided after `other`. */
 export function isNewer(

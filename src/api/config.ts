@@ -1,16 +1,21 @@
-/** The response of `GET` and `PATCH /config`. Times are durations, such as `0.1ms`. */
+/** The response of `GET` and `PATCH /config`. */
+import { closed, optional, rare, type TypeOf, text, whole } from "./schema.ts";
 
-export interface ConfigAnswer {
-  readonly writeQuorum: number;
-  readonly minDelay: string;
-  readonly maxDelay: string;
-  /** Present while a change is temporary; see PendingRevert. */
-  readonly revert?:
-    | {
-        readonly after?: string | undefined;
-        readonly writeQuorum?: number | undefined;
-        readonly minDelay?: string | undefined;
-        readonly maxDelay?: string | undefined;
-      }
-    | undefined;
-}
+const SETTINGS = {
+  writeQuorum: whole(3, "How many followers must acknowledge a write."),
+  minDelay: text("0.1ms", "The simulated network delay."),
+  maxDelay: text("1ms"),
+};
+
+const REVERT = closed({
+  after: optional(text("30s", "The time left. A follower omits it.")),
+  writeQuorum: optional(SETTINGS.writeQuorum),
+  minDelay: optional(SETTINGS.minDelay),
+  maxDelay: optional(SETTINGS.maxDelay),
+});
+
+export const CONFIG = closed({
+  ...SETTINGS,
+  revert: rare(REVERT, "Present while a change is temporary: the values that will be restored."),
+});
+export type ConfigAnswer = TypeOf<typeof CONFIG>;

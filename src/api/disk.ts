@@ -1,16 +1,16 @@
 /** The speed of a node's disk, as nodes report it to each other, the controller and operators. */
+import { flag, object, real, type TypeOf } from "./schema.ts";
 
 /** A disk whose commits take this long on average for a sustained time is slow. */
 export const SLOW_COMMIT_MS = 100;
 /** Moving leadership is worth it only if the other disk is this many times faster. */
 const FASTER_BY = 5;
 
-export interface DiskStatus {
-  /** The average duration of recent commits; close to 0 without a disk. */
-  readonly commitMs: number;
-  /** Commits have taken SLOW_COMMIT_MS or longer for several FAILOVER_TIMEOUTs. */
-  readonly slow: boolean;
-}
+export const DISK = object({
+  commitMs: real(0.4, { minimum: 0, description: "The average duration of recent commits." }),
+  slow: flag(false, `Commits have taken ${SLOW_COMMIT_MS} ms or longer for a while.`),
+});
+export type DiskStatus = TypeOf<typeof DISK>;
 
 /** Whether `disk` is much faster than `than`. Releases before 0.3 report none. */
 export function isMuchFaster(disk: DiskStatus | null | undefined, than: DiskStatus): boolean {

@@ -2,8 +2,26 @@
  * The heartbeat protocol: a worker sends its state, and the controller responds with assignments.
  * Both messages are idempotent, so the next heartbeat makes up for a lost one.
  */
-import type { Assignment, ClusterIdentity } from "./assignment.ts";
-import type { DiskStatus } from "./disk.ts";
+
+import { type Assignment, CLUSTER_IDENTITY } from "./assignment.ts";
+import { DISK } from "./disk.ts";
+import {
+  about,
+  anyObject,
+  type Fields,
+  flag,
+  list,
+  object,
+  optional,
+  orElse,
+  rare,
+  real,
+  TRUE,
+  type TypeOf,
+  text,
+  textsByName,
+  whole,
+} from "./schema.ts";
 
 /** The protocol version. A controller rejects any other. */
 export const HEARTBEAT_PROTOCOL = 1;
@@ -11,104 +29,114 @@ export const HEARTBEAT_PROTOCOL = 1;
 /** The feature level of workers. Level 2 added hash tags; older workers send none. */
 export const WORKER_BUILD = 2;
 
-/** The state of one follower, as its primary sees it. */
-export interface FollowerReport {
-  /** The worker's ID. */
-  readonly worker: string;
-  /** The replica number that the primary's link refers to (see AssignedReplica). */
-  readonly copy: number;
-  readonly connected: boolean;
-  /** The follower has everything that its primary has, except for `lagEntries`. */
-  readonly synced: boolean;
-  readonly lagEntries: number;
-  /** It lacks more than the writes in flight. Earlier releases do not report this. */
-  readonly lagging?: boolean;
+/** The same limits as for the corresponding settings. */
+const PARTITIONS_MAX = 65_536;
+const REPLICAS_MAX = 31;
+/** More than the members and learners of any partition. Reports are retained, so they need one. */
+const FOLLOWERS_MAX = 1_000;
+
+const NAME = text("w1", { pattern: "^[A-Za-z0-9._-]{1,64}$" });
+const ID = text("5f0c7a9be1d24c11", { maxLength: 64 });
+const COUNT = whole(1, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+const AMOUNT = real(1, { minimum: 0 });
+
+const FOLLOWER_REPORT = object({
+  worker: NAME,
+  copy: about(COUNT, "The replica number that the primary's link refers to."),
+  connected: flag(true),
+  synced: flag(true, "It has everything that its primary has, except for `lagEntries`."),
+  lagEntries: AMOUNT,
+  lagging: optional(flag(false, "It lacks more than the writes in flight.")),
+});
+export type FollowerReport = TypeOf<typeof FOLLOWER_REPORT>;
+
+const LEAD_REPORT = object({
+  generation: COUNT,
+  epoch: about(AMOUNT, "The exact epoch, as used in versions."),
+  open: flag(true, "A write quorum has every write that earlier generations acknowledged."),
+  founded: flag(false, "It bootstrapped the group, because every member that responded was empty."),
+  possibleLosses: about(COUNT, "How often this process has reported a possible loss here."),
+  followers: orElse([], list(FOLLOWER_REPORT, { maxItems: FOLLOWERS_MAX })),
+});
+export type LeadReport = TypeOf<typeof LEAD_REPORT>;
+
+const REPLICA_REPORT = object({
+  partition: whole(7, { minimum: 0, maximum: PARTITIONS_MAX - 1 }),
+  copy: about(COUNT, "The replica number, which increases with each new replica of the partition."),
+  blank: flag(false, "The replica is empty."),
+  synced: about(COUNT, "The generation that its state comes from, or 0 if it is empty."),
+  leads: optional(LEAD_REPORT, "Present while the replica is the primary."),
+});
+export type ReplicaReport = TypeOf<typeof REPLICA_REPORT>;
+
+function setting(byDefault: number, maximum: number) {
+  return orElse(byDefault, whole(byDefault, { minimum: 1, maximum }));
 }
 
-/** A worker's report on its replica of one partition. */
-export interface ReplicaReport {
-  readonly partition: number;
-  /** The replica number (see AssignedReplica). */
-  readonly copy: number;
-  /** The replica is empty. */
-  readonly blank: boolean;
-  /** The generation that its state comes from, or 0 if it is empty. */
-  readonly synced: number;
-  /** Set while the replica is the primary. */
-  readonly leads: LeadReport | undefined;
-}
+const SETTINGS = object(
+  {
+    partitions: setting(64, PARTITIONS_MAX),
+    replicas: setting(3, REPLICAS_MAX),
+    writeQuorum: setting(2, REPLICAS_MAX),
+  },
+  "The worker's own settings. The cluster adopts those of the first worker to register.",
+);
 
-export interface LeadReport {
-  readonly generation: number;
-  /** The exact epoch, as used in versions. */
-  readonly epoch: number;
-  /**
-   * A write quorum has every write that earlier generations acknowledged, so those generations are
-   * no longer needed.
-   */
-  readonly open: boolean;
-  /** The primary bootstrapped the group, because every member that responded was empty. */
-  readonly founded: boolean;
-  /** How many times this process has reported possible data loss in the partition. */
-  readonly possibleLosses: number;
-  readonly followers: readonly FollowerReport[];
-}
+/** A kvnode worker sends every field. For compatibility, only `id` and `address` are required. */
+export const HEARTBEAT = object({
+  id: about(NAME, "The worker's permanent, unique name."),
+  address: text("http://worker1:8001", "The address at which other nodes reach the worker."),
+  protocol: orElse(HEARTBEAT_PROTOCOL, whole(HEARTBEAT_PROTOCOL)),
+  build: rare(COUNT, "2 if the worker supports hash tags."),
+  peerProtocol: rare(COUNT, "The newest peer protocol of the worker."),
+  featureLevelMax: rare(whole(1, { minimum: 0, maximum: 255 }), "The highest that it supports."),
+  cluster: orElse(
+    "",
+    text("kvnode", {
+      pattern: "^[A-Za-z0-9._-]{0,64}$",
+      description: "The cluster name. Unless it is empty, it must match the controller's.",
+    }),
+  ),
+  instance: orElse("", about(ID, "Changes when the worker restarts.")),
+  clusterId: rare(ID, "The cluster that the worker's data belongs to, if it has data."),
+  settings: orElse({}, SETTINGS),
+  mapVersion: orElse(0, about(COUNT, "The newest map version that the worker has applied.")),
+  stopping: orElse(
+    false,
+    flag(false, "It is about to stop, and wants to hand over its primaries."),
+  ),
+  disk: rare(DISK),
+  copies: orElse(
+    [],
+    list(REPLICA_REPORT, {
+      maxItems: PARTITIONS_MAX,
+      description: "The reports that have changed since the last successful heartbeat, or all.",
+    }),
+  ),
+  complete: orElse(false, flag(false, "Whether `copies` covers all of the worker's replicas.")),
+});
+export type Heartbeat = TypeOf<typeof HEARTBEAT>;
 
-export interface Heartbeat {
-  readonly protocol: number;
-  /** See WORKER_BUILD. */
-  readonly build?: number;
-  /** The newest protocol of its links. Earlier releases report none. */
-  readonly peerProtocol?: number;
-  /** The highest feature level that it supports. Since 0.4. */
-  readonly featureLevelMax?: number | undefined;
-  /** The worker's ID and URL. */
-  readonly id: string;
-  readonly address: string;
-  /** The value of CLUSTER. */
-  readonly cluster: string;
-  /** Identifies the worker's process. It changes when the worker restarts. */
-  readonly instance: string;
-  /** The cluster that the worker's data belongs to. Undefined if it has no data. */
-  readonly clusterId: string | undefined;
-  /** The worker's own settings. The cluster adopts those of the first worker to register. */
-  readonly settings: {
-    readonly partitions: number;
-    readonly replicas: number;
-    readonly writeQuorum: number;
-  };
-  /** The newest `mapVersion` that this worker has applied, or 0. */
-  readonly mapVersion: number;
-  /** The worker is about to stop and wants to hand over its primaries. */
-  readonly stopping: boolean;
-  /** Earlier releases report none. */
-  readonly disk?: DiskStatus | undefined;
-  /** The reports that have changed since the last successful heartbeat, or all reports. */
-  readonly copies: readonly ReplicaReport[];
-  /** Whether `copies` covers all of the worker's replicas. */
-  readonly complete: boolean;
-}
-
-export interface HeartbeatAnswer {
-  readonly cluster: ClusterIdentity;
-  /** The version of the map after these assignments. */
-  readonly mapVersion: number;
-  /** Every assignment, of any partition, that has changed since the worker's `mapVersion`. */
-  readonly assignments: readonly Assignment[];
-  /** Asks for all reports in the next heartbeat, because the controller does not have them. */
-  readonly wantsAll: boolean;
-  /**
-   * Sent to a worker that is stopping. If true, it should wait: other workers will soon lead its
-   * partitions or hold the data that depends on its replicas. Older controllers omit this.
-   */
-  readonly successors?: boolean;
-  /** By ID, the addresses of the running workers that no assignment names, if there are any. */
-  readonly spares?: Readonly<Record<string, string>>;
-  /** Set from feature level 1 on. */
-  readonly upgraded?: true;
-  /** The cluster's feature level, unless it is 0. Since 0.4. */
-  readonly featureLevel?: number;
-}
+export const HEARTBEAT_ANSWER = {
+  cluster: CLUSTER_IDENTITY,
+  mapVersion: whole(0, "The version of the map after these assignments."),
+  assignments: list(anyObject<Assignment>(), {
+    example: [],
+    description: "Those of any partition that have changed since the worker's `mapVersion`.",
+  }),
+  wantsAll: flag(true, "Asks for all replica reports in the next heartbeat."),
+  successors: rare(
+    flag(true),
+    "For a worker that is stopping: whether it should wait, because others will soon lead its " +
+      "partitions or hold the data that depends on its replicas.",
+  ),
+  spares: rare(
+    textsByName({}, "By ID, the addresses of the running workers that no assignment names."),
+  ),
+  upgraded: rare(TRUE, "Present from feature level 1 on."),
+  featureLevel: rare(whole(1, "The cluster's feature level, unless it is 0.")),
+};
+export type HeartbeatAnswer = Fields<typeof HEARTBEAT_ANSWER>;
 
 /** A worker's client for the controller. Rejects on a timeout or an error response. */
 export interface ControllerPort {

@@ -3,22 +3,21 @@
  * The requester holds every primary, reads, and then releases them. If it fails to release them,
  * writes resume after a timeout.
  */
-import type { PartitionGeneration } from "./status.ts";
+import { choice, closed, flag, list, object, rare, type TypeOf, text, whole } from "./schema.ts";
+import { GENERATION } from "./status.ts";
 
 /** Writes resume automatically after this time. */
 export const HOLD_MS_MAX = 1_000;
 
-export interface HoldCall {
-  /** Identifies the requester. Several holds can be active at once. */
-  readonly id: string;
-  readonly does: "hold" | "release";
-}
+export const HOLD_CALL = closed({
+  id: text("w1 1", { maxLength: 256, description: "The requester. Several may hold at once." }),
+  does: choice(["release", "hold"]),
+});
+export type HoldCall = TypeOf<typeof HOLD_CALL>;
 
-export interface Held {
-  /** For a release: no write started here during the hold, and the worker led these partitions. */
-  readonly held: boolean;
-  /** The partitions that this worker leads. For a release, other members have confirmed that. */
-  readonly partitions: readonly PartitionGeneration[];
-  /** For a release: the backup format that the worker's data needs, unless it is the first. */
-  readonly format?: number;
-}
+export const HELD = object({
+  held: flag(false, "For a release: no write started during the hold, and it led all that time."),
+  partitions: list(object(GENERATION), "Those it leads. For a release, others have confirmed it."),
+  format: rare(whole(2, "For a release: the backup format that its data needs, if not 1.")),
+});
+export type Held = TypeOf<typeof HELD>;

@@ -1,38 +1,43 @@
 /** Listing and changing the members of a group without a controller. */
+import {
+  choice,
+  type Fields,
+  flag,
+  list,
+  object,
+  orNull,
+  real,
+  type TypeOf,
+  text,
+  whole,
+} from "./schema.ts";
 
-export interface MemberStatus {
-  /** Its NODE_ID, or null if this node has never seen it. */
-  readonly name: string | null;
-  readonly address: string;
-  /** A learner is catching up in order to become a voter. */
-  readonly role: "leader" | "voter" | "learner" | "read-only";
-  /** Only the leader knows the state of the others. */
-  readonly state: "up" | "catching up" | "down" | "unknown";
-  /** Its removal is in progress. */
-  readonly leaving: boolean;
-  /** How many writes it lacks, and the age of the oldest. Null if that is unknown. */
-  readonly lagEntries: number | null;
-  readonly lagMs: number | null;
-  /** How far its catch-up has come, from 0 to 1. Null unless it is catching up. */
-  readonly progress: number | null;
-}
+const MEMBER = object({
+  name: orNull(text("node2", "Its NODE_ID, if known.")),
+  address: text("http://127.0.0.1:5001"),
+  role: choice(["learner", "leader", "voter", "read-only"], "A learner is to become a voter."),
+  state: choice(["catching up", "up", "down", "unknown"], "Only the leader knows it for others."),
+  leaving: flag(false, "Whether it is being removed."),
+  lagEntries: orNull(whole(1_200, "How many writes it lacks.")),
+  lagMs: orNull(real(800, "The age of the oldest write that it lacks.")),
+  progress: orNull(real(0.4, "From 0 to 1 while it is catching up.")),
+});
+export type MemberStatus = TypeOf<typeof MEMBER>;
 
-export interface MemberList {
-  readonly members: readonly MemberStatus[];
-  /** How many followers must acknowledge a write. */
-  readonly writeQuorum: number;
-  /** Whether the write quorum follows the number of voters. */
-  readonly defaultQuorum: boolean;
-  /** The address of the member that is being added or removed, or null. */
-  readonly changing: string | null;
-}
+export const MEMBER_LIST = {
+  members: list(MEMBER),
+  writeQuorum: whole(0, "How many followers must acknowledge a write."),
+  defaultQuorum: flag(true, "Whether the write quorum follows the number of voters."),
+  changing: orNull(text("http://127.0.0.1:5001", "The member that is being added or removed.")),
+};
+export type MemberList = Fields<typeof MEMBER_LIST>;
 
-export interface MemberChange extends MemberList {
-  /** False if the request had been made before, or there was nothing to do. */
-  readonly changed: boolean;
-  /** The member's address, which may differ from the request's. Null if it was already removed. */
-  readonly address: string | null;
-}
+export const MEMBER_CHANGE = object({
+  ...MEMBER_LIST,
+  changed: flag(true, "False if the same request had been made before."),
+  address: orNull(text("http://127.0.0.1:5001", "Null if the member had already been removed.")),
+});
+export type MemberChange = TypeOf<typeof MEMBER_CHANGE>;
 
 /** The changes must be made at the leader; other nodes throw `not_leader`. */
 export interface MemberService {

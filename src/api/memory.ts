@@ -1,24 +1,19 @@
 /** The memory limit of a process, as its status reports it and as the engine sees it. */
+
 import type { KvError } from "../base/errors.ts";
+import { choice, flag, object, real, type TypeOf, whole } from "./schema.ts";
 
-/** What a leader does at the limit: refuse writes, or first delete keys that have a TTL. */
-export type Eviction = "none" | "expiring";
-
-export interface MemoryStatus {
-  /** MAX_MEMORY. */
-  readonly limitBytes: number;
-  /** The estimate that is compared with the limit: the stored entries plus overhead. */
-  readonly usedBytes: number;
-  /** What the operating system reports. It falls later than `usedBytes`. */
-  readonly residentBytes: number;
-  /** Whether `usedBytes` has reached the limit. */
-  readonly full: boolean;
-  readonly eviction: Eviction;
-  /** How many keys this node has evicted as a leader since it started. */
-  readonly evictedKeys: number;
-  /** How many requests it has refused with `out_of_memory` since it started. */
-  readonly refusedWrites: number;
-}
+export const MEMORY = object({
+  limitBytes: whole(2_147_483_648, "MAX_MEMORY."),
+  usedBytes: real(117_440_704, "The estimate that is compared with the limit."),
+  residentBytes: whole(71_303_168, "As the operating system reports it. It falls later."),
+  full: flag(false, "Whether `usedBytes` has reached the limit."),
+  eviction: choice(["none", "expiring"], "What a leader deletes at the limit."),
+  evictedKeys: whole(0, "How many keys it has evicted as a leader since it started."),
+  refusedWrites: whole(0, "How many requests it has refused with `out_of_memory` since then."),
+});
+export type MemoryStatus = TypeOf<typeof MEMORY>;
+export type Eviction = MemoryStatus["eviction"];
 
 /** How much room a group has for more data, as its engine sees it. */
 export interface MemoryPressure {

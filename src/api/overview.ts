@@ -1,72 +1,72 @@
 /** `GET /overview`: all nodes of a group or a partitioned cluster, as the console shows them. */
+import {
+  about,
+  choice,
+  flag,
+  list,
+  object,
+  orNull,
+  real,
+  type TypeOf,
+  text,
+  texts,
+  whole,
+} from "./schema.ts";
 
 /** A statement about the health of the group or cluster. */
-export interface Finding {
-  readonly tone: "ok" | "warn" | "bad";
-  readonly title: string;
-  /** What the title means, or what to do. May be empty. */
-  readonly sentence: string;
-}
+const FINDING = object({
+  tone: choice(["warn", "ok", "bad"]),
+  title: text("db2 is not connected."),
+  sentence: text("A write waits for 1 of 2 followers.", "What it means or what to do, or empty."),
+});
+export type Finding = TypeOf<typeof FINDING>;
 
 /** Something that needs attention, and what to do about it. */
-export interface Note {
-  readonly message: string;
-  /** To be run in this order, exactly as they are. */
-  readonly commands: readonly string[];
-}
+const NOTE = object({
+  message: text("Start db2. Replace or remove a member that is permanently lost."),
+  commands: texts([], "To be run in this order, exactly as they are."),
+});
+export type Note = TypeOf<typeof NOTE>;
 
-/** Counters since a node started. Requests are counted by the node that the client called. */
-export interface Traffic {
-  /** HTTP requests on keys, and Redis commands. */
-  readonly requests: number;
-  readonly writes: number;
-  /** The total time that those writes took. */
-  readonly writeMs: number;
-}
+export const TRAFFIC = object(
+  {
+    requests: whole(1_200, "HTTP requests on keys, and Redis commands."),
+    writes: whole(400),
+    writeMs: real(212.5, "The total time that those writes took."),
+  },
+  "Counters since the node started. A request counts at the node that the client called.",
+);
+export type Traffic = TypeOf<typeof TRAFFIC>;
 
-/** Fields are null if they do not apply, or if the node did not respond. */
-export interface OverviewNode {
-  /** Its NODE_ID, or its host and port if that is unknown. */
-  readonly name: string;
-  readonly address: string;
-  readonly role:
-    | "leader"
-    | "follower"
-    | "candidate"
-    | "learner"
-    | "read-only"
-    | "controller"
-    | "worker"
-    | null;
-  /** A node is `down` if it does not respond, and no leader or controller hears from it. */
-  readonly state: "up" | "catching up" | "draining" | "not ready" | "down";
-  readonly epoch: number | null;
-  /** How many writes it lacks, according to its leader or primaries. */
-  readonly lagEntries: number | null;
-  readonly keys: number | null;
-  readonly memory: { readonly usedBytes: number; readonly limitBytes: number } | null;
-  /** On a worker: how many partitions it leads, and of how many it has a replica. */
-  readonly partitions: { readonly primaries: number; readonly replicas: number } | null;
-  readonly traffic: Traffic | null;
-}
+const NODE = object({
+  name: text("db1", "Its NODE_ID, or its host and port if that is unknown."),
+  address: text("http://db1:5000"),
+  role: orNull(
+    choice(["leader", "follower", "candidate", "learner", "read-only", "controller", "worker"]),
+  ),
+  state: choice(
+    ["up", "catching up", "draining", "not ready", "down"],
+    "A node is `down` if it does not respond, and no leader or controller hears from it.",
+  ),
+  epoch: orNull(whole(1)),
+  lagEntries: orNull(whole(0, "How many writes it lacks, according to its leader or primaries.")),
+  keys: orNull(whole(100)),
+  memory: orNull(object({ usedBytes: real(52_000_000), limitBytes: whole(268_435_456) })),
+  partitions: orNull(object({ primaries: whole(16), replicas: whole(48) }, { example: null })),
+  traffic: orNull(TRAFFIC),
+});
+export type OverviewNode = TypeOf<typeof NODE>;
 
-/** From a leader to a follower, or from the controller to a worker. */
-export interface OverviewLink {
-  readonly from: string;
-  readonly to: string;
-  readonly up: boolean;
-}
+const LINK = object({ from: text("db1"), to: text("db2"), up: flag(false) });
+export type OverviewLink = TypeOf<typeof LINK>;
 
-export interface Overview {
-  readonly partitioned: boolean;
-  /** The name of the leader in the highest epoch, or of the leading controller. */
-  readonly leader: string | null;
-  readonly writeQuorum: number | null;
-  /** The most serious condition. */
-  readonly headline: Finding;
-  /** Everything else that needs attention. */
-  readonly warnings: readonly Note[];
-  /** In an order that a failover does not change. */
-  readonly nodes: readonly OverviewNode[];
-  readonly links: readonly OverviewLink[];
-}
+export const OVERVIEW = object({
+  partitioned: flag(false),
+  leader: orNull(text("db1", "The leader in the highest epoch, or the leading controller.")),
+  writeQuorum: orNull(whole(1)),
+  headline: about(FINDING, "The most serious condition."),
+  warnings: list(NOTE, "Everything else that needs attention."),
+  nodes: list(NODE, "In an order that a failover does not change."),
+  links: list(LINK, "From a leader to its followers, or from the controller to the workers."),
+});
+export type Overview = TypeOf<typeof OVERVIEW>;

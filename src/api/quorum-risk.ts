@@ -40,8 +40,8 @@ export function safestQuorum({ nodes, automaticFailover }: QuorumSetup): number 
 }
 
 /** The followers that count toward the write quorum. */
-export function votingFollowers<Follower extends { readonly learner?: boolean }>(status: {
-  readonly followers: readonly Follower[];
-}): Follower[] {
+export function votingFollowers<
+  Follower extends { readonly learner?: boolean | undefined },
+>(status: { readonly followers: readonly Follower[] }): Follower[] {
   return status.followers.filter(({ learner }) => !learner);
 }

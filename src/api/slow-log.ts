@@ -3,7 +3,7 @@
 import type { Clock } from "../base/clock.ts";
 import { isoTime } from "../base/words.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
-import type { SlowRequest } from "./activity.ts";
+import type { SlowRequest } from "./answers.ts";
 import { Timing } from "./timing.ts";
 import { keysIn } from "./transaction.ts";
 

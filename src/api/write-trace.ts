@@ -1,59 +1,48 @@
 /** A write trace: the leader's timeline of one write at each follower. */
 import type { Version } from "../entries/version.ts";
+import { list, object, orNull, real, type TypeOf, text, whole } from "./schema.ts";
 
-/** All times are in ms since the leader accepted the write, on the leader's clock. */
-export interface WriteTrace {
+/** Since the leader accepted the write. Null if the step has not happened or is unknown. */
+const ms = (example: number, description: string) => orNull(real(example, description));
+
+const REPLICA = object({
+  node: text("follower1"),
+  delayMs: ms(31.344, "The delay added by the simulated network."),
+  leftMs: ms(31.61, "When it left the leader; null if the follower was disconnected."),
+  arrivedMs: ms(31.69, "When it arrived, estimated as half a round trip after it left."),
+  heldMs: ms(31.793, "When it was stored, estimated as half a round trip before `confirmedMs`."),
+  confirmedMs: ms(31.873, "When the follower's acknowledgement reached the leader."),
+});
+export type ObservedReplica = TypeOf<typeof REPLICA>;
+
+export const SEEN_WRITE = object({
+  key: text("greeting"),
+  version: text("1.42"),
+  required: whole(1, "The write quorum."),
+  minDelay: text("10ms", "The simulated network delay when the write started."),
+  maxDelay: text("100ms"),
+  storedMs: ms(0.21, "When the leader stored it."),
+  answeredMs: ms(31.873, "When the client got its response; null if it has not."),
+  releasedBy: orNull(
+    text("follower1", "Whose acknowledgement completed it; the leader's if its disk was last."),
+  ),
+  copies: list(REPLICA, "One for each voting follower."),
+});
+
+/** A trace as `GET /lab/write` returns it. */
+export type SeenWrite = TypeOf<typeof SEEN_WRITE>;
+
+/** The leader itself has undefined instead of null. */
+type Recorded<T> = {
+  readonly [F in keyof T]: null extends T[F] ? NonNullable<T[F]> | undefined : T[F];
+};
+
+export type ReplicaTrace = Recorded<ObservedReplica>;
+
+export interface WriteTrace
+  extends Recorded<Pick<SeenWrite, "required" | "storedMs" | "answeredMs" | "releasedBy">> {
   readonly entry: Version & { readonly key: string };
-  /** The write quorum. */
-  readonly required: number;
-  /** The simulated network's delay range when the write started. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
-  /** When the leader stored the write. Undefined until then. */
-  readonly storedMs: number | undefined;
-  /**
-   * When the client was answered. Undefined while it waits, and forever if the quorum timed out.
-   */
-  readonly answeredMs: number | undefined;
-  /** The node whose acknowledgement completed the write, or the leader if its disk was last. */
-  readonly releasedBy: string | undefined;
-  /** One for each voting follower, in the order of the leader's list. */
   readonly copies: readonly ReplicaTrace[];
-}
-
-/** The timeline for one follower. Steps that have not happened or are unknown are undefined. */
-export interface ReplicaTrace {
-  readonly node: string;
-  /** The delay added by the simulated network. */
-  readonly delayMs: number | undefined;
-  /** Also undefined if the follower was disconnected, in which case catch-up delivers the write. */
-  readonly leftMs: number | undefined;
-  /** Estimated as half the link's round-trip time after the write was sent. */
-  readonly arrivedMs: number | undefined;
-  /** Estimated as half the link's round-trip time before the acknowledgement arrived. */
-  readonly heldMs: number | undefined;
-  readonly confirmedMs: number | undefined;
-}
-
-/** A write trace as `GET /lab/write` returns it, with null instead of undefined. */
-export interface SeenWrite {
-  readonly key: string;
-  readonly version: string;
-  readonly required: number;
-  /** The delays with a unit, as in `/config`. */
-  readonly minDelay: string;
-  readonly maxDelay: string;
-  readonly storedMs: number | null;
-  readonly answeredMs: number | null;
-  readonly releasedBy: string | null;
-  readonly copies: readonly ObservedReplica[];
-}
-
-export interface ObservedReplica {
-  readonly node: string;
-  readonly delayMs: number | null;
-  readonly leftMs: number | null;
-  readonly arrivedMs: number | null;
-  readonly heldMs: number | null;
-  readonly confirmedMs: number | null;
 }

@@ -1,6 +1,6 @@
 /** `kvnode slowlog`: a node's most recent slow requests. */
 import type { Command } from "commander";
-import type { SlowLogPage, SlowRequest } from "../api/activity.ts";
+import type { SlowLogPage, SlowRequest } from "../api/answers.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { clockTime, count, duration } from "../base/words.ts";
 import {

@@ -1,6 +1,6 @@
 /** The client's public methods. HTTP details are not visible to callers. */
 
-import type { SlowLogPage } from "../api/activity.ts";
+import type { SlowLogPage } from "../api/answers.ts";
 import { LAST_DATABASE, parseDatabase } from "../base/databases.ts";
 import { invalid, KvnodeError, wrongType } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";

@@ -1,27 +1,25 @@
-/** The HTTP API of a group member or a worker, composed of one plugin per feature. */
+/** The HTTP API of a group member or a worker. */
 
 import type { KvService } from "../api/service.ts";
 import { DEFAULT_SLOW_MS, SlowLog } from "../api/slow-log.ts";
 import { systemClock } from "../base/clock.ts";
-import { clients } from "./activity/clients.ts";
-import { events } from "./activity/events.ts";
-import { OpenWatches } from "./activity/open-watches.ts";
-import { SlowRequests } from "./activity/slow-requests.ts";
-import { slowlog } from "./activity/slowlog.ts";
+import { OpenWatches, SlowRequests } from "./activity.ts";
+import { activity } from "./admin/activity.ts";
 import { config } from "./admin/config.ts";
 import { health } from "./admin/health.ts";
 import { hold } from "./admin/hold.ts";
 import { MEMBERS_ELSEWHERE, members } from "./admin/members.ts";
+import { metricsRoute } from "./admin/metrics.ts";
 import { promote } from "./admin/promote.ts";
-import { root } from "./admin/root.ts";
-import { status } from "./admin/status.ts";
-import { workerStatus } from "./admin/worker-status.ts";
+import { status, workerStatus } from "./admin/status.ts";
+import { writeTrace } from "./admin/write-trace.ts";
 import { keysPull } from "./compat/keys-pull.ts";
 import { pingReplicate } from "./compat/ping-replicate.ts";
 import { putAdmin } from "./compat/put-admin.ts";
 import { setGet, statusData } from "./compat/set-get.ts";
-import { COMPAT_TAGS } from "./compat/tags.ts";
+import { COMPAT_TAGS } from "./compat/shared.ts";
 import { writeRead } from "./compat/write-read.ts";
+import { composeApp } from "./compose-app.ts";
 import { leaderProxy } from "./forwarding/leader-proxy.ts";
 import { createVia, via } from "./forwarding/via.ts";
 import { backup } from "./kv/backup.ts";
@@ -29,23 +27,19 @@ import { contents } from "./kv/contents.ts";
 import { databases } from "./kv/databases.ts";
 import { deletePrefix } from "./kv/delete-prefix.ts";
 import { keyHandlers, keysFirst, kv } from "./kv/kv.ts";
-import { list } from "./kv/list.ts";
+import { list, usage } from "./kv/list.ts";
 import { prefixSteps } from "./kv/prefix-steps.ts";
 import { transactions } from "./kv/transactions.ts";
-import { usage } from "./kv/usage.ts";
-import { countWrites } from "./kv/writes.ts";
 import { transact } from "./legacy/transact.ts";
 import { createMetrics, type Metrics } from "./metrics/metrics.ts";
-import { metricsRoute } from "./metrics/metrics-route.ts";
 import { addStaleWarning } from "./metrics/requests.ts";
 import { memberDirectory, workerDirectory } from "./overview/directories.ts";
 import { overview } from "./overview/overview.ts";
+import { root } from "./pages/root.ts";
 import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
-import { writeTrace } from "./pages/write-trace.ts";
-import { type ActivitySources, type AppOptions, withForwarded } from "./parts.ts";
-import { BodyBudget } from "./request/body-budget.ts";
-import { composeApp } from "./server/compose-app.ts";
+import { type ActivitySources, type AppOptions, countWrites, withForwarded } from "./parts.ts";
+import { BodyBudget } from "./request/body.ts";
 import { watch } from "./watch/watch.ts";
 import { watchReplicas } from "./watch/watch-replicas.ts";
 
@@ -70,31 +64,31 @@ export function createApp(options: NodeAppOptions) {
     bodies: new BodyBudget(pendingBytes),
   });
   const { partitioned } = service;
+  const copies = partitioned ?? service.copies;
   const calls = keyHandlers(parts);
   const directory = partitioned ? workerDirectory(parts, partitioned) : memberDirectory(parts);
-  const features = [
+  const routes = [
     list(parts),
     kv(calls),
-    ...[deletePrefix(parts), usage(parts), databases(parts), prefixSteps(parts)],
+    deletePrefix(parts),
+    usage(parts),
+    databases(parts),
+    prefixSteps(parts),
     transactions(parts),
     transact(parts),
     watch(parts),
-    partitioned === undefined
-      ? status(parts, statusData(service))
-      : workerStatus(parts, partitioned),
+    partitioned ? workerStatus(parts, partitioned) : status(parts, statusData(service)),
     overview(directory.look),
     via(createVia(directory, options.forwardTimeoutMs, options.connections), "node"),
     config(parts),
     writeTrace(parts),
     promote(parts),
-    ...(service.members ? [members(parts, service.members)] : []),
+    service.members ? members(parts, service.members) : [],
     contents(parts),
     backup(parts),
     health(parts),
     metricsRoute(parts),
-    slowlog(parts),
-    clients(parts),
-    events(parts),
+    activity(parts),
     root(parts),
     ui(
       partitioned === undefined
@@ -106,17 +100,14 @@ export function createApp(options: NodeAppOptions) {
     writeRead(parts),
     putAdmin(parts),
     pingReplicate(parts),
-    ...(partitioned === undefined
-      ? [leaderProxy(parts), ...(service.copies ? [keysPull(parts, service.copies)] : [])]
-      : [
-          watchReplicas(parts, partitioned),
-          hold(parts, partitioned),
-          keysPull(parts, partitioned),
-        ]),
-  ];
+    partitioned
+      ? [watchReplicas(parts, partitioned), hold(parts, partitioned)]
+      : leaderProxy(parts),
+    copies ? keysPull(parts, copies) : [],
+  ].flat();
   const app = composeApp({
     ...options,
-    features,
+    routes,
     around: (routed) => keysFirst(calls, logger, routed),
     requests: metrics,
     observer: parts.slow,

@@ -1,25 +1,23 @@
 /** The options of an app, and the dependencies that its features receive. */
-
 import type { Excerpt, RedisClient } from "../api/activity.ts";
 import type { ControllerService } from "../api/controller-service.ts";
 import { databaseService, databaseWrites } from "../api/database-service.ts";
 import { FORWARDED_HEADER } from "../api/forward-port.ts";
 import type { KeyService, KvService, Writes } from "../api/service.ts";
-import type { ReadStalls } from "../api/stalls.ts";
+import type { ReadStalls } from "../api/status.ts";
+import { KvError, withOutcome } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import type { RecentEvents } from "../base/recent-events.ts";
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import { tokenOf } from "./access/caller.ts";
-import type { OpenWatches } from "./activity/open-watches.ts";
-import type { SlowRequests } from "./activity/slow-requests.ts";
-import type { AtLeader } from "./controller/at-leader.ts";
-import type { ControllerMetrics } from "./controller/metrics.ts";
+import type { OpenWatches, SlowRequests } from "./activity.ts";
+import type { Connections } from "./connections.ts";
+import type { ControllerMetrics } from "./metrics/controller.ts";
 import type { Metrics } from "./metrics/metrics.ts";
 import type { BodyLimits } from "./request/body.ts";
-import { databaseIn } from "./request/database.ts";
-import type { Connections } from "./server/connections.ts";
+import { databaseIn } from "./request/query.ts";
 
 export interface AppOptions<Service, Measures> {
   readonly service: Service;
@@ -46,6 +44,16 @@ export interface AppOptions<Service, Measures> {
 interface Parts<Service, Measures> extends AppOptions<Service, Measures>, BodyLimits {
   readonly metrics: Measures;
 }
+
+/**
+ * Responds with `here` if this controller leads, and otherwise with the leader's response. `body`
+ * is the request's body, if it has one.
+ */
+export type AtLeader = (
+  request: Request,
+  here: () => Response | Promise<Response>,
+  body?: string,
+) => Response | Promise<Response>;
 
 /** The dependencies of a controller's features. */
 export interface ControllerParts extends Parts<ControllerService, ControllerMetrics> {
@@ -121,4 +129,22 @@ export function withForwarded(parts: HttpParts): HttpParts {
   const here = parts.service.here ?? parts.service.partitioned?.here;
   if (here === undefined) return parts;
   return { ...parts, forwarded: { ...parts, service: here, writes: here } };
+}
+
+/** Every HTTP route that writes uses this, including the compatibility endpoints. */
+export function countWrites(service: Writes, metrics: Metrics): Writes {
+  return {
+    async execute(transaction, timing) {
+      const startedAtMs = performance.now();
+      try {
+        const answer = await service.execute(transaction, timing);
+        metrics.writeAcknowledged(performance.now() - startedAtMs, answer.acks);
+        return answer;
+      } catch (thrown) {
+        const error = thrown instanceof KvError ? withOutcome(thrown) : thrown;
+        metrics.writeFailed(performance.now() - startedAtMs, error);
+        throw error;
+      }
+    },
+  };
 }

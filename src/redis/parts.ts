@@ -3,7 +3,7 @@
 import type { Peers } from "../api/peers.ts";
 import type { KvService, WriteMeter } from "../api/service.ts";
 import type { SlowLog } from "../api/slow-log.ts";
-import type { ReadStalls } from "../api/stalls.ts";
+import type { ReadStalls } from "../api/status.ts";
 import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
 import type { Channels } from "./pubsub/channels.ts";

@@ -158,7 +158,7 @@ export class Group implements Participant {
     );
   }
 
-  get upkeep(): Required<ReplicaUpkeep> {
+  get upkeep(): ReplicaUpkeep {
     const { tombstones, tombstoneBytes } = this.replica;
     const { catchingUp, rebuilding } = this.follower.core;
     return { tombstones, tombstoneBytes, catchingUp, rebuilding, rolledBack: this.rolledBack };

@@ -16,10 +16,10 @@ import {
 import { withListeningPort } from "../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { createEngine } from "../engine/engine.ts";
-import { answerWhileLoading } from "../http/admin/loading.ts";
 import { createApp } from "../http/app.ts";
 import { createMetrics } from "../http/metrics/metrics.ts";
 import { measureStorage } from "../http/metrics/storage-metrics.ts";
+import { answerWhileLoading } from "../http/server/loading.ts";
 import type { Network } from "../links/network.ts";
 import { RedisListener } from "../redis/listener.ts";
 import type { Node } from "../replication/node.ts";

@@ -3,14 +3,14 @@
 import type { Server } from "bun";
 import { version } from "../../package.json";
 import type { KvService } from "../api/service.ts";
-import type { ReadStalls } from "../api/stalls.ts";
+import type { ReadStalls } from "../api/status.ts";
 import { systemClock } from "../base/clock.ts";
 import type { Listeners } from "../base/listeners.ts";
 import type { CountingLogger } from "../base/log.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
-import { Connections } from "../http/server/connections.ts";
+import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
 import { type Security, startSecurity } from "./security.ts";
 import { StallMonitor } from "./stall-monitor.ts";

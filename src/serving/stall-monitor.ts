@@ -5,7 +5,7 @@
  * A stall is a gap between two ticks of a timer. So none is missed, and each is overestimated by at
  * most one interval. Requests pay nothing for the measurement.
  */
-import type { StallStatus } from "../api/stalls.ts";
+import type { StallStatus } from "../api/status.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 

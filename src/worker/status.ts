@@ -55,7 +55,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
 }
 
 /** The totals of all replicas. One without a primary is not catching up, but waiting. */
-export function upkeepOf(node: Node): Required<ReplicaUpkeep> {
+export function upkeepOf(node: Node): ReplicaUpkeep {
   const following = [...node.groups.values()].filter(({ follower }) => follower.leadership);
   return {
     tombstones: sumOver(node, ({ upkeep }) => upkeep.tombstones),

@@ -1,7 +1,7 @@
 /** The memory limit on concurrent large bodies. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
-import { BodyBudget } from "../../src/http/request/body-budget.ts";
+import { BodyBudget } from "../../src/http/request/body.ts";
 import { call } from "../support/call.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, startHttpNode } from "../support/http-group.ts";
 import { kvErrorOf } from "../support/kv-error.ts";

@@ -255,7 +255,8 @@ describe("a heartbeat", () => {
   const GOOD = { id: "w1", address: "http://localhost:8001" };
   const RUBBISH: readonly (readonly [string, unknown, string])[] = [
     ["nothing", "", "empty"],
-    ["invalid JSON", "id=w1", "not JSON"],
+    ["invalid JSON", "{id", "not JSON"],
+    ["a form", "id=w1", "send a JSON object"],
     ["a list", [1], "must be a JSON object"],
     ["no id", { address: GOOD.address }, '"id"'],
     ["an invalid id", { ...GOOD, id: "a b" }, '"id"'],
@@ -271,7 +272,7 @@ describe("a heartbeat", () => {
     ["another protocol", { ...GOOD, protocol: 2 }, "protocol version 1"],
     ["copies that is not a list", { ...GOOD, copies: {} }, '"copies"'],
     ["too many copies", { ...GOOD, copies: Array(65_537).fill(0) }, "at most 65536"],
-    ["a report that is not an object", { ...GOOD, copies: [null] }, "A report in copies"],
+    ["a report that is not an object", { ...GOOD, copies: [null] }, 'An item of "copies"'],
     ["a report without a partition", { ...GOOD, copies: [{ copy: 1 }] }, '"partition"'],
     ["settings out of range", { ...GOOD, settings: { partitions: 0 } }, '"partitions"'],
     ["an instance that is a list", { ...GOOD, instance: [1] }, '"instance"'],

@@ -49,7 +49,7 @@ describe("bad input changes nothing", () => {
   const unchanged = ["leader leader up", "follower1 voter up"];
 
   test.each<[unknown, string]>([
-    [{}, "address must be a string"],
+    [{}, '"address" must be a string'],
     [{ address: "db4" }, "the port is missing"],
     [{ address: "db4:5000/kv" }, 'remove "/kv"'],
     [{ address: "redis://db4:5000" }, "not redis"],

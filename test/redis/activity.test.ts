@@ -5,7 +5,8 @@
 import { beforeAll, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClientList, RecentEvent, SlowRequest } from "../../src/api/activity.ts";
+import type { ClientList, RecentEvent } from "../../src/api/activity.ts";
+import type { SlowRequest } from "../../src/api/answers.ts";
 import { connect } from "../../src/client/connect.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";

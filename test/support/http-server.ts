@@ -1,6 +1,6 @@
 /** The HTTP server of a node that runs in the test's own process. */
 import { type LogFields, type Logger, silentLogger } from "../../src/base/log.ts";
-import { Connections } from "../../src/http/server/connections.ts";
+import { Connections } from "../../src/http/connections.ts";
 import { listen } from "../../src/http/server/server.ts";
 import type { AcceptLink } from "../../src/links/network.ts";
 import { endServer } from "../../src/serving/process.ts";

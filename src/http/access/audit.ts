@@ -4,9 +4,9 @@
  */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LogFields, Logger } from "../../base/log.ts";
-import { type Fetch, pathOf } from "../metrics/requests.ts";
+import type { Connections } from "../connections.ts";
+import { type Fetch, pathOf } from "../request/path.ts";
 import { errorCodeOf } from "../response/answers.ts";
-import type { Connections } from "../server/connections.ts";
 import { callerOf } from "./caller.ts";
 import { ruleOf } from "./rules.ts";
 

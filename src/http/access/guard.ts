@@ -1,24 +1,23 @@
-/** Authenticates each request and enforces the access rules in rules.ts. */
+/** Authenticates clients and other nodes, and enforces the access rules in rules.ts. */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import type { Access } from "../../security/access.ts";
-import { PROOF_HEADER } from "../../security/peer-proof.ts";
+import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
-import type { Token } from "../../security/tokens.ts";
-import { type Fetch, pathOf } from "../metrics/requests.ts";
-import { errorAnswer } from "../response/answers.ts";
-import type { Connections } from "../server/connections.ts";
-import { refuseCrossSiteRead } from "../server/cross-site.ts";
+import type { Token, Tokens } from "../../security/tokens.ts";
+import type { Connections } from "../connections.ts";
+import { type Fetch, pathOf } from "../request/path.ts";
+import { errorAnswer, NO_STORE } from "../response/answers.ts";
 import type { Audit } from "./audit.ts";
 import { setCaller } from "./caller.ts";
-import { createTokenFinder } from "./credentials.ts";
+import { refuseCrossSiteRead } from "./cross-site.ts";
 import { type Rule, ruleOf } from "./rules.ts";
 
 /** Any valid token may learn that a route does not exist. */
 const UNKNOWN_ROUTE: Rule = { needs: "read", withPrefix: true };
 
-export interface GuardOptions {
+interface GuardOptions {
   readonly access: Access;
   readonly connections: Connections;
   readonly audit: Audit;
@@ -99,4 +98,52 @@ function wrongToken(): KvError {
     "unauthenticated",
     "The token is unknown or was revoked; send a valid one as Authorization: Bearer TOKEN.",
   );
+}
+
+/** Size of the header cache. With Basic, many different headers can carry the same token. */
+const KNOWN_MAX = 1_024;
+
+/** Returns a lookup that caches tokens by header, so that a repeated header is hashed only once. */
+function createTokenFinder(tokens: Tokens): (header: string) => Token | undefined {
+  const known = new Map<string, Token>();
+  return (header) => {
+    const before = known.get(header);
+    if (before !== undefined && !before.revoked.aborted) return before;
+    const presented = presentedIn(header);
+    const token = presented === "" ? undefined : tokens.find(presented);
+    if (known.size >= KNOWN_MAX) known.clear();
+    if (token !== undefined) known.set(header, token);
+    return token;
+  };
+}
+
+function presentedIn(header: string): string {
+  const [, scheme = "", word = ""] = /^(bearer|basic) +(\S+)$/i.exec(header) ?? [];
+  if (scheme.toLowerCase() !== "basic") return word;
+  const [, password = ""] = /:(.*)$/s.exec(Buffer.from(word, "base64").toString()) ?? [];
+  return password;
+}
+
+/** Responds to a handshake step or rejects an unknown peer. Undefined lets the request continue. */
+export function gatePeer(
+  request: Request,
+  { peers, authFailures }: Access,
+  connections: Connections,
+): Response | Promise<Response> | undefined {
+  const [connection, from] = [connections.nameOf(request), connections.addressOf(request)];
+  const refuse = async (error: unknown) => {
+    if (!(error instanceof KvError)) throw error;
+    await authFailures.refuse(from, error.message);
+    return errorAnswer(error);
+  };
+  const message = request.headers.get(HANDSHAKE_HEADER);
+  if (message === "hello") return reply(peers.challenge(connection));
+  if (message !== null) return peers.admit(connection, message).then(reply, refuse);
+  const proof = request.headers.get(PROOF_HEADER) ?? "";
+  return !peers.required || peers.proves(connection, proof) ? undefined : refuse(notProved());
+}
+
+function reply(message: string): Response {
+  const headers = { [HANDSHAKE_HEADER]: message, "cache-control": NO_STORE };
+  return new Response(null, { status: 204, headers });
 }

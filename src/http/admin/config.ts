@@ -1,94 +1,31 @@
 /** `GET` and `PATCH /config`: the settings that can be changed on the leader at run time. */
 
-import { Elysia } from "elysia";
-import type { ConfigAnswer } from "../../api/config.ts";
+import { Type } from "@sinclair/typebox";
+import { CONFIG, type ConfigAnswer } from "../../api/config.ts";
+import { closed, flag, optional, rare, whole } from "../../api/schema.ts";
 import type { CurrentConfig, LabConfig } from "../../api/service.ts";
 import { durationMs, formatDuration, readDuration } from "../../base/duration.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { noteAudited } from "../access/audit.ts";
-import { describeRoute } from "../openapi/openapi.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, partsFor } from "../parts.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
-import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
+import { route } from "../route.ts";
 
 const FIELDS = ["writeQuorum", "minDelay", "maxDelay"] as const;
-const PATCH_FIELDS = [...FIELDS, "force", "revertAfter"] as const;
 /** A longer time is probably a mistake in the unit. */
 const REVERT_AFTER_HOURS_MAX = 24;
-const EXAMPLE = { writeQuorum: 3, minDelay: "0.1ms", maxDelay: "1ms" };
-const DURATION = {
-  oneOf: [{ type: "string" }, { type: "number" }],
-  description: "A duration with a unit. A plain number means milliseconds.",
-};
-const SCHEMA = {
-  type: "object",
-  additionalProperties: false,
-  properties: {
-    writeQuorum: { type: "integer", minimum: 0, description: "At most the number of followers." },
-    minDelay: DURATION,
-    maxDelay: DURATION,
-  },
-};
 
-const ANSWER_SCHEMA = {
-  ...SCHEMA,
-  properties: {
-    ...SCHEMA.properties,
-    revert: {
-      ...SCHEMA,
-      description: "Present while a change is temporary: the values that will be restored.",
-      properties: {
-        after: { type: "string", description: "The time left. A follower omits it." },
-        ...SCHEMA.properties,
-      },
-    },
-  },
-};
-
-const PATCH_SCHEMA = {
-  ...SCHEMA,
-  properties: {
-    ...SCHEMA.properties,
-    force: {
-      type: "boolean",
-      description:
-        "Applies a lower writeQuorum immediately, even if the change can't be committed " +
-        "under the old quorum. This is logged as possible data loss.",
-    },
-    revertAfter: {
-      ...DURATION,
-      description:
-        "Restores the previous values after this time. On its own, it renews a temporary " +
-        "change, and 0 ends it. Setting a value without revertAfter makes that value permanent.",
-    },
-  },
-};
-
-/** The routes for the write quorum and the simulated network delay. */
 export function config(parts: HttpParts) {
-  const { service } = parts;
-  return new Elysia({ name: "config" })
-    .get(
-      "/config",
-      ({ request }) => {
-        strictQuery(request.url, []);
-        return answer(service.config());
-      },
-      { detail: GET_DOC },
-    )
-    .patch(
-      "/config",
-      async ({ request }) => {
-        strictQuery(request.url, []);
-        const fields = parseFields(await readBody(request, parts));
-        const { change, options } = readChange(fields);
-        noteAudited(request, { ...change, ...options });
-        const { service: asked } = partsFor(request, parts);
-        return answer(await asked.configure(change, options));
-      },
-      { parse: "none", detail: PATCH_DOC },
-    );
+  return [
+    route("GET /config", GET_DOC, () => answer(parts.service.config())),
+    route("PATCH /config", PATCH_DOC, async (request) => {
+      const { change, options } = readChange(parseFields(await readBody(request, parts)));
+      noteAudited(request, { ...change, ...options });
+      return answer(await partsFor(request, parts).service.configure(change, options));
+    }),
+  ];
 }
 
 function answer(config: CurrentConfig): Response {
@@ -108,7 +45,7 @@ function answer(config: CurrentConfig): Response {
 }
 
 function readChange(fields: ReadonlyMap<string, string>) {
-  onlyFields(fields, PATCH_FIELDS);
+  onlyFields(fields, Object.keys(CHANGE.properties));
   const force = readForce(fields);
   const revertAfterMs = readRevertAfterMs(fields, force);
   if (revertAfterMs === undefined && !FIELDS.some((field) => fields.has(field))) {
@@ -150,7 +87,7 @@ function readRevertAfterMs(fields: ReadonlyMap<string, string>, force: boolean) 
 }
 
 /** Reads the field `force`, which defaults to false. */
-export function readForce(fields: ReadonlyMap<string, string>): boolean {
+function readForce(fields: ReadonlyMap<string, string>): boolean {
   const text = fields.get("force") ?? "false";
   if (text === "true" || text === "false") return text === "true";
   throw invalidRequest(`force must be true or false, not ${text.slice(0, 40)}.`, {
@@ -182,16 +119,35 @@ function readDelayMs(text: string, field: string, example = "0.1ms"): number {
   return durationMs(duration.amount, duration.unit ?? "ms");
 }
 
-const GET_DOC = describeRoute({
-  tag: "cluster",
-  summary: "Get the run-time settings",
-  answers: {
-    200: { description: "The current settings.", schema: ANSWER_SCHEMA, example: EXAMPLE },
-  },
-  errors: ["invalid_request"],
+const DURATION = Type.Unsafe({
+  oneOf: [{ type: "string" }, { type: "number" }],
+  description: "A duration with a unit. A plain number means milliseconds.",
 });
 
-const PATCH_DOC = describeRoute({
+const CHANGE = closed({
+  writeQuorum: optional(whole(5, { minimum: 0 }), "At most the number of followers."),
+  minDelay: rare(DURATION),
+  maxDelay: rare(DURATION),
+  force: rare(
+    flag(false),
+    "Applies a lower writeQuorum immediately, even if the change can't be committed under the " +
+      "old quorum. This is logged as possible data loss.",
+  ),
+  revertAfter: rare(
+    DURATION,
+    "Restores the previous values after this time. On its own, it renews a temporary change, " +
+      "and 0 ends it. Setting a value without revertAfter makes that value permanent.",
+  ),
+});
+
+const GET_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Get the run-time settings",
+  answer: { description: "The current settings.", schema: CONFIG },
+  errors: ["invalid_request"],
+};
+
+const PATCH_DOC: RouteDoc = {
   tag: "cluster",
   summary: "Set the write quorum or the simulated network delay",
   description:
@@ -200,10 +156,8 @@ const PATCH_DOC = describeRoute({
     "followers are available for that, the response is 503 `not_enough_replicas` and lists " +
     "the missing ones. Use `force` to proceed without them. With `revertAfter` the change is " +
     "temporary, and a new leader restores the previous quorum at once.",
-  body: { schema: PATCH_SCHEMA, example: { writeQuorum: 5 } },
-  answers: {
-    200: { description: "The settings after the change.", schema: ANSWER_SCHEMA, example: EXAMPLE },
-  },
+  body: { schema: CHANGE },
+  answer: { description: "The settings after the change.", schema: CONFIG },
   errors: [
     "invalid_request",
     "not_leader",
@@ -214,4 +168,4 @@ const PATCH_DOC = describeRoute({
     "overloaded",
     "leader_changed",
   ],
-});
+};

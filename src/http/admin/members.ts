@@ -1,16 +1,22 @@
 /** `GET /members`, `POST /members` and `DELETE /members/{node}`: the members of a group. */
-
-import { Elysia } from "elysia";
-import type { MemberService } from "../../api/members.ts";
+import {
+  MEMBER_CHANGE,
+  MEMBER_LIST,
+  type MemberChange,
+  type MemberService,
+} from "../../api/members.ts";
+import { closed, exampleOf, flag, object, rare, text } from "../../api/schema.ts";
 import { parseAddress, parseMember } from "../../config/address.ts";
 import { NotAllowed } from "../../config/setting.ts";
 import { noteAudited } from "../access/audit.ts";
 import { createMemberForwarding } from "../forwarding/member-forwarding.ts";
-import { pathOf } from "../metrics/requests.ts";
-import { ADD_DOC, LIST_DOC, REMOVE_DOC } from "../openapi/member-docs.ts";
+import type { ParameterDoc, RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
-import { decodeEscapes, strictQuery } from "../request/query.ts";
+import { invalidRequest, readBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
+import { pathOf } from "../request/path.ts";
+import { decodeEscapes } from "../request/query.ts";
+import { route } from "../route.ts";
 import type { Elsewhere } from "../server/not-found.ts";
 
 const PREFIX = "/members/";
@@ -27,49 +33,20 @@ export const MEMBERS_ELSEWHERE: Elsewhere = {
 /** The routes behind `kvnode member`. They work at any member. */
 export function members(parts: HttpParts, service: MemberService) {
   const atLeader = createMemberForwarding(parts);
-  return new Elysia({ name: "members" })
-    .get(
-      "/members",
-      ({ request }) => {
-        strictQuery(request.url, []);
-        return atLeader.list(request, service.list());
-      },
-      { detail: LIST_DOC },
-    )
-    .post(
-      "/members",
-      async ({ request }) => {
-        strictQuery(request.url, []);
-        const asked = noteAudited(request, readAddition(await readBody(request, parts)));
-        return atLeader.change(request, () => service.add(asked.address, asked), asked);
-      },
-      { parse: "none", detail: ADD_DOC },
-    )
-    .delete(
-      `${PREFIX}*`,
-      ({ request }) => {
-        strictQuery(request.url, []);
-        const text = decodeEscapes(pathOf(request.url).slice(PREFIX.length), "node");
-        const { node } = noteAudited(request, { node: parsed("node", text, parseMember) });
-        return atLeader.change(request, () => service.remove(node));
-      },
-      { parse: "none", detail: REMOVE_DOC },
-    );
-}
-
-function readAddition(text: string): { address: string; readOnly: boolean } {
-  const fields = parseFields(text);
-  onlyFields(fields, ["address", "readOnly"]);
-  const address: unknown = JSON.parse(fields.get("address") ?? "null");
-  const readOnly: unknown = JSON.parse(fields.get("readOnly") ?? "false");
-  if (typeof address !== "string") {
-    const advice = 'send the URL of the new node, as in {"address": "http://node4:5000"}.';
-    throw invalidRequest(`address must be a string; ${advice}`, { field: "address" });
-  }
-  if (typeof readOnly !== "boolean") {
-    throw invalidRequest("readOnly must be true or false.", { field: "readOnly" });
-  }
-  return { address: parsed("address", address, parseAddress), readOnly };
+  return [
+    route("GET /members", LIST_DOC, (request) => atLeader.list(request, service.list())),
+    route("POST /members", ADD_DOC, async (request) => {
+      const { address, readOnly = false } = parseBody(await readBody(request, parts), ADDITION);
+      const asked = { address: parsed("address", address, parseAddress), readOnly };
+      noteAudited(request, asked);
+      return atLeader.change(request, () => service.add(asked.address, asked), asked);
+    }),
+    route(`DELETE ${PREFIX}*`, REMOVE_DOC, (request) => {
+      const given = decodeEscapes(pathOf(request.url).slice(PREFIX.length), "node");
+      const { node } = noteAudited(request, { node: parsed("node", given, parseMember) });
+      return atLeader.change(request, () => service.remove(node));
+    }),
+  ];
 }
 
 function parsed(field: string, text: string, parse: (text: string) => string): string {
@@ -80,3 +57,67 @@ function parsed(field: string, text: string, parse: (text: string) => string): s
     throw invalidRequest(`The ${field} is invalid: ${error.message}.`, { field });
   }
 }
+
+const ADDITION = closed({
+  address: text("http://127.0.0.1:5001", "The node's URL or `host:port`."),
+  readOnly: rare(flag(true, "It never votes, leads or counts for a quorum.")),
+});
+
+const CHANGE_ERRORS = [
+  "invalid_request",
+  "not_leader",
+  "unsafe",
+  "change_in_progress",
+  "upgrade_first",
+  "not_enough_replicas",
+  "recovering",
+  "stopping",
+  "quorum_timeout",
+  "leader_changed",
+  "leader_unreachable",
+  "forward_lost",
+] as const;
+
+/** The member in the path. */
+const NODE_IN_PATH: ParameterDoc = {
+  name: "node",
+  in: "path",
+  required: true,
+  description: "The member's name, its `host:port`, or its percent-encoded URL.",
+  example: "node2",
+};
+
+const LIST_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "List the members",
+  description:
+    "A follower returns its leader's list. Without a leader it returns its own, in which the " +
+    "state of the others is `unknown`.",
+  answer: { description: "The members.", schema: object(MEMBER_LIST) },
+  errors: ["invalid_request", "recovering"],
+};
+
+const ADD_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Add a member",
+  description:
+    "Adds a running, empty node as a learner. Unless it is read-only, it becomes a voter when " +
+    "it has caught up; `GET /members` shows its progress. Works at any member, and is safe to " +
+    "repeat.",
+  body: { schema: ADDITION },
+  answer: { description: "The node is a member.", schema: MEMBER_CHANGE },
+  errors: [...CHANGE_ERRORS, "cannot_join", "too_large"],
+};
+
+const REMOVED = { ...(exampleOf(MEMBER_CHANGE) as MemberChange), members: [], changing: null };
+
+const REMOVE_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Remove a member",
+  description:
+    "Responds when the member is gone. It need not be running, and if it leads, it hands over " +
+    "first. Works at any member, and is safe to repeat.",
+  parameters: [NODE_IN_PATH],
+  answer: { description: "The node is not a member.", schema: MEMBER_CHANGE, example: REMOVED },
+  errors: [...CHANGE_ERRORS, "unknown_member"],
+};

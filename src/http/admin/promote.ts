@@ -1,46 +1,29 @@
 /** `POST /admin/promote`: makes this node the leader of its group. */
 
-import { Elysia } from "elysia";
+import { choice, closed, flag, object, optional, text, whole } from "../../api/schema.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { noteAudited } from "../access/audit.ts";
-import { describeRoute, schemaOf } from "../openapi/openapi.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { onlyFields, parseFields, readBody } from "../request/body.ts";
-import { strictQuery } from "../request/query.ts";
+import { readBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
 import { jsonOf } from "../response/answers.ts";
-import { readForce } from "./config.ts";
+import { route } from "../route.ts";
+
+const OPTIONS = closed({ force: optional(flag(false)) });
 
 /** The endpoint behind `kvnode promote`. It responds once the node is the leader. */
 export function promote(parts: HttpParts) {
   const { service } = parts;
-  return new Elysia({ name: "promote" }).post(
-    "/admin/promote",
-    async ({ request }) => {
-      strictQuery(request.url, []);
-      const force = readForced(await readBody(request, parts));
-      await service.promote(noteAudited(request, { force }));
-      const { node, role, epoch, leader } = service.status();
-      return jsonOf({ node, role, epoch: generationOf(epoch), leader });
-    },
-    { parse: "none", detail: DOC },
-  );
+  return route("POST /admin/promote", DOC, async (request) => {
+    const { force = false } = parseBody((await readBody(request, parts)).trim() || "{}", OPTIONS);
+    await service.promote(noteAudited(request, { force }));
+    const { node, role, epoch, leader } = service.status();
+    return jsonOf({ node, role, epoch: generationOf(epoch), leader });
+  });
 }
 
-function readForced(text: string): boolean {
-  if (text.trim() === "") return false;
-  const fields = parseFields(text);
-  onlyFields(fields, ["force"]);
-  return readForce(fields);
-}
-
-const EXAMPLE = {
-  node: "follower1",
-  role: "leader",
-  epoch: 2,
-  leader: "http://127.0.0.1:5001",
-};
-
-const DOC = describeRoute({
+const DOC: RouteDoc = {
   tag: "cluster",
   summary: "Make this node the leader",
   description:
@@ -50,24 +33,15 @@ const DOC = describeRoute({
     "to rule out losing acknowledged writes. With `force` the election proceeds without " +
     "them and is logged as possible data loss. A node that is already the leader responds " +
     "immediately.",
-  body: {
-    required: false,
-    schema: {
-      type: "object",
-      additionalProperties: false,
-      properties: { force: { type: "boolean" } },
-    },
-    example: { force: false },
-  },
-  answers: {
-    200: {
-      description: "This node is the leader.",
-      schema: schemaOf(EXAMPLE, Object.keys(EXAMPLE), {
-        role: { enum: ["leader"] },
-        leader: { description: "This node's own address." },
-      }),
-      example: EXAMPLE,
-    },
+  body: { required: false, schema: OPTIONS },
+  answer: {
+    description: "This node is the leader.",
+    schema: object({
+      node: text("follower1"),
+      role: choice(["leader"]),
+      epoch: whole(2),
+      leader: text("http://127.0.0.1:5001", "This node's own address."),
+    }),
   },
   errors: ["invalid_request", "unsafe", "too_large", "recovering", "storage_failed", "stopping"],
-});
+};

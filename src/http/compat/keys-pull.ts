@@ -3,17 +3,26 @@
  * not use the last two. They are for manual use, and the entries that they insert have lower
  * versions than anything written through the cluster.
  */
-import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
+import { rare, text, texts } from "../../api/schema.ts";
 import type { PartitionedService } from "../../api/service.ts";
-import { keyOfPath } from "../kv/keys.ts";
-import { ANY_VALUE, answerLike, describeRoute, KEY_IN_PATH } from "../openapi/openapi.ts";
+import { ANY_VALUE, answerLike, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, parseFields, readBody } from "../request/body.ts";
+import { keyOfPath } from "../request/path.ts";
 import { errorFields, jsonOf, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
-import { answering, type ErrorForm, failures, readVersion, valueField } from "./shared.ts";
-import { COMPAT_TAGS } from "./tags.ts";
+import { rawRoute } from "../route.ts";
+import {
+  answering,
+  bodyWith,
+  COMPAT_TAGS,
+  type ErrorForm,
+  failures,
+  MANUAL_VERSION,
+  readVersion,
+  valueField,
+} from "./shared.ts";
 
 /** Far more keys than a manual request needs. */
 const PULLED_KEYS_MAX = 10_000;
@@ -41,10 +50,11 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
     return jsonOf({ pulled, success: true, status: "ok" });
   });
 
-  return new Elysia({ name: "keys-pull" })
-    .get("/keys", keys, { detail: KEYS_DOC })
-    .post("/replicate/*", replicate, { parse: "none", detail: REPLICATE_KEY_DOC })
-    .post("/pull", pull, { parse: "none", detail: PULL_DOC });
+  return [
+    rawRoute("GET /keys", KEYS_DOC, keys),
+    rawRoute("POST /replicate/*", REPLICATE_KEY_DOC, replicate),
+    rawRoute("POST /pull", PULL_DOC, pull),
+  ];
 }
 
 function readSource(text: string | undefined): string {
@@ -73,19 +83,17 @@ const toError: ErrorForm = (error) => {
   return [fields, error.status];
 };
 
-const KEYS_DOC = describeRoute({
+const KEYS_DOC: RouteDoc = {
   tag: COMPAT_TAGS.keysPull.name,
   summary: "List the keys stored on this node",
   description:
     "Streams the keys of all local replicas in key order. To list the keys of a whole " +
     "partitioned cluster, use GET /kv.",
-  answers: {
-    200: answerLike("Live keys.", { keys: ["greeting"] }, ["keys"]),
-    ...failures(toError, { storage_failed: "The disk is failing." }),
-  },
-});
+  answer: answerLike("Live keys.", { keys: ["greeting"] }, ["keys"]),
+  answers: failures(toError, { storage_failed: "The disk is failing." }),
+};
 
-const REPLICATE_KEY_DOC = describeRoute({
+const REPLICATE_KEY_DOC: RouteDoc = {
   tag: COMPAT_TAGS.keysPull.name,
   summary: "Insert an entry into a local replica manually",
   description:
@@ -93,56 +101,36 @@ const REPLICATE_KEY_DOC = describeRoute({
     "version assigned by the cluster. If the stored version is newer, nothing changes. " +
     "Linearizable reads never return manual entries.",
   parameters: [KEY_IN_PATH],
-  body: {
-    schema: {
-      type: "object",
-      required: ["value"],
-      additionalProperties: true,
-      properties: { value: ANY_VALUE, version: { type: "integer", minimum: 1 } },
-    },
-    example: { value: "hello", version: 7 },
-  },
-  answers: {
-    200: answerLike("The entry was stored, or a newer one exists.", {
-      success: true,
-      key: "greeting",
-      status: "replicated",
-    }),
-    ...failures(toError, {
-      invalid_request: "Invalid request.",
-      not_follower: "This node is the key's primary.",
-      not_member: "This worker has no replica of the key's partition.",
-      too_large: "The value is too large.",
-      out_of_memory: "The memory limit is reached.",
-    }),
-  },
-});
+  body: bodyWith({ value: ANY_VALUE, version: MANUAL_VERSION }),
+  answer: answerLike("The entry was stored, or a newer one exists.", {
+    success: true,
+    key: "greeting",
+    status: "replicated",
+  }),
+  answers: failures(toError, {
+    invalid_request: "Invalid request.",
+    not_follower: "This node is the key's primary.",
+    not_member: "This worker has no replica of the key's partition.",
+    too_large: "The value is too large.",
+    out_of_memory: "The memory limit is reached.",
+  }),
+};
 
-const PULL_DOC = describeRoute({
+const PULL_DOC: RouteDoc = {
   tag: COMPAT_TAGS.keysPull.name,
   summary: "Pull newer entries from another worker",
   description:
     "Replicas catch up automatically. This request waits until the local replicas have the " +
     "entries that are newer on the source, and also copies the source's manual entries. " +
     "`pulled` is the number of keys.",
-  body: {
-    schema: {
-      type: "object",
-      required: ["source"],
-      additionalProperties: true,
-      properties: {
-        source: { type: "string", description: "The URL or ID of another worker." },
-        keys: { type: "array", items: { type: "string" }, description: "Default: all keys." },
-      },
-    },
-    example: { source: "http://worker2:8002" },
-  },
-  answers: {
-    200: answerLike("Done.", { pulled: 3, success: true, status: "ok" }, ["pulled"]),
-    ...failures(toError, {
-      invalid_request: "Invalid request.",
-      not_member: "The source is not a worker of this cluster.",
-      worker_unreachable: "The source did not respond.",
-    }),
-  },
-});
+  body: bodyWith({
+    source: text("http://worker2:8002", "The URL or ID of another worker."),
+    keys: rare(texts(["greeting"], "Default: all keys.")),
+  }),
+  answer: answerLike("Done.", { pulled: 3, success: true, status: "ok" }, ["pulled"]),
+  answers: failures(toError, {
+    invalid_request: "Invalid request.",
+    not_member: "The source is not a worker of this cluster.",
+    worker_unreachable: "The source did not respond.",
+  }),
+};

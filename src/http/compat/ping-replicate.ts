@@ -1,18 +1,20 @@
 /** Compatibility endpoints `GET /ping` and `POST /replicate`. */
-import { Elysia } from "elysia";
-import { answerLike, describeRoute } from "../openapi/openapi.ts";
+import { answerLike, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { errorFields, jsonOf } from "../response/answers.ts";
+import { rawRoute } from "../route.ts";
 import {
   answering,
+  bodyWith,
+  COMPAT_TAGS,
   type ErrorForm,
   failures,
+  ITEM,
   ITEM_IN_QUERY,
-  ITEM_SCHEMA,
+  MANUAL_VERSION,
   readItemOrQuery,
   readVersion,
 } from "./shared.ts";
-import { COMPAT_TAGS } from "./tags.ts";
 
 export function pingReplicate(parts: HttpParts) {
   const { service } = parts;
@@ -24,9 +26,10 @@ export function pingReplicate(parts: HttpParts) {
     return jsonOf({ success: true, key, status: "replicated" });
   });
 
-  return new Elysia({ name: "ping-replicate" })
-    .get("/ping", () => jsonOf({ status: "ok", node: service.nodeId }), { detail: PING_DOC })
-    .post("/replicate", replicate, { parse: "none", detail: REPLICATE_DOC });
+  return [
+    rawRoute("GET /ping", PING_DOC, () => jsonOf({ status: "ok", node: service.nodeId })),
+    rawRoute("POST /replicate", REPLICATE_DOC, replicate),
+  ];
 }
 
 const replicateError: ErrorForm = (error) => {
@@ -35,15 +38,13 @@ const replicateError: ErrorForm = (error) => {
   return [fields, error.status];
 };
 
-const PING_DOC = describeRoute({
+const PING_DOC: RouteDoc = {
   tag: COMPAT_TAGS.pingReplicate.name,
   summary: "Ping the node",
-  answers: {
-    200: { description: "The process is alive.", example: { status: "ok", node: "leader" } },
-  },
-});
+  answer: { description: "The process is alive.", example: { status: "ok", node: "leader" } },
+};
 
-const REPLICATE_DOC = describeRoute({
+const REPLICATE_DOC: RouteDoc = {
   tag: COMPAT_TAGS.pingReplicate.name,
   summary: "Insert an entry into a follower manually",
   description:
@@ -52,25 +53,16 @@ const REPLICATE_DOC = describeRoute({
     "than the key's last manual version. The key, value and version can also be query " +
     "parameters; a value in the query is stored as a string.",
   parameters: ITEM_IN_QUERY,
-  body: {
-    required: false,
-    schema: {
-      ...ITEM_SCHEMA,
-      properties: { ...ITEM_SCHEMA.properties, version: { type: "integer", minimum: 1 } },
-    },
-    example: { key: "greeting", value: "hello", version: 7 },
-  },
-  answers: {
-    200: answerLike("The entry was stored, or a newer one exists.", {
-      success: true,
-      key: "greeting",
-      status: "replicated",
-    }),
-    ...failures(replicateError, {
-      invalid_request: "Invalid request.",
-      not_follower: "This node is the leader.",
-      too_large: "The value is too large.",
-      out_of_memory: "The memory limit is reached.",
-    }),
-  },
-});
+  body: bodyWith({ ...ITEM, version: MANUAL_VERSION }, false),
+  answer: answerLike("The entry was stored, or a newer one exists.", {
+    success: true,
+    key: "greeting",
+    status: "replicated",
+  }),
+  answers: failures(replicateError, {
+    invalid_request: "Invalid request.",
+    not_follower: "This node is the leader.",
+    too_large: "The value is too large.",
+    out_of_memory: "The memory limit is reached.",
+  }),
+};

@@ -3,28 +3,31 @@
  * /admin/store`. The matching read, `GET /get/{key}`, is in set-get.ts.
  */
 
-import { Elysia } from "elysia";
+import { whole } from "../../api/schema.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { noteAudited } from "../access/audit.ts";
 import { readQuorum } from "../admin/config.ts";
-import { keyOfPath } from "../kv/keys.ts";
 import { writeItem } from "../kv/transactions.ts";
-import { ANY_VALUE, answerLike, describeRoute, KEY_IN_PATH } from "../openapi/openapi.ts";
+import { ANY_VALUE, answerLike, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, parseFields, readBody } from "../request/body.ts";
+import { keyOfPath } from "../request/path.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
+import { rawRoute } from "../route.ts";
 import {
   acksOf,
   answering,
+  bodyWith,
+  COMPAT_TAGS,
   type ErrorForm,
   failures,
   isQuorumFailure,
   valueField,
+  WRITE_FAILURES,
 } from "./shared.ts";
-import { COMPAT_TAGS } from "./tags.ts";
 
 export function putAdmin(parts: HttpParts) {
   const { service } = parts;
@@ -55,11 +58,12 @@ export function putAdmin(parts: HttpParts) {
     streamMembers(service.entries(), { head: '{"store":{', member: storeMember, tail: "}}" }),
   );
 
-  return new Elysia({ name: "put-admin" })
-    .put("/put/*", put, { parse: "none", detail: PUT_DOC })
-    .post("/put/*", put, { parse: "none", detail: PUT_DOC })
-    .post("/admin/set_quorum", setQuorum, { parse: "none", detail: QUORUM_DOC })
-    .get("/admin/store", store, { detail: STORE_DOC });
+  return [
+    rawRoute("PUT /put/*", PUT_DOC, put),
+    rawRoute("POST /put/*", PUT_DOC, put),
+    rawRoute("POST /admin/set_quorum", QUORUM_DOC, setQuorum),
+    rawRoute("GET /admin/store", STORE_DOC, store),
+  ];
 }
 
 function storeMember(entry: ReadEntry): string {
@@ -80,68 +84,42 @@ const adminError: ErrorForm = (error) => {
   return [{ ...errorFields(error), status: "error", reason: error.message }, error.status];
 };
 
-const PUT_DOC = describeRoute({
+const PUT_DOC: RouteDoc = {
   tag: COMPAT_TAGS.putAdmin.name,
   summary: "Write a value with /put",
   description:
     "Returns 500 if the quorum is not reached; `outcome` tells you whether the write may have " +
     "been applied.",
   parameters: [KEY_IN_PATH],
-  body: {
-    schema: { type: "object", required: ["value"], properties: { value: ANY_VALUE } },
-    example: { value: "hello" },
-  },
-  answers: {
-    200: answerLike("Acknowledged.", {
-      status: "ok",
-      replicas_confirmed: 3,
-      key: "greeting",
-      version: "1.42",
-    }),
-    ...failures(putError, {
-      invalid_request: "Invalid request.",
-      not_leader: "This node is not the leader.",
-      too_large: "The value is too large.",
-      out_of_memory: "The memory limit is reached.",
-      quorum_timeout: "The quorum was not reached.",
-      stopping: "The node is not ready.",
-    }),
-  },
-});
+  body: bodyWith({ value: ANY_VALUE }),
+  answer: answerLike("Acknowledged.", {
+    status: "ok",
+    replicas_confirmed: 3,
+    key: "greeting",
+    version: "1.42",
+  }),
+  answers: failures(putError, {
+    ...WRITE_FAILURES,
+    quorum_timeout: "The quorum was not reached.",
+    stopping: "The node is not ready.",
+  }),
+};
 
-const QUORUM_DOC = describeRoute({
+const QUORUM_DOC: RouteDoc = {
   tag: COMPAT_TAGS.putAdmin.name,
   summary: "Set the write quorum",
-  body: {
-    schema: {
-      type: "object",
-      required: ["quorum"],
-      properties: { quorum: { type: "integer", minimum: 0 } },
-    },
-    example: { quorum: 3 },
-  },
-  answers: {
-    200: answerLike("The new quorum is in effect.", { status: "ok", quorum: 3 }),
-    ...failures(adminError, {
-      invalid_request: "Invalid request; nothing changed.",
-      not_leader: "This node is not the leader.",
-    }),
-  },
-});
+  body: bodyWith({ quorum: whole(3, { minimum: 0 }) }),
+  answer: answerLike("The new quorum is in effect.", { status: "ok", quorum: 3 }),
+  answers: failures(adminError, {
+    invalid_request: "Invalid request; nothing changed.",
+    not_leader: "This node is not the leader.",
+  }),
+};
 
-const STORE_DOC = describeRoute({
+const STORE_DOC: RouteDoc = {
   tag: COMPAT_TAGS.putAdmin.name,
   summary: "Get all keys and values",
   description: "The response is streamed in no particular order, while writes continue.",
-  answers: {
-    200: {
-      description: "All live keys.",
-      schema: {
-        type: "object",
-        properties: { store: { type: "object", additionalProperties: true } },
-      },
-      example: { store: { greeting: "hello" } },
-    },
-    ...failures(adminError, { recovering: "The node has no data yet." }),
-  },
-});
+  answer: answerLike("All live keys.", { store: { greeting: "hello" } }),
+  answers: failures(adminError, { recovering: "The node has no data yet." }),
+};

@@ -4,26 +4,29 @@
  * use `GET /get/{key}`, and read its `found` field.
  */
 
-import { Elysia } from "elysia";
+import { anyObject, flag, optional, text, whole } from "../../api/schema.ts";
 import type { KvService } from "../../api/service.ts";
 import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import type { StatusExtra } from "../admin/status.ts";
-import { keyOfPath } from "../kv/keys.ts";
 import { writeItem } from "../kv/transactions.ts";
-import { answerLike, describeRoute, KEY_IN_PATH } from "../openapi/openapi.ts";
+import { answerLike, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
+import { keyOfPath } from "../request/path.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
 import { plainValueField } from "../response/transaction-text.ts";
+import { rawRoute } from "../route.ts";
 import {
   answering,
+  bodyWith,
+  COMPAT_TAGS,
   type ErrorForm,
   failures,
-  ITEM_SCHEMA,
+  ITEM,
   isQuorumFailure,
   readItem,
+  WRITE_FAILURES,
 } from "./shared.ts";
-import { COMPAT_TAGS } from "./tags.ts";
 
 /** The maximum number of keys in the status. */
 const STATUS_KEYS = 1000;
@@ -55,9 +58,7 @@ export function setGet(parts: HttpParts) {
     );
   });
 
-  return new Elysia({ name: "set-get" })
-    .post("/set", set, { parse: "none", detail: SET_DOC })
-    .get("/get/*", get, { detail: GET_DOC });
+  return [rawRoute("POST /set", SET_DOC, set), rawRoute("GET /get/*", GET_DOC, get)];
 }
 
 function noSuchKey(key: string) {
@@ -75,51 +76,46 @@ const getError: ErrorForm = (error) => {
   return [{ ...rest, success: false, found: false, error: error.message, code }, error.status];
 };
 
-const SET_DOC = describeRoute({
+const SET_DOC: RouteDoc = {
   tag: COMPAT_TAGS.setGet.name,
   summary: "Write a value with /set",
   description:
     "Returns 500 if the quorum is not reached; `outcome` tells you whether the write may have " +
     "been applied.",
-  body: { schema: ITEM_SCHEMA, example: { key: "greeting", value: "hello" } },
-  answers: {
-    200: answerLike("Acknowledged.", {
-      success: true,
-      key: "greeting",
-      value: "hello",
-      replicas: 3,
-    }),
-    ...failures(setError, {
-      invalid_request: "Invalid request.",
-      not_leader: "This node is not the leader.",
-      too_large: "The value is too large.",
-      out_of_memory: "The memory limit is reached.",
-      quorum_timeout: "The quorum was not reached.",
-      stopping: "The node is not ready.",
-    }),
-  },
-});
+  body: bodyWith(ITEM),
+  answer: answerLike("Acknowledged.", {
+    success: true,
+    key: "greeting",
+    value: "hello",
+    replicas: 3,
+  }),
+  answers: failures(setError, {
+    ...WRITE_FAILURES,
+    quorum_timeout: "The quorum was not reached.",
+    stopping: "The node is not ready.",
+  }),
+};
 
-const GET_DOC = describeRoute({
+const GET_DOC: RouteDoc = {
   tag: COMPAT_TAGS.setGet.name,
   summary: "Read a local value with /get",
   description: "A collection has `type` and `size` instead of `value`.",
   parameters: [KEY_IN_PATH],
+  answer: answerLike("The value.", {
+    success: true,
+    found: true,
+    key: "greeting",
+    value: "hello",
+    version: "1.42",
+  }),
   answers: {
-    200: answerLike("The value.", {
-      success: true,
-      found: true,
-      key: "greeting",
-      value: "hello",
-      version: "1.42",
-    }),
     404: answerLike("No such key.", noSuchKey("greeting"), ["success", "found", "error", "key"]),
     ...failures(getError, {
       invalid_request: "Invalid request.",
       recovering: "The node has no data yet.",
     }),
   },
-});
+};
 
 /** The compatibility fields of `/status`, which include all data up to the limits above. */
 export function statusData(service: KvService): StatusExtra {
@@ -140,11 +136,11 @@ export function statusData(service: KvService): StatusExtra {
       }
       return `${head},"data":{${data.join(",")}},"data_truncated":${data.length < keys}`;
     },
-    example: {
-      node_type: "leader",
-      data_count: 1,
-      data: { greeting: "hello" },
-      data_truncated: false,
+    fields: {
+      node_type: text("leader", "For compatibility: `leader` or `follower`."),
+      data_count: whole(1, "For compatibility: the same as `keys`."),
+      data: optional(anyObject({ example: { greeting: "hello" } }), "Up to 1,000 keys and values."),
+      data_truncated: optional(flag(false)),
     },
   };
 }

@@ -4,32 +4,43 @@
  * fields are ignored.
  */
 
+import type { TProperties } from "@sinclair/typebox";
 import { checkKey } from "../../api/keys.ts";
+import { object, optional, text, whole } from "../../api/schema.ts";
 import { type ErrorCode, KvError } from "../../base/errors.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
-import { exampleOf } from "../openapi/error-docs.ts";
-import { ANY_VALUE, type AnswerDoc, answerLike, type ParameterDoc } from "../openapi/openapi.ts";
+import { exampleError } from "../openapi/error-docs.ts";
+import { ANY_VALUE, type AnswerDoc, answerLike, inQuery } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { checkValue, invalidRequest, parseFields, readBody } from "../request/body.ts";
+import type { Fetch } from "../request/path.ts";
 import { queryOf } from "../request/query.ts";
 import { jsonOf, toKvError } from "../response/answers.ts";
 
 /** Maps an error to the response body and status that a family of endpoints uses. */
 export type ErrorForm = (error: KvError) => readonly [fields: object, status: number];
 
-/** The OpenAPI schema of a body with a key and a value. Other fields are ignored. */
-export const ITEM_SCHEMA = {
-  type: "object",
-  required: ["key", "value"],
-  additionalProperties: true,
-  properties: { key: { type: "string" }, value: ANY_VALUE },
-};
+/** The OpenAPI description of a body. Other fields are ignored. */
+export function bodyWith(fields: TProperties, required = true) {
+  return { required, schema: object(fields, { additionalProperties: true }) };
+}
+
+export const ITEM = { key: text("greeting"), value: ANY_VALUE };
+export const MANUAL_VERSION = optional(whole(7, { minimum: 1 }));
 
 /** The key and value as query parameters. */
-export const ITEM_IN_QUERY: readonly ParameterDoc[] = [
-  { name: "key", in: "query", description: "An alternative to the body.", example: "greeting" },
-  { name: "value", in: "query", description: "An alternative to the body.", example: "hello" },
+export const ITEM_IN_QUERY = [
+  inQuery("key", text("greeting", "An alternative to the body.")),
+  inQuery("value", text("hello", "An alternative to the body.")),
 ];
+
+/** The failures that all writes share. */
+export const WRITE_FAILURES = {
+  invalid_request: "Invalid request.",
+  not_leader: "This node is not the leader.",
+  too_large: "The value is too large.",
+  out_of_memory: "The memory limit is reached.",
+};
 
 /** Describes error responses in the given format. `meanings` has a description for each code. */
 export function failures(
@@ -38,7 +49,7 @@ export function failures(
 ): Record<number, AnswerDoc> {
   const answers = Object.entries(meanings).map(([name, meaning]) => {
     const code = name as ErrorCode;
-    const [example, status] = form(exampleOf(code));
+    const [example, status] = form(exampleError(code));
     const [always] = form(new KvError({ code, message: "" }));
     return [status, answerLike(meaning, example, Object.keys(always))];
   });
@@ -46,12 +57,8 @@ export function failures(
 }
 
 /** Wraps a handler so that its errors are returned in the given format. */
-export function answering(
-  parts: HttpParts,
-  form: ErrorForm,
-  handle: (request: Request) => Response | Promise<Response>,
-): (context: { request: Request }) => Promise<Response> {
-  return async ({ request }) => {
+export function answering(parts: HttpParts, form: ErrorForm, handle: Fetch): Fetch {
+  return async (request) => {
     try {
       return await handle(request);
     } catch (error) {
@@ -132,4 +139,24 @@ function stringField(fields: ReadonlyMap<string, string>, name: string): string 
 
 function missing(name: string, where: string): KvError {
   return invalidRequest(`The field "${name}" is missing in ${where}.`, { field: name });
+}
+
+export const COMPAT_TAGS = {
+  setGet: compatTag("/set, /get", "`POST /set` and `GET /get/{key}`"),
+  writeRead: compatTag("/write, /read", "`POST /write` and `GET /read?key=`"),
+  putAdmin: compatTag(
+    "/put, /admin",
+    "`PUT /put/{key}`, `POST /admin/set_quorum` and `GET /admin/store`",
+  ),
+  pingReplicate: compatTag("/ping, /replicate", "`GET /ping` and `POST /replicate`"),
+  keysPull: compatTag("/keys, /pull", "`GET /keys`, `POST /replicate/{key}` and `POST /pull`"),
+};
+
+function compatTag(paths: string, endpoints: string) {
+  return {
+    name: `compatibility: ${paths}`,
+    description:
+      `For existing clients of ${endpoints}. These endpoints use the same data as \`/kv\`, ` +
+      "but have their own request, response and error formats. New clients should use `/kv`.",
+  };
 }

@@ -3,25 +3,27 @@
  * /read?key=`. Their `version` is an integer: the sequence number.
  */
 
-import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
 import { writeItem } from "../kv/transactions.ts";
-import { answerLike, describeRoute } from "../openapi/openapi.ts";
+import { answerLike, type RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { queryOf } from "../request/query.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
 import { plainValueField } from "../response/transaction-text.ts";
+import { rawRoute } from "../route.ts";
 import {
   answering,
+  bodyWith,
+  COMPAT_TAGS,
   type ErrorForm,
   failures,
+  ITEM,
   ITEM_IN_QUERY,
-  ITEM_SCHEMA,
   isQuorumFailure,
   readItemOrQuery,
   requiredParameter,
+  WRITE_FAILURES,
 } from "./shared.ts";
-import { COMPAT_TAGS } from "./tags.ts";
 
 export function writeRead(parts: HttpParts) {
   const { service } = parts;
@@ -48,9 +50,7 @@ export function writeRead(parts: HttpParts) {
     );
   });
 
-  return new Elysia({ name: "write-read" })
-    .post("/write", write, { parse: "none", detail: WRITE_DOC })
-    .get("/read", read, { detail: READ_DOC });
+  return [rawRoute("POST /write", WRITE_DOC, write), rawRoute("GET /read", READ_DOC, read)];
 }
 
 function noSuchKey(key: string) {
@@ -64,7 +64,7 @@ const toError: ErrorForm = (error) => {
   return [fields, isQuorumFailure(error) ? 503 : error.status];
 };
 
-const WRITE_DOC = describeRoute({
+const WRITE_DOC: RouteDoc = {
   tag: COMPAT_TAGS.writeRead.name,
   summary: "Write a value with /write",
   description:
@@ -72,44 +72,39 @@ const WRITE_DOC = describeRoute({
     "as a string. Returns 503 if the quorum is not reached; `outcome` tells you whether the " +
     "write may have been applied.",
   parameters: ITEM_IN_QUERY,
-  body: { required: false, schema: ITEM_SCHEMA, example: { key: "greeting", value: "hello" } },
-  answers: {
-    200: answerLike("Acknowledged.", {
-      status: "success",
-      key: "greeting",
-      value: "hello",
-      node: "leader",
-      version: 42,
-      acks: 3,
-    }),
-    ...failures(toError, {
-      invalid_request: "Invalid request.",
-      not_leader: "This node is not the leader.",
-      too_large: "The value is too large.",
-      out_of_memory: "The memory limit is reached.",
-      quorum_timeout: "The quorum was not reached, or the node is not ready.",
-    }),
-  },
-});
+  body: bodyWith(ITEM, false),
+  answer: answerLike("Acknowledged.", {
+    status: "success",
+    key: "greeting",
+    value: "hello",
+    node: "leader",
+    version: 42,
+    acks: 3,
+  }),
+  answers: failures(toError, {
+    ...WRITE_FAILURES,
+    quorum_timeout: "The quorum was not reached, or the node is not ready.",
+  }),
+};
 
-const READ_DOC = describeRoute({
+const READ_DOC: RouteDoc = {
   tag: COMPAT_TAGS.writeRead.name,
   summary: "Read a local value with /read",
   description: "A collection has `type` and `size` instead of `value`.",
   parameters: [
     { name: "key", in: "query", required: true, description: "The key.", example: "greeting" },
   ],
+  answer: answerLike("The value.", {
+    key: "greeting",
+    value: "hello",
+    node: "follower1",
+    version: 42,
+  }),
   answers: {
-    200: answerLike("The value.", {
-      key: "greeting",
-      value: "hello",
-      node: "follower1",
-      version: 42,
-    }),
     404: answerLike("No such key.", noSuchKey("greeting"), ["status", "error", "detail"]),
     ...failures(toError, {
       invalid_request: "Invalid request.",
       recovering: "The node has no data yet.",
     }),
   },
-});
+};

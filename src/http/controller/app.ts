@@ -1,26 +1,22 @@
-/** The HTTP API of a controller, composed of one plugin per feature. */
+/** The HTTP API of a controller. */
 
 import type { ControllerService } from "../../api/controller-service.ts";
 import { controllerHealth } from "../admin/health.ts";
 import { MEMBERS_ELSEWHERE } from "../admin/members.ts";
-import { controllerRoot } from "../admin/root.ts";
+import { controllerMetricsRoute } from "../admin/metrics.ts";
+import { composeApp } from "../compose-app.ts";
 import { createVia, via } from "../forwarding/via.ts";
-import { controllerMetricsRoute } from "../metrics/metrics-route.ts";
+import { type ControllerMetrics, createControllerMetrics } from "../metrics/controller.ts";
 import { controllerDirectory } from "../overview/directories.ts";
 import { overview } from "../overview/overview.ts";
+import { controllerRoot } from "../pages/root.ts";
 import { stories } from "../pages/stories.ts";
 import { ui } from "../pages/ui.ts";
 import type { AppOptions } from "../parts.ts";
-import { BodyBudget } from "../request/body-budget.ts";
-import { composeApp } from "../server/compose-app.ts";
+import { BodyBudget } from "../request/body.ts";
 import { createAtLeader } from "./at-leader.ts";
-import { drain } from "./drain.ts";
 import { heartbeat } from "./heartbeat.ts";
-import { map } from "./map.ts";
-import { type ControllerMetrics, createControllerMetrics } from "./metrics.ts";
-import { presence } from "./presence.ts";
-import { status } from "./status.ts";
-import { workers } from "./workers.ts";
+import { cluster } from "./status.ts";
 
 /** Builds the app without opening a port. Serve it through its `fetch`. */
 export function createControllerApp(options: AppOptions<ControllerService, ControllerMetrics>) {
@@ -28,24 +24,20 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
   const atLeader = createAtLeader(options.service, options.forwardTimeoutMs);
   const parts = { ...options, metrics, atLeader, bodies: new BodyBudget(options.pendingBytes) };
   const directory = controllerDirectory(parts);
-  const features = [
+  const routes = [
     controllerRoot(parts),
     ui({ kind: "controller", node: options.service.nodeId, reads: "/via/any", writes: "/via/any" }),
     stories(),
     controllerHealth(parts),
-    map(parts),
-    workers(parts),
+    cluster(parts),
     heartbeat(parts),
-    presence(parts),
-    status(parts),
-    drain(parts),
     overview(directory.look),
     via(createVia(directory, options.forwardTimeoutMs, options.connections), "worker"),
     controllerMetricsRoute(parts),
-  ];
+  ].flat();
   return composeApp({
     ...options,
-    features,
+    routes,
     requests: metrics,
     elsewhere: [KEYS_ELSEWHERE, MEMBERS_ELSEWHERE],
     docs: {

@@ -8,17 +8,8 @@ import type { ControllerName } from "../../api/status.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
 import { HttpPool } from "../../base/http-pool.ts";
+import type { AtLeader } from "../parts.ts";
 import { jsonText } from "../response/answers.ts";
-
-/**
- * Responds with `here` if this controller leads, and otherwise with the leader's response. `body`
- * is the request's body, if it has one.
- */
-export type AtLeader = (
-  request: Request,
-  here: () => Response | Promise<Response>,
-  body?: string,
-) => Response | Promise<Response>;
 
 export function createAtLeader(service: ControllerService, timeoutMs: number): AtLeader {
   if (service.election() === undefined) return (_, here) => here();

@@ -1,25 +1,32 @@
-/** `POST /heartbeat`: workers register, report their state and receive their assignments. */
+/** `POST /heartbeat` and `POST /presence`: workers report their state and get assignments. */
 
-import { Elysia } from "elysia";
+import {
+  HEARTBEAT,
+  HEARTBEAT_ANSWER,
+  HEARTBEAT_PROTOCOL,
+  type Heartbeat,
+} from "../../api/heartbeat.ts";
+import { choice, object, text } from "../../api/schema.ts";
 import { KvError } from "../../base/errors.ts";
+import { withoutHttps } from "../../base/loopback.ts";
 import { noteAudited } from "../access/audit.ts";
-import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi/openapi.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { type BodyLimits, invalidRequest, readBody } from "../request/body.ts";
+import { type BodyLimits, invalidRequest, parseObject, readBody } from "../request/body.ts";
+import { checkBody, show, withFallbacks } from "../request/json-body.ts";
 import { jsonOf } from "../response/answers.ts";
-import { readHeartbeat } from "./heartbeat-body.ts";
+import { rawRoute } from "../route.ts";
 
 /** Enough for the reports of 65,536 replicas. */
 const HEARTBEAT_BYTES_MAX = 64 * 1024 ** 2;
+const PRESENCE_BYTES_MAX = 4_096;
+const ADDRESS_CHARACTERS_MAX = 300;
 
-/** The response includes `status` for compatibility. */
-export function heartbeat(parts: ControllerParts) {
-  const { service, bodies, atLeader } = parts;
-  return new Elysia({ name: "controller-heartbeat" }).post(
-    "/heartbeat",
-    async ({ request }) => {
-      const text = await readLarge(request, { maxValueBytes: HEARTBEAT_BYTES_MAX, bodies });
-      const received = readHeartbeat(text);
+export function heartbeat({ service, bodies, atLeader }: ControllerParts) {
+  return [
+    rawRoute("POST /heartbeat", HEARTBEAT_DOC, async (request) => {
+      const body = await readLarge(request, { maxValueBytes: HEARTBEAT_BYTES_MAX, bodies });
+      const received = readHeartbeat(body);
       const { id: worker, address } = received;
       // A heartbeat that is forwarded shows this controller, too, that the worker is up.
       service.presence(received);
@@ -28,12 +35,18 @@ export function heartbeat(parts: ControllerParts) {
         const answer = await service.heartbeat(received);
         // A rejected worker retries every second, so `heartbeat.refused` logs that once instead.
         if (joinsOrMoves) noteAudited(request, { worker, address });
+        // `status` is for compatibility.
         return jsonOf({ status: "ok", ...answer });
       };
-      return atLeader(request, here, text);
-    },
-    { parse: "none", detail: DOC },
-  );
+      return atLeader(request, here, body);
+    }),
+    // It is never forwarded, and registers no worker.
+    rawRoute("POST /presence", PRESENCE_DOC, async (request) => {
+      const body = await readBody(request, { maxValueBytes: PRESENCE_BYTES_MAX, bodies });
+      const { id, address } = readHeartbeat(body);
+      return jsonOf({ leads: service.presence({ id, address }) });
+    }),
+  ];
 }
 
 async function readLarge(request: Request, limits: BodyLimits): Promise<string> {
@@ -49,78 +62,68 @@ async function readLarge(request: Request, limits: BodyLimits): Promise<string> 
   }
 }
 
-const BODY_SCHEMA = {
-  type: "object",
-  required: ["id", "address"],
-  properties: {
-    id: { type: "string", description: "The worker's permanent, unique name." },
-    address: { type: "string", description: "The address at which other nodes reach the worker." },
-    protocol: { type: "integer" },
-    peerProtocol: { type: "integer", description: "The newest peer protocol of the worker." },
-    cluster: { type: "string", description: "The cluster name. It must match the controller's." },
-    instance: { type: "string", description: "Changes when the worker restarts." },
-    clusterId: { type: "string", description: "The cluster that the worker's data belongs to." },
-    settings: {
-      type: "object",
-      description: "The worker's partitions, replicas and writeQuorum settings.",
-    },
-    mapVersion: {
-      type: "integer",
-      description: "The newest map version that the worker has applied.",
-    },
-    stopping: { type: "boolean" },
-    copies: {
-      type: "array",
-      items: ANY_OBJECT,
-      description: "Reports on the worker's replicas.",
-    },
-    complete: {
-      type: "boolean",
-      description: "Whether `copies` covers all of the worker's replicas.",
-    },
-  },
-};
+/** Any client may send a heartbeat. An invalid field is rejected, and an unknown one ignored. */
+function readHeartbeat(body: string): Heartbeat {
+  const fields = withFallbacks(parseObject(body), HEARTBEAT) as { protocol: unknown };
+  if (fields.protocol !== HEARTBEAT_PROTOCOL) {
+    throw invalidRequest(
+      `This controller uses heartbeat protocol version ${HEARTBEAT_PROTOCOL}, but the ` +
+        `worker uses ${show(fields.protocol)}; run the same kvnode version on both.`,
+      { field: "protocol" },
+    );
+  }
+  const received = checkBody(fields, HEARTBEAT);
+  return { ...received, address: addressOf(received.address) };
+}
 
-const ANSWER = {
-  status: "ok",
-  cluster: { id: "5f0c7a9be1d24c11", name: "kvnode", partitions: 64, replicas: 3, writeQuorum: 2 },
-  mapVersion: 0,
-  assignments: [],
-  wantsAll: true,
-};
+/** Returns the address as `http://host:port`, the form that workers use for themselves. */
+function addressOf(given: string): string {
+  const address = withoutHttps(given).replace(/\/$/, "");
+  const isBare = /^http:\/\/[^/\\?#@\s]+$/i.test(address);
+  const url = isBare && address.length <= ADDRESS_CHARACTERS_MAX ? URL.parse(address) : null;
+  if (url !== null && url.port !== "0") return address;
+  throw invalidRequest(
+    `The field "address" must be the worker's own URL, such as http://worker1:8001, but is ` +
+      `${show(given)}.`,
+    { field: "address" },
+  );
+}
 
-const DOC = describeRoute({
+const HEARTBEAT_DOC: RouteDoc = {
   tag: "workers",
   summary: "Send a worker's heartbeat",
   description:
     "A worker registers with its first heartbeat. The response contains the assignments " +
     "that have changed since `mapVersion`. A worker's own report never makes its replica " +
     "count; only the primary's report does.",
-  body: { schema: BODY_SCHEMA, example: { id: "w1", address: "http://worker1:8001" } },
-  answers: {
-    200: {
-      description: "The heartbeat was accepted, and any resulting decisions are stored.",
-      schema: schemaOf(ANSWER, Object.keys(ANSWER), {
-        status: { enum: ["ok"] },
-        assignments: { items: ANY_OBJECT },
-        wantsAll: { description: "Asks for all replica reports in the next heartbeat." },
-        upgraded: { type: "boolean", description: "Present once every worker is upgraded." },
-        spares: {
-          type: "object",
-          additionalProperties: { type: "string" },
-          description: "By ID, the addresses of the running workers that no assignment names.",
-        },
-        successors: {
-          type: "boolean",
-          description:
-            "For a worker that is stopping: whether another worker could lead its partitions.",
-        },
-      }),
-      example: ANSWER,
-    },
+  body: { schema: HEARTBEAT },
+  answer: {
+    description: "The heartbeat was accepted, and any resulting decisions are stored.",
+    schema: object({ status: choice(["ok"]), ...HEARTBEAT_ANSWER }),
   },
   errors: [
-    ...(["invalid_request", "id_taken", "not_member", "unsafe", "overloaded"] as const),
-    ...(["upgrade_first", "storage_failed", "stopping", "controller_unavailable"] as const),
+    "invalid_request",
+    "id_taken",
+    "not_member",
+    "unsafe",
+    "overloaded",
+    "upgrade_first",
+    "storage_failed",
+    "stopping",
+    "controller_unavailable",
   ],
-});
+};
+
+const PRESENCE_DOC: RouteDoc = {
+  tag: "workers",
+  summary: "Tell a standby controller that a worker is up",
+  description:
+    "A worker with several controllers sends its heartbeats to one, and this request to the " +
+    "others. A controller that takes over thus knows which workers have been silent.",
+  body: { schema: object({ id: text("w1"), address: text("http://worker1:8001") }) },
+  answer: {
+    description: "`leads` says whether this controller holds the lead in etcd.",
+    example: { leads: false },
+  },
+  errors: ["invalid_request", "too_large"],
+};

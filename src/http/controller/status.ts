@@ -1,160 +1,176 @@
-/** `GET /status`, the controller's view of the cluster, and `GET /events`, its recent events. */
+/** What operators ask of a controller. Workers get what they need in heartbeat responses. */
 
-import { Elysia } from "elysia";
-import { PARTITION_STATES } from "../../api/status.ts";
-import { CLUSTER_EVENTS } from "../../base/log-events.ts";
+import type { ControllerService } from "../../api/controller-service.ts";
+import { checkKey } from "../../api/keys.ts";
+import {
+  choice,
+  closed,
+  exampleOf,
+  type Fields,
+  flag,
+  list,
+  object,
+  orNull,
+  rare,
+  text,
+  texts,
+  whole,
+} from "../../api/schema.ts";
+import {
+  CLUSTER_EVENT,
+  CONTROLLER_STATUS,
+  type ControllerStatus,
+  PARTITION_STATES,
+  type PartitionView,
+  PLACED_REPLICA,
+  WORKER_VIEW,
+  type WorkerView,
+} from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import { AFTER_DOC, readAfter } from "../activity/events.ts";
-import { ANY_OBJECT, describeRoute, schemaOf } from "../openapi/openapi.ts";
+import { noteAudited } from "../access/audit.ts";
+import { AFTER_IN_QUERY } from "../admin/activity.ts";
+import { IGNORED_DATA } from "../admin/status.ts";
+import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { strictQuery } from "../request/query.ts";
+import { readBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
+import { countOf } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { WORKER_EXAMPLE, WORKER_SCHEMA } from "./workers.ts";
+import { route } from "../route.ts";
 
-/** Both are for operators and their tools. Workers get what they need in heartbeat responses. */
-export function status({ service, atLeader }: ControllerParts) {
-  return new Elysia({ name: "controller-status" })
-    .get(
-      "/status",
-      ({ request }) => {
-        // `data` is accepted so that the same request works on any node.
-        strictQuery(request.url, ["data"]);
-        return atLeader(request, () => {
-          const { partitions, ...rest } = service.status();
-          const shown = partitions.map(({ epoch, ...partition }) => {
-            return { ...partition, epoch: epoch === null ? null : generationOf(epoch) };
-          });
-          return jsonOf({ ...rest, partitions: shown });
-        });
-      },
-      { detail: STATUS_DOC },
-    )
-    .get(
-      "/events",
-      ({ request }) => {
-        const after = readAfter(request.url);
-        return atLeader(request, () => jsonOf({ events: service.events(after) }));
-      },
-      { detail: EVENTS_DOC },
-    );
+export function cluster(parts: ControllerParts) {
+  const { service, atLeader } = parts;
+  return [
+    route("GET /map", MAP_DOC, (request, query) =>
+      atLeader(request, () => jsonOf(mapOf(service, query.get("key")))),
+    ),
+    route("GET /workers", WORKERS_DOC, (request) =>
+      atLeader(request, () => jsonOf({ workers: service.workers() })),
+    ),
+    route("GET /status", STATUS_DOC, (request) =>
+      atLeader(request, () => jsonOf(statusOf(service))),
+    ),
+    route("GET /events", EVENTS_DOC, (request, query) => {
+      const after = countOf(query, "after") ?? 0;
+      return atLeader(request, () => jsonOf({ events: service.events(after) }));
+    }),
+    route("POST /admin/drain", DRAIN_DOC, async (request) => {
+      const body = await readBody(request, parts);
+      const { worker, undo = false } = parseBody(body, DRAIN);
+      noteAudited(request, { worker: worker.slice(0, 64), undo });
+      return atLeader(request, async () => jsonOf(await service.drain(worker, !undo)), body);
+    }),
+  ];
 }
 
-const EVENT_EXAMPLE = {
-  number: 42,
-  at: "2025-01-01T12:00:00.000Z",
-  type: "worker_down",
-  message: "w2 has sent no heartbeat for 6s.",
-  worker: "w2",
+function statusOf(service: ControllerService): ControllerStatus {
+  const { partitions, ...rest } = service.status();
+  const shown = partitions.map(({ epoch, ...partition }) => {
+    return { ...partition, epoch: epoch === null ? null : generationOf(epoch) };
+  });
+  return { ...rest, partitions: shown };
+}
+
+function mapOf(service: ControllerService, key: string | undefined) {
+  if (key !== undefined) return { key: checkKey(key), ...placeOf(service.partitionOf(key)) };
+  return { mapVersion: service.mapVersion(), partitions: service.partitions().map(placeOf) };
+}
+
+const PLACE = {
+  partition: whole(17),
+  epoch: whole(3, "Increases whenever the primary or the members change."),
+  primary: orNull(text("http://worker1:8001", "Null until the partition is first placed.")),
+  replicas: texts([], "The URLs of the other replicas that count."),
+  members: list(object(PLACED_REPLICA)),
+  state: choice(PARTITION_STATES),
 };
 
-const EVENTS_SCHEMA = {
-  type: "array",
-  items: schemaOf({ ...EVENT_EXAMPLE, partition: 7 }, ["number", "at", "type", "message"], {
-    at: { format: "date-time" },
-    type: { enum: Object.keys(CLUSTER_EVENTS) },
-    message: { description: "A one-sentence description." },
-  }),
+function placeOf(view: PartitionView): Fields<typeof PLACE> {
+  const { partition, generation, primary, members } = view;
+  const counted = members.filter(({ role }) => role === "primary" || role === "replica");
+  return {
+    partition,
+    epoch: generation,
+    primary: counted.find(({ id }) => id === primary)?.address ?? null,
+    replicas: counted.filter(({ id }) => id !== primary).map(({ address }) => address),
+    members: members.map(({ id, address, role, state }) => ({ id, address, role, state })),
+    state: view.state,
+  };
+}
+
+const MAP_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Find the workers that store a key",
+  description:
+    "Returns the primary and replicas of the key's partition. Without `key`, returns only " +
+    "`mapVersion` and all `partitions`.",
+  parameters: [inQuery("key", text("demo-key", "1 to 1,024 bytes of UTF-8."))],
+  answer: {
+    description: "The location of the replicas.",
+    schema: object(
+      {
+        key: text("demo-key"),
+        ...PLACE,
+        mapVersion: rare(whole(7)),
+        partitions: rare(list(object(PLACE))),
+      },
+      { required: undefined },
+    ),
+  },
+  errors: ["controller_unavailable", "invalid_request", "recovering"],
 };
 
-const EVENTS_DOC = describeRoute({
+const WORKERS_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "List the workers",
+  description: "Returns every registered worker with the age of its last heartbeat.",
+  answer: { description: "The workers.", schema: object({ workers: list(WORKER_VIEW) }) },
+  errors: ["invalid_request", "controller_unavailable"],
+};
+
+const STATUS_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Get the status of the cluster",
+  parameters: [IGNORED_DATA],
+  answer: { description: "The controller's current view.", schema: CONTROLLER_STATUS },
+  errors: ["invalid_request", "controller_unavailable"],
+};
+
+const EVENTS_DOC: RouteDoc = {
   tag: "cluster",
   summary: "List recent events",
   description:
     "Returns up to the last 200 events, oldest first. Use `after` to skip events you have seen.",
-  parameters: [AFTER_DOC],
-  answers: {
-    200: {
-      description: "The events.",
-      schema: { type: "object", required: ["events"], properties: { events: EVENTS_SCHEMA } },
-      example: { events: [EVENT_EXAMPLE] },
-    },
-  },
+  parameters: [AFTER_IN_QUERY],
+  answer: { description: "The events.", schema: object({ events: list(CLUSTER_EVENT) }) },
   errors: ["invalid_request", "controller_unavailable"],
+};
+
+const DRAIN = closed({
+  worker: text("w1", { minLength: 1, description: "The worker's ID." }),
+  undo: rare(flag(true)),
 });
 
-const PARTITION_EXAMPLE = {
-  partition: 0,
-  generation: 1,
-  epoch: 1,
-  primary: "w1",
-  members: [
-    { id: "w1", address: "http://worker1:8001", role: "primary", state: "synced", lagEntries: 0 },
-  ],
-  state: "ok",
-  missing: [],
-  needed: 0,
-};
-
-const PARTITION_SCHEMA = schemaOf(
-  PARTITION_EXAMPLE,
-  ["partition", "generation", "epoch", "primary", "members", "state", "missing"],
-  {
-    generation: { description: "The number of the current assignment." },
-    epoch: { nullable: true, description: "The epoch reported by the primary." },
-    primary: { nullable: true, description: "The worker's ID." },
-    state: { enum: PARTITION_STATES },
-  },
-);
-
-const STATUS_EXAMPLE = {
-  node: "controller",
-  role: "controller",
-  cluster: { id: "5f0c7a9be1d24c11", name: "kvnode", partitions: 64, replicas: 3, writeQuorum: 2 },
-  mapVersion: 7,
-  uptimeMs: 60_000,
-  workers: [WORKER_EXAMPLE],
-  partitions: [PARTITION_EXAMPLE],
-  moving: [{ partition: 3, worker: "w2", since: EVENT_EXAMPLE.at }],
-  refused: [],
-  events: [EVENT_EXAMPLE],
-  problem: null,
-  advice: null,
-  upgraded: true,
-  featureLevel: 1,
-  featureLevelMax: 1,
-  upgradeWaitsFor: [],
-};
-
-const STATUS_DOC = describeRoute({
+const DRAIN_DOC: RouteDoc = {
   tag: "cluster",
-  summary: "Get the status of the cluster",
+  summary: "Drain a worker, or cancel a drain",
   description:
-    "`cluster` is fixed when the cluster is created, and is null until the first worker " +
-    "registers. Each partition lists its members with their roles, its `state`, the members " +
-    "that are down or have lost their data (`missing`), and how many of those must return " +
-    "before it accepts writes (`needed`). `moving` lists replicas that are catching up, and " +
-    "`refused` lists recently rejected heartbeats. `problem` explains why the controller " +
-    "can't make decisions, and `advice` names the workers to start so that all partitions " +
-    "accept writes.",
-  answers: {
-    200: {
-      description: "The controller's current view of the cluster.",
-      schema: schemaOf(
-        STATUS_EXAMPLE,
-        ["node", "role", "cluster", "workers", "partitions", "moving", "events"],
-        {
-          role: { enum: ["controller"] },
-          cluster: { nullable: true },
-          uptimeMs: { type: "number" },
-          workers: { items: WORKER_SCHEMA },
-          partitions: { items: PARTITION_SCHEMA },
-          refused: { items: ANY_OBJECT },
-          events: EVENTS_SCHEMA,
-          problem: { type: "string", nullable: true },
-          advice: { type: "string", nullable: true },
-          election: {
-            ...ANY_OBJECT,
-            description: "With CONTROLLER_STORE, the leading controller and the state of etcd.",
-          },
-          upgraded: { description: "Whether every worker is upgraded." },
-          upgradeWaitsFor: {
-            items: { type: "string" },
-            description: "Until then, the workers that run an earlier release or are not up.",
-          },
-        },
-      ),
-      example: STATUS_EXAMPLE,
-    },
+    "Moves the worker's replicas to other workers and assigns it no new ones. Each replica " +
+    "is removed only after its replacement has caught up. The drain is stored durably. With " +
+    "`undo`, the worker gets its share of partitions back.",
+  body: { schema: DRAIN },
+  answer: {
+    description: "The request is stored. Returns the worker's current state.",
+    schema: WORKER_VIEW,
+    example: { ...(exampleOf(WORKER_VIEW) as WorkerView), status: "draining" },
   },
-  errors: ["invalid_request", "controller_unavailable"],
-});
+  errors: [
+    "invalid_request",
+    "not_found",
+    "unsafe",
+    "too_large",
+    "storage_failed",
+    "stopping",
+    "controller_unavailable",
+  ],
+};

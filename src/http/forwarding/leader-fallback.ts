@@ -1,7 +1,7 @@
 /** Lets a follower serve leader-only requests, for clients that can reach only one address. */
 import type { KvService } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
-import { pathOf } from "../metrics/requests.ts";
+import { pathOf } from "../request/path.ts";
 import { PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 
 /** Responds with `here`, or with the leader's response if `here` fails with `not_leader`. */

@@ -3,14 +3,15 @@
  * not let that page call other nodes, and may have no route to the leader.
  */
 
-import { Elysia } from "elysia";
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
-import { keyOfPath } from "../kv/keys.ts";
-import { INDETERMINATE, PUT_BODY, UNAVAILABLE } from "../openapi/kv-docs.ts";
-import { DATABASE_IN_QUERY, describeRoute } from "../openapi/openapi.ts";
+import { PUT_BODY } from "../kv/kv-docs.ts";
+import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
+import { DATABASE_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
 import { leaderAt, noLeader } from "../overview/directories.ts";
 import type { HttpParts } from "../parts.ts";
+import { keyOfPath } from "../request/path.ts";
+import { rawRoute } from "../route.ts";
 import { createProxy } from "./proxy.ts";
 
 const PREFIX = "/via/leader/";
@@ -19,7 +20,7 @@ const ROUTE = `${PREFIX}kv/*`;
 /** The routes to write and delete a key through any group member. */
 export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs);
-  const pass = ({ request }: { request: Request }) => {
+  const pass = (request: Request) => {
     const token = tokenOf(request);
     if (token !== undefined) checkScope(token, keyOfPath(request.url, `${PREFIX}kv/`));
     const { leader } = service.status();
@@ -28,13 +29,14 @@ export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
     const { url } = request;
     return proxy(request, leaderAt(leader), url.slice(url.indexOf(PREFIX) + PREFIX.length));
   };
-  return new Elysia({ name: "leader-proxy" })
-    .put(ROUTE, pass, { parse: "none", detail: docOf("Proxy a write to the leader", PUT_BODY) })
-    .delete(ROUTE, pass, { parse: "none", detail: docOf("Proxy a delete to the leader") });
+  return [
+    rawRoute(`PUT ${ROUTE}`, docOf("Proxy a write to the leader", PUT_BODY), pass),
+    rawRoute(`DELETE ${ROUTE}`, docOf("Proxy a delete to the leader"), pass),
+  ];
 }
 
-function docOf(summary: string, body?: typeof PUT_BODY) {
-  return describeRoute({
+function docOf(summary: string, body?: typeof PUT_BODY): RouteDoc {
+  return {
     tag: "keys",
     summary,
     description:
@@ -46,7 +48,7 @@ function docOf(summary: string, body?: typeof PUT_BODY) {
       DATABASE_IN_QUERY,
     ],
     ...(body && { body }),
-    answers: { 200: { description: "The leader's response.", example: {} } },
+    answer: { description: "The leader's response.", example: {} },
     errors: [
       "invalid_request",
       "not_leader",
@@ -56,5 +58,5 @@ function docOf(summary: string, body?: typeof PUT_BODY) {
       ...UNAVAILABLE,
       ...INDETERMINATE,
     ],
-  });
+  };
 }

@@ -7,12 +7,11 @@ import { requestTo } from "../../base/http-connection.ts";
 import { HttpPool } from "../../base/http-pool.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { valueIn } from "../../entries/value.ts";
-import { pathOfKey } from "../kv/keys.ts";
 import { PAGE_PARAMETERS } from "../kv/members.ts";
 import { isRaw, notRaw, rawAnswer } from "../kv/raw.ts";
 import type { HttpParts } from "../parts.ts";
-import { databaseIn } from "../request/database.ts";
-import { queryOf } from "../request/query.ts";
+import { pathOfKey } from "../request/path.ts";
+import { databaseIn, queryOf } from "../request/query.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 /** Wait longer than the leader's own timeout, because its error is more informative than ours. */

@@ -4,8 +4,8 @@
  */
 import type { MemberChange, MemberList } from "../../api/members.ts";
 import { errorIn, KvError, refusal } from "../../base/errors.ts";
-import { pathOf } from "../metrics/requests.ts";
 import type { HttpParts } from "../parts.ts";
+import { pathOf } from "../request/path.ts";
 import { jsonOf } from "../response/answers.ts";
 import { createProxy, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 

@@ -2,11 +2,11 @@
  * `/via/{node}/…`: proxies a client's request to another node, for browsers, which may contact only
  * the page's origin and may have no route into a container network. Nodes themselves do not use it.
  */
-import { Elysia } from "elysia";
 import { refusal } from "../../base/errors.ts";
-import { INDETERMINATE, UNAVAILABLE } from "../openapi/kv-docs.ts";
-import { ANY_OBJECT, describeRoute } from "../openapi/openapi.ts";
-import type { Connections } from "../server/connections.ts";
+import type { Connections } from "../connections.ts";
+import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
+import type { Route } from "../route.ts";
 import { createProxy, type Target } from "./proxy.ts";
 
 const PREFIX = "/via/";
@@ -73,17 +73,23 @@ export function splitVia(url: string): [name: string, path: string] {
 
 /** `parameter` is what the OpenAPI document calls the node. */
 export function via(send: SendVia, parameter: "node" | "worker") {
-  const pass = ({ request }: { request: Request }) => send(request, ...splitVia(request.url));
-  const options = (method: string, path: string, example?: object) => {
-    return { parse: "none", detail: docOf({ method, parameter, path, example }) } as const;
+  const pass = (request: Request) => send(request, ...splitVia(request.url));
+  const proxied = (method: string, path: string, example?: object): Route => {
+    return {
+      method,
+      path: "/via/*",
+      doc: docOf({ method, parameter, path, example }),
+      handle: pass,
+    };
   };
   const key = "kv/greeting";
-  return new Elysia({ name: "via" })
-    .get("/via/*", pass, options("GET", key))
-    .put("/via/*", pass, options("PUT", key, { value: "hello" }))
-    .post("/via/*", pass, options("POST", parameter === "node" ? "admin/promote" : "pull", {}))
-    .patch("/via/*", pass, options("PATCH", key, { ttl: "1h" }))
-    .delete("/via/*", pass, options("DELETE", key));
+  return [
+    proxied("GET", key),
+    proxied("PUT", key, { value: "hello" }),
+    proxied("POST", parameter === "node" ? "admin/promote" : "pull", {}),
+    proxied("PATCH", key, { ttl: "1h" }),
+    proxied("DELETE", key),
+  ];
 }
 
 interface ExampleCall {
@@ -94,9 +100,9 @@ interface ExampleCall {
   readonly example: object | undefined;
 }
 
-function docOf({ method, parameter, path, example }: ExampleCall) {
+function docOf({ method, parameter, path, example }: ExampleCall): RouteDoc {
   const inPath = { in: "path", required: true } as const;
-  return describeRoute({
+  return {
     tag: parameter === "worker" ? "workers" : "cluster",
     summary: `Proxy a ${method} to a ${parameter}`,
     description:
@@ -120,8 +126,8 @@ function docOf({ method, parameter, path, example }: ExampleCall) {
         description: "The path on that node, including the query.",
       },
     ],
-    ...(example && { body: { schema: ANY_OBJECT, example, required: false } }),
-    answers: { 200: { description: "The other node's response.", example: {} } },
+    ...(example && { body: { example, required: false } }),
+    answer: { description: "The other node's response.", example: {} },
     errors: [
       "invalid_request",
       "not_found",
@@ -133,5 +139,5 @@ function docOf({ method, parameter, path, example }: ExampleCall) {
       ...UNAVAILABLE,
       ...INDETERMINATE,
     ],
-  });
+  };
 }

@@ -2,9 +2,8 @@
  * `GET /backup` streams a point-in-time backup. `POST /restore` checks that a restore is allowed.
  */
 import { createHash } from "node:crypto";
-import { Elysia } from "elysia";
 import { type BackupEnd, type BackupHead, FORMAT_HEADER, isMemberLine } from "../../api/backup.ts";
-import type { KvService } from "../../api/service.ts";
+import { choice } from "../../api/schema.ts";
 import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -13,14 +12,15 @@ import { databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
-import { answerLike, describeRoute } from "../openapi/openapi.ts";
+import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
-import { strictQuery } from "../request/query.ts";
+import { countOf, type Query } from "../request/query.ts";
 import { jsonOf, NO_STORE } from "../response/answers.ts";
+import { route } from "../route.ts";
 import { delayedLine, keyLine, memberLine } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
-import { partitionOfQuery } from "./contents.ts";
+import { PARTITION_IN_QUERY } from "./contents.ts";
 import { databasesInUse, FIRST_KEY } from "./databases.ts";
 
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
@@ -49,8 +49,8 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
     return new Response(text.stream(format, stale), { headers });
   }
 
-  async function save(request: Request): Promise<Response> {
-    const { isLocal, partition } = readQuery(request.url, service);
+  async function save(request: Request, query: Query): Promise<Response> {
+    const { isLocal, partition } = readQuery(query);
     connections?.disableTimeout(request);
     if (isLocal) {
       return respond(request, await localBackup({ service, request, proxy, partition }), true);
@@ -61,7 +61,6 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
   }
 
   async function checkEmpty(request: Request): Promise<Response> {
-    strictQuery(request.url, []);
     const check = async () => {
       // Only a confirmed leader knows that there are no keys: a follower may lag.
       const leading = service.here ?? service;
@@ -76,18 +75,19 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
     return service.here === undefined ? check() : orAtLeader(request, check);
   }
 
-  return new Elysia({ name: "backup" })
-    .get("/backup", ({ request }) => save(request), { detail: BACKUP_DOC })
-    .post("/restore", ({ request }) => checkEmpty(request), { parse: "none", detail: RESTORE_DOC });
+  const parameters = service.partitioned ? [LEVEL_IN_QUERY, PARTITION_IN_QUERY] : [LEVEL_IN_QUERY];
+  return [
+    route("GET /backup", { ...BACKUP_DOC, parameters }, save),
+    route("POST /restore", RESTORE_DOC, checkEmpty),
+  ];
 }
 
-function readQuery(url: string, { partitioned }: KvService) {
-  const query = strictQuery(url, partitioned === undefined ? ["level"] : ["level", "partition"]);
+function readQuery(query: Query) {
   const level = query.get("level") ?? "linearizable";
   if (level !== "local" && level !== "linearizable") {
     throw invalidRequest("The level must be local or linearizable.", { field: "level" });
   }
-  const partition = partitionOfQuery(query);
+  const partition = countOf(query, "partition");
   if (partition !== undefined && level !== "local") {
     throw invalidRequest("A backup of one partition needs level=local.", { field: "partition" });
   }
@@ -200,42 +200,37 @@ class BackupText {
   }
 }
 
-const BACKUP_DOC = describeRoute({
+const LEVEL_IN_QUERY = inQuery(
+  "level",
+  choice(
+    ["linearizable", "local"],
+    "`local` needs no leader: it reads this node's replica, which may lack recent writes. A " +
+      "worker fetches the partitions that it lacks from other workers, unless `partition` " +
+      "selects one.",
+  ),
+);
+
+const BACKUP_DOC: RouteDoc = {
   tag: "cluster",
   summary: "Download a backup",
   description:
     "Streams a point-in-time copy of all databases while writes continue. The format is JSON " +
     "lines, and the last line has a checksum of the others. `kvnode backup` saves it to a " +
     "file, and `kvnode restore` loads it. A follower forwards the request to its leader.",
-  parameters: [
-    {
-      name: "level",
-      in: "query",
-      description:
-        "`local` needs no leader: it reads this node's replica, which may lack recent " +
-        "writes. A worker fetches the partitions that it lacks from other workers, unless " +
-        "`partition` selects one.",
-      example: "linearizable",
-      schema: { type: "string", enum: ["linearizable", "local"] },
-    },
-  ],
-  answers: {
-    200: {
-      description: "The backup.",
-      contentType: "application/x-ndjson",
-      schema: { type: "string" },
-      example: '{"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}\n',
-    },
+  answer: {
+    description: "The backup.",
+    contentType: "application/x-ndjson",
+    example: '{"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}\n',
   },
   errors: ["invalid_request", "not_leader", "upgrade_first", "recovering", "storage_failed"],
-});
+};
 
-const RESTORE_DOC = describeRoute({
+const RESTORE_DOC: RouteDoc = {
   tag: "cluster",
   summary: "Check that a backup can be restored",
   description:
     "Succeeds only if the store has no keys. `kvnode restore` calls this before it writes the " +
     "keys.",
-  answers: { 200: answerLike("The store has no keys.", { empty: true }, ["empty"]) },
+  answer: answerLike("The store has no keys.", { empty: true }, ["empty"]),
   errors: ["invalid_request", "not_empty", "not_leader", "recovering", "storage_failed"],
-});
+};

@@ -1,36 +1,32 @@
 /** `GET /databases`: the databases that have keys. */
-import { Elysia } from "elysia";
 import type { DatabaseList } from "../../api/answers.ts";
 import { databaseService } from "../../api/database-service.ts";
+import { list, object, optional, whole } from "../../api/schema.ts";
 import type { KeyService } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
 import { scopeService } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
-import { describeRoute, schemaOf } from "../openapi/openapi.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
+import { route } from "../route.ts";
 import { listPastEmptyPages } from "./list.ts";
 
 export const FIRST_KEY = { prefix: "", after: null, limit: 1 };
 
 export function databases(parts: HttpParts) {
   const { service } = parts;
-  async function describe(request: Request): Promise<DatabaseList> {
-    strictQuery(request.url, []);
+  return route("GET /databases", DOC, async (request) => {
     const token = parts.access && tokenOf(request);
     const inUse = await databasesInUse(token ? scopeService(service, token) : service);
     // Anything else would need a scan.
     const isCounted = service.partitioned === undefined && !token?.prefix;
     const countOf = (db: number) => isCounted && { keys: service.databaseStats(db).keys };
-    return { databases: inUse.map((db) => ({ db, ...countOf(db) })) };
-  }
-  return new Elysia({ name: "databases" }).get(
-    "/databases",
-    async ({ request }) => jsonOf(await describe(request)),
-    { detail: DOC },
-  );
+    return jsonOf({
+      databases: inUse.map((db) => ({ db, ...countOf(db) })),
+    } satisfies DatabaseList);
+  });
 }
 
 /** Looks for the first key of each database. */
@@ -49,22 +45,15 @@ export async function databasesInUse(service: KeyService): Promise<number[]> {
   return found;
 }
 
-const EXAMPLE = { databases: [{ db: 1, keys: 12 }] } satisfies DatabaseList;
-
-const DOC = describeRoute({
+const DOC: RouteDoc = {
   tag: "keys",
   summary: "List the databases that have keys",
   description:
     "A member of a group looks at its own replica, and a worker at all partitions. A token " +
     "with a prefix sees only its own keys.",
-  answers: {
-    200: {
-      description: "The databases in order. Workers, and tokens with a prefix, get no `keys`.",
-      schema: schemaOf(EXAMPLE, ["databases"], {
-        databases: { items: schemaOf({ db: 1, keys: 12 }, ["db"]) },
-      }),
-      example: EXAMPLE,
-    },
+  answer: {
+    description: "The databases in order. Workers, and tokens with a prefix, get no `keys`.",
+    schema: object({ databases: list(object({ db: whole(1), keys: optional(whole(12)) })) }),
   },
   errors: ["invalid_request", "recovering", "overloaded", "storage_failed"],
-});
+};

@@ -1,16 +1,15 @@
 /** `DELETE /kv?prefix=`: deletes all keys with a prefix. */
 
-import { Elysia } from "elysia";
 import type { KvError } from "../../base/errors.ts";
 import { noteAudited, noteOutcome } from "../access/audit.ts";
-import { DELETE_PREFIX_DOC } from "../openapi/prefix-docs.ts";
+import { clientGone } from "../connections.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
-import { clientGone } from "../request/client-gone.ts";
-import { databaseIn } from "../request/database.ts";
-import { flagOf, queryOf, strictQuery } from "../request/query.ts";
+import { failWithoutKey } from "../request/path.ts";
+import { databaseIn, flagOf, queryOf, strictQuery } from "../request/query.ts";
 import { errorFields, jsonOf, NO_STORE, toKvError } from "../response/answers.ts";
-import { failWithoutKey } from "./keys.ts";
+import { rawRoute } from "../route.ts";
+import { DELETE_PREFIX_DOC } from "./prefix-docs.ts";
 
 /** The shortest time between two lines of progress. */
 const PROGRESS_EVERY_MS = 200;
@@ -18,7 +17,7 @@ const PROGRESS_EVERY_MS = 200;
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
 export function deletePrefix(parts: HttpParts) {
-  async function remove(request: Request): Promise<Response> {
+  return rawRoute("DELETE /kv", DELETE_PREFIX_DOC, async (request) => {
     const { prefix, progress } = readOptions(request);
     const db = databaseIn(request.url);
     noteAudited(request, { prefix, ...(db > 0 && { db }) });
@@ -40,11 +39,6 @@ export function deletePrefix(parts: HttpParts) {
     );
     noteOutcome(request, ended);
     return new Response(lines.body, { headers: HEADERS });
-  }
-
-  return new Elysia({ name: "delete-prefix" }).delete("/kv", ({ request }) => remove(request), {
-    parse: "none",
-    detail: DELETE_PREFIX_DOC,
   });
 }
 

@@ -4,13 +4,12 @@ import type { Operation } from "../../api/operations.ts";
 import type { TransactionAnswer } from "../../api/transaction.ts";
 import type { HttpParts } from "../parts.ts";
 import { readBody, valueOfBody } from "../request/body.ts";
-import { databaseIn } from "../request/database.ts";
+import { keyOfPath } from "../request/path.ts";
 import { hasPreconditions } from "../request/preconditions.ts";
-import { strictQuery } from "../request/query.ts";
+import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
 import { confirmedFields, versionText } from "../response/transaction-text.ts";
-import { keyOfPath } from "./keys.ts";
 import { isRaw, rawPutOf } from "./raw.ts";
 import { executeOne } from "./transactions.ts";
 

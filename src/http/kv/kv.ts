@@ -1,18 +1,16 @@
 /** `PUT`, `GET` and `DELETE /kv/{key}`: the native single-key API, and the hot path. */
 
-import { Elysia } from "elysia";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
 import type { Logger } from "../../base/log.ts";
-import type { Fetch } from "../metrics/requests.ts";
-import { DELETE_DOC, GET_DOC, PUT_DOC } from "../openapi/kv-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { invalidRequest } from "../request/body.ts";
-import { databaseIn } from "../request/database.ts";
-import { strictQuery } from "../request/query.ts";
+import { type Fetch, failWithoutKey, keyOfPath } from "../request/path.ts";
+import { databaseIn, type Query, strictQuery } from "../request/query.ts";
 import { errorAnswer, quote, toKvError } from "../response/answers.ts";
+import { rawRoute } from "../route.ts";
 import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
 import { createKeyWrites } from "./key-writes.ts";
-import { failWithoutKey, keyOfPath } from "./keys.ts";
+import { DELETE_DOC, GET_DOC, PUT_DOC } from "./kv-docs.ts";
 import { PAGE_PARAMETERS } from "./members.ts";
 import { createReadAnswers } from "./read-answers.ts";
 
@@ -63,11 +61,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
   }
 
   /** A local read that first waits for a version or a change. */
-  async function getBlocking(
-    request: Request,
-    key: string,
-    query: ReadonlyMap<string, string>,
-  ): Promise<Response> {
+  async function getBlocking(request: Request, key: string, query: Query): Promise<Response> {
     const entry = await blockingRead(request, keysOf(request), { key, query });
     return answerFound(
       request,
@@ -93,26 +87,17 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
 
 /** Registers the single-key handlers as routes. */
 export function kv(calls: KeyHandlers) {
-  const put = ({ request }: Called) => calls.PUT(request);
-  const get = ({ request }: Called) => calls.GET(request);
-  const remove = ({ request }: Called) => calls.DELETE(request);
-  const hidden = { parse: "none", detail: { hide: true } } as const;
-  return (
-    new Elysia({ name: "kv" })
-      .put("/kv/*", put, { parse: "none", detail: PUT_DOC })
-      .get("/kv/*", get, { detail: GET_DOC })
-      .delete("/kv/*", remove, { parse: "none", detail: DELETE_DOC })
-      .put("/kv", failWithoutKey, hidden)
-      // The path has an empty key, but `?key=` may supply one. The wildcard does not match these
-      // paths, because the routes without a trailing slash take precedence.
-      .put("/kv/", put, hidden)
-      .get("/kv/", get, hidden)
-      .delete("/kv/", remove, hidden)
-  );
-}
-
-interface Called {
-  readonly request: Request;
+  return [
+    rawRoute("PUT /kv/*", PUT_DOC, calls.PUT),
+    rawRoute("GET /kv/*", GET_DOC, calls.GET),
+    rawRoute("DELETE /kv/*", DELETE_DOC, calls.DELETE),
+    rawRoute("PUT /kv", undefined, failWithoutKey),
+    // The path has an empty key, but `?key=` may supply one. The wildcard does not match these
+    // paths, because the routes without a trailing slash take precedence.
+    rawRoute("PUT /kv/", undefined, calls.PUT),
+    rawRoute("GET /kv/", undefined, calls.GET),
+    rawRoute("DELETE /kv/", undefined, calls.DELETE),
+  ];
 }
 
 /**
@@ -138,7 +123,7 @@ export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch
   };
 }
 
-function levelOf(query: ReadonlyMap<string, string>, byDefault: ReadLevel): ReadLevel {
+function levelOf(query: Query, byDefault: ReadLevel): ReadLevel {
   const level = query.get("level") ?? byDefault;
   if (level === "local" || level === "linearizable") return level;
   throw invalidRequest("The level is unknown; use local or linearizable.", { field: "level" });

@@ -1,6 +1,4 @@
-/** `GET /kv?prefix=&after=&limit=&delimiter=&values=`: live keys in order, a page at a time. */
-
-import { Elysia } from "elysia";
+/** `GET /kv` lists the live keys with a prefix, a page at a time, and `GET /usage` counts them. */
 import type { KeyService, ListPage } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -9,28 +7,42 @@ import type { ReadEntry } from "../../entries/reading.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { LIST_DOC } from "../openapi/prefix-docs.ts";
+import { clientGone } from "../connections.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
-import { flagOf, strictQuery } from "../request/query.ts";
-import { jsonText, quote } from "../response/answers.ts";
+import { flagOf, readDelimiters, readLimit } from "../request/query.ts";
+import { jsonOf, jsonText, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
-import { readDelimiters, readLimit } from "./range-query.ts";
+import { route } from "../route.ts";
+import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
 
 /** A page ends early after this much text. A thousand values can take a gigabyte. */
 const PAGE_TEXT_BUDGET = 8 * 1024 * 1024;
 
-const PARAMETERS = ["prefix", "after", "limit", "delimiter", "values", "db"];
-
 export function list(parts: HttpParts) {
-  return new Elysia({ name: "list" }).get(
-    "/kv",
-    async ({ request }) => {
-      const { service } = rangesFor(request, parts);
-      const options = readOptions(request.url);
-      return answerPage(await listPastEmptyPages(service, options), options);
-    },
-    { detail: LIST_DOC },
-  );
+  return route("GET /kv", LIST_DOC, async (request, query) => {
+    const { service } = rangesFor(request, parts);
+    const options = {
+      prefix: query.get("prefix") ?? "",
+      after: query.get("after") ?? null,
+      limit: readLimit(query),
+      delimiters: readDelimiters(request.url),
+      values: flagOf(query, "values"),
+    };
+    return answerPage(await listPastEmptyPages(service, options), options);
+  });
+}
+
+export function usage(parts: HttpParts) {
+  return route("GET /usage", USAGE_DOC, async (request, query) => {
+    const options = {
+      prefix: query.get("prefix") ?? "",
+      delimiters: readDelimiters(request.url) ?? ["/"],
+      limit: readLimit(query),
+      signal: clientGone(request),
+    };
+    parts.connections?.disableTimeout(request);
+    return jsonOf(await rangesFor(request, parts).service.usage(options));
+  });
 }
 
 /** Continues past a long run of deleted or expired keys, to the next key or to the end. */
@@ -46,17 +58,6 @@ export async function listPastEmptyPages(
     page = await service.list({ ...options, after: page.next });
   }
   return page;
-}
-
-function readOptions(url: string): ListOptions {
-  const query = strictQuery(url, PARAMETERS, "delimiter");
-  return {
-    prefix: query.get("prefix") ?? "",
-    after: query.get("after") ?? null,
-    limit: readLimit(query.get("limit")),
-    delimiters: readDelimiters(url),
-    values: flagOf(query, "values"),
-  };
 }
 
 function answerPage(page: ListPage, { delimiters, values }: ListOptions): Response {

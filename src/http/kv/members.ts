@@ -7,9 +7,7 @@ import { KvError } from "../../base/errors.ts";
 import { pageAt, parseCursor } from "../../engine/operations/members.ts";
 import { storedKey } from "../../entries/databases.ts";
 import { invalidRequest } from "../request/body.ts";
-import { databaseIn } from "../request/database.ts";
-import { queryOf } from "../request/query.ts";
-import { readLimit } from "./range-query.ts";
+import { databaseIn, queryOf, readLimit } from "../request/query.ts";
 
 export const PAGE_PARAMETERS = ["limit", "after"];
 
@@ -45,7 +43,7 @@ function operationOf(url: string, key: string): ReadMembers {
       field: "after",
     });
   }
-  return { do: "members", key, ...cursor, limit: readLimit(query.get("limit")) };
+  return { do: "members", key, ...cursor, limit: readLimit(query) };
 }
 
 function pageHere(service: KeyService, entry: FoundEntry, asked: ReadMembers, database: number) {

@@ -1,12 +1,11 @@
 /** `POST /steps/delete` and `POST /steps/usage`: the steps that one node asks of another. */
-import { Elysia } from "elysia";
 import type { DeleteCursor, DeleteStep, UsageStep } from "../../api/prefixes.ts";
-import { DELETE_BATCH_DOC, USAGE_PAGE_DOC } from "../openapi/prefix-docs.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
-import { strictQuery } from "../request/query.ts";
+import { DELIMITERS_MAX } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { DELIMITERS_MAX } from "./range-query.ts";
+import { route } from "../route.ts";
+import { DELETE_BATCH_DOC, USAGE_PAGE_DOC } from "./prefix-docs.ts";
 
 /** Enough for 65,536 partitions. */
 const BODY_BYTES_MAX = 1024 ** 2;
@@ -44,7 +43,6 @@ const USAGE_STEP: Shape<UsageStep> = {
 
 export function prefixSteps({ service, forwarded, bodies }: HttpParts) {
   async function read<T>(request: Request, shape: Shape<T>): Promise<T> {
-    strictQuery(request.url, []);
     const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
     onlyFields(parseFields(body), Object.keys(shape));
     const step: T = JSON.parse(body);
@@ -54,18 +52,15 @@ export function prefixSteps({ service, forwarded, bodies }: HttpParts) {
   }
 
   const here = forwarded?.service ?? service;
-  const routes = new Elysia({ name: "prefix-steps" }).post(
-    "/steps/delete",
-    async ({ request }) => jsonOf(await here.deleteBatch(await read(request, DELETE_STEP))),
-    { parse: "none", detail: DELETE_BATCH_DOC },
+  const remove = route("POST /steps/delete", DELETE_BATCH_DOC, async (request) =>
+    jsonOf(await here.deleteBatch(await read(request, DELETE_STEP))),
   );
   const { partitioned } = service;
-  if (partitioned === undefined) return routes;
-  return routes.post(
-    "/steps/usage",
-    async ({ request }) => jsonOf(partitioned.usagePage(await read(request, USAGE_STEP))),
-    { parse: "none", detail: USAGE_PAGE_DOC },
+  if (partitioned === undefined) return [remove];
+  const count = route("POST /steps/usage", USAGE_PAGE_DOC, async (request) =>
+    jsonOf(partitioned.usagePage(await read(request, USAGE_STEP))),
   );
+  return [remove, count];
 }
 
 function invalidFieldOf(value: unknown, shape: Shape<Record<string, unknown>>): string | undefined {

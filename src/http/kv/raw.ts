@@ -6,10 +6,10 @@ import { toBytes } from "../../base/value-bytes.ts";
 import { toJson, type Value } from "../../entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidRequest, readRawBody } from "../request/body.ts";
+import { keyOfPath } from "../request/path.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
 import { ttlOf } from "../request/ttl.ts";
 import { REVALIDATE } from "../response/answers.ts";
-import { keyOfPath } from "./keys.ts";
 
 /** Whether the query has the `raw` parameter. */
 export function isRaw(url: string): boolean {

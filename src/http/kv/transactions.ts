@@ -1,18 +1,16 @@
 /** `PATCH /kv/{key}`, `POST /batch` and `POST /settle`, and writes to one key. */
 
-import { Elysia } from "elysia";
 import { checkKey } from "../../api/keys.ts";
 import type { Operation } from "../../api/operations.ts";
 import { BATCH_BYTES_MAX, type TransactionAnswer } from "../../api/transaction.ts";
 import { invariant } from "../../base/invariant.ts";
 import type { Version } from "../../entries/version.ts";
-import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "../openapi/transaction-docs.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
-import { databaseIn } from "../request/database.ts";
+import { keyOfPath } from "../request/path.ts";
 import { conditionsOf, onceOf, requestIdOf } from "../request/preconditions.ts";
-import { strictQuery } from "../request/query.ts";
+import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
@@ -23,7 +21,8 @@ import {
   valueField,
   versionText,
 } from "../response/transaction-text.ts";
-import { keyOfPath } from "./keys.ts";
+import { rawRoute, route } from "../route.ts";
+import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "./transaction-docs.ts";
 
 /** A batch's response with more than this in values is streamed, as encoding it takes long. */
 const STREAMED_UNITS = 8 * 1024 * 1024;
@@ -73,7 +72,6 @@ export function transactions(parts: HttpParts) {
   }
 
   async function batch(request: Request): Promise<Response> {
-    strictQuery(request.url, ["db"]);
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
     const { writes } = keysFor(request, parts, databaseIn(request.url));
@@ -88,7 +86,6 @@ export function transactions(parts: HttpParts) {
   }
 
   async function settle(request: Request): Promise<Response> {
-    strictQuery(request.url, ["db"]);
     const fields = parseFields(await readBody(request, parts));
     onlyFields(fields, ["idempotencyKey", "key", "age"]);
     const age = fields.get("age");
@@ -104,11 +101,12 @@ export function transactions(parts: HttpParts) {
     return writtenText(`{"outcome":"${settled.outcome}"${version}}`);
   }
 
-  return new Elysia({ name: "transactions" })
-    .patch("/kv/*", ({ request }) => patch(request), { parse: "none", detail: PATCH_DOC })
-    .patch("/kv/", ({ request }) => patch(request), { parse: "none", detail: { hide: true } })
-    .post("/batch", ({ request }) => batch(request), { parse: "none", detail: BATCH_DOC })
-    .post("/settle", ({ request }) => settle(request), { parse: "none", detail: SETTLE_DOC });
+  return [
+    rawRoute("PATCH /kv/*", PATCH_DOC, patch),
+    rawRoute("PATCH /kv/", undefined, patch),
+    route("POST /batch", BATCH_DOC, batch),
+    route("POST /settle", SETTLE_DOC, settle),
+  ];
 }
 
 function patchOf(key: string, fields: ReadonlyMap<string, string>): Operation {

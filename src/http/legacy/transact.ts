@@ -1,14 +1,14 @@
-/** `POST /transact`: how nodes of the second release forward Redis commands. */
-import { Elysia } from "elysia";
+/** `POST /transact`: how nodes of 0.2 forward Redis commands. */
+import { getSchemaValidator, t } from "elysia";
 import { checkKey } from "../../api/keys.ts";
 import { fromOldTransaction, type OldTransaction, toOldAnswer } from "../../api/legacy/transact.ts";
-import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
-import { ANY_OBJECT, answerLike, describeRoute } from "../openapi/openapi.ts";
+import { KEY_STATES } from "../../api/operations.ts";
+import { BATCH_BYTES_MAX, TTL_MS_MAX } from "../../api/transaction.ts";
+import { answerLike, type RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { checkValue, invalidRequest, readBody } from "../request/body.ts";
-import { strictQuery } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
-import { createValidator } from "./transact-schema.ts";
+import { route } from "../route.ts";
 
 /** Maximum growth of a Redis command in this body, where values are JSON text nested in JSON. */
 const GROWTH_MAX = 8;
@@ -19,21 +19,16 @@ export function transact(parts: HttpParts) {
   const limits = { ...parts, maxValueBytes: GROWTH_MAX * (BATCH_BYTES_MAX + maxValueBytes) };
   // Compiled on first use, because most nodes never need it.
   let validator: ReturnType<typeof createValidator> | undefined;
-  return new Elysia({ name: "transact" }).post(
-    "/transact",
-    async ({ request }) => {
-      strictQuery(request.url, []);
-      const body = parse(await readBody(request, limits));
-      validator ??= createValidator();
-      if (!validator.Check(body)) throw invalidTransaction();
-      const asked = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
-      const transaction = { ...asked, valuesOnly: true };
-      const timing = parts.slow.timingOf(request);
-      const answer = await keysFor(request, parts).service.execute(transaction, timing);
-      return jsonOf({ ...toOldAnswer(answer), node: answer.node ?? service.nodeId });
-    },
-    { parse: "none", detail: DOC },
-  );
+  return route("POST /transact", DOC, async (request) => {
+    const body = parse(await readBody(request, limits));
+    validator ??= createValidator();
+    if (!validator.Check(body)) throw invalidTransaction();
+    const asked = fromOldTransaction(checked(body as OldTransaction, maxValueBytes));
+    const transaction = { ...asked, valuesOnly: true };
+    const timing = parts.slow.timingOf(request);
+    const answer = await keysFor(request, parts).service.execute(transaction, timing);
+    return jsonOf({ ...toOldAnswer(answer), node: answer.node ?? service.nodeId });
+  });
 }
 
 /** Without PEER_SECRET any client can call this, so keys and values get the usual validation. */
@@ -68,15 +63,14 @@ function invalidTransaction() {
   );
 }
 
-const DOC = describeRoute({
+const DOC: RouteDoc = {
   tag: "cluster",
   summary: "Run a Redis command forwarded by another node",
   description: "Internal: only for nodes, and the format may change. Clients use `POST /batch`.",
   body: {
-    schema: ANY_OBJECT,
     example: { conditions: [], operations: [{ do: "get", key: "greeting" }], lenient: true },
   },
-  answers: { 200: answerLike("Done.", { node: "leader", results: [{ key: "greeting" }] }) },
+  answer: answerLike("Done.", { node: "leader", results: [{ key: "greeting" }] }),
   errors: [
     "invalid_request",
     "not_leader",
@@ -85,4 +79,43 @@ const DOC = describeRoute({
     "too_large",
     "quorum_timeout",
   ],
-});
+};
+
+function createValidator() {
+  const closed = { additionalProperties: false };
+  const between = (minimum: number, maximum: number) =>
+    t.Number({ minimum, maximum, multipleOf: 1 });
+  const count = between(0, Number.MAX_SAFE_INTEGER);
+  const [key, flag, ttlMs] = [t.String(), t.Optional(t.Literal(true)), between(0, TTL_MS_MAX)];
+  const stored = { value: t.String(), raw: flag };
+  const fields = {
+    get: {},
+    delete: {},
+    put: { ...stored, ttlMs: t.Optional(ttlMs), keepsTtl: flag },
+    append: { ...stored, bytesMax: count },
+    add: { by: between(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER) },
+    addDecimal: { by: t.String() },
+    renew: { ttlMs: t.Union([ttlMs, t.Null()]) },
+    test: {
+      is: t.Union(KEY_STATES.map((is) => t.Literal(is))),
+      ttlMs: t.Optional(ttlMs),
+      guards: count,
+    },
+  };
+  const operations = Object.entries(fields).map(([name, own]) => {
+    return t.Object({ do: t.Literal(name), key, ...own }, closed);
+  });
+  const condition = {
+    key,
+    version: t.Optional(t.String()),
+    exists: t.Optional(t.Boolean()),
+    unchangedSince: t.Optional(count),
+  };
+  const transaction = {
+    conditions: t.Array(t.Object(condition, closed)),
+    operations: t.Array(t.Union(operations)),
+    lenient: t.Literal(true),
+    holdersOf: t.Optional(count),
+  };
+  return getSchemaValidator(t.Object(transaction, closed));
+}

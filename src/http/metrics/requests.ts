@@ -1,16 +1,8 @@
 /** Middleware that applies to every request, regardless of its route. */
+
 import type { KvService } from "../../api/service.ts";
+import type { Fetch } from "../request/path.ts";
 import type { RequestCounter } from "./process-metrics.ts";
-
-/** A request handler. */
-export type Fetch = (request: Request) => Response | Promise<Response>;
-
-/** Returns a URL's path as routers match it: not decoded, and without the query. */
-export function pathOf(url: string): string {
-  const start = url.indexOf("/", "https://".length);
-  const query = url.indexOf("?", start);
-  return query === -1 ? url.slice(start) : url.slice(start, query);
-}
 
 /** First path segments that get their own label. The rest are `other`, to limit memory use. */
 const COUNTED_SEGMENTS = [

@@ -1,7 +1,6 @@
 /** The metrics that show a node running out of memory or time. */
 import type { Registry } from "prom-client";
-import type { StallStatus } from "../../api/stalls.ts";
-import type { NodeStatus } from "../../api/status.ts";
+import type { NodeStatus, StallStatus } from "../../api/status.ts";
 import { defineTable, type MetricTable } from "./metric-table.ts";
 
 const RESOURCES: MetricTable<NodeStatus> = {

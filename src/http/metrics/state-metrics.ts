@@ -1,10 +1,9 @@
 /** Metrics that are read from the node's state on each scrape. */
 import type { Registry } from "prom-client";
 import type { NodeCounters } from "../../api/service.ts";
-import type { StallStatus } from "../../api/stalls.ts";
-import type { NodeStatus } from "../../api/status.ts";
+import type { NodeStatus, StallStatus } from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import type { ConnectionCounts } from "../server/connections.ts";
+import type { ConnectionCounts } from "../connections.ts";
 import { defineTable, type MetricTable } from "./metric-table.ts";
 import { metricsIn } from "./process-metrics.ts";
 

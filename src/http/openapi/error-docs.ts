@@ -202,7 +202,7 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
 };
 
 /** Returns an example error with the given code. */
-export function exampleOf(code: ErrorCode): KvError {
+export function exampleError(code: ErrorCode): KvError {
   const [message, outcome, details = {}] = EXAMPLES[code];
   return new KvError({ code, message, details, ...(outcome === undefined ? {} : { outcome }) });
 }
@@ -211,10 +211,26 @@ export function exampleOf(code: ErrorCode): KvError {
 export function errorAnswers(codes: readonly ErrorCode[]): Record<string, Schema> {
   const byStatus = Map.groupBy(codes, (code) => ERROR_STATUS[code]);
   const answers = [...byStatus].map(([status, group]) => {
-    const examples = group.map((code) => [code, { value: errorFields(exampleOf(code)) }]);
+    const examples = group.map((code) => [code, { value: errorFields(exampleError(code)) }]);
     const content = { schema: ERROR, examples: Object.fromEntries(examples) };
     const description = group.map((code) => `\`${code}\``).join(", ");
     return [status, { description, content: { "application/json": content } }];
   });
   return Object.fromEntries(answers);
 }
+
+/** Errors for when writes and linearizable reads are temporarily unavailable. */
+export const UNAVAILABLE = [
+  "not_enough_replicas",
+  "recovering",
+  "overloaded",
+  "storage_failed",
+  "stopping",
+] as const;
+/** Errors after which the write may have been applied. */
+export const INDETERMINATE = [
+  "quorum_timeout",
+  "quorum_unreachable",
+  "leader_changed",
+  "forward_lost",
+] as const;

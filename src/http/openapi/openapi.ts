@@ -1,11 +1,14 @@
 /** Helpers for describing routes in OpenAPI. Most descriptions are next to their routes. */
 
+import { type TSchema, Type } from "@sinclair/typebox";
 import type { DocumentDecoration } from "elysia";
+import { about, anyObject, exampleOf, whole } from "../../api/schema.ts";
 import { LAST_DATABASE } from "../../base/databases.ts";
 import type { ErrorCode } from "../../base/errors.ts";
+import { DEFAULT_LIMIT, MAX_LIMIT } from "../request/query.ts";
 import { errorAnswers } from "./error-docs.ts";
 
-type Schema = Record<string, unknown>;
+type JsonSchema = Record<string, unknown>;
 
 /** A path, query or header parameter. It is always a string on the wire. */
 export interface ParameterDoc {
@@ -14,15 +17,19 @@ export interface ParameterDoc {
   readonly description: string;
   readonly example: unknown;
   readonly required?: boolean;
-  readonly schema?: Schema;
+  readonly schema?: JsonSchema;
+}
+
+/** By default it is any object. The example follows from the schema; see src/api/schema.ts. */
+interface BodyDoc {
+  readonly schema?: JsonSchema;
+  readonly example?: unknown;
 }
 
 /** An endpoint's response for one status code. */
-export interface AnswerDoc {
+export interface AnswerDoc extends BodyDoc {
   readonly description: string;
-  readonly example?: unknown;
-  readonly schema?: Schema;
-  /** Default: JSON. */
+  /** If it is not JSON, the body is a string. */
   readonly contentType?: string;
   /** Response headers, each with its description. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -33,26 +40,22 @@ export interface RouteDoc {
   readonly summary: string;
   readonly description?: string | undefined;
   readonly parameters?: readonly ParameterDoc[];
-  readonly body?: {
-    readonly schema: Schema;
-    readonly example: unknown;
-    readonly required?: boolean;
-  };
-  /** Responses by status code, excluding those in `errors`. */
-  readonly answers: Readonly<Record<number, AnswerDoc>>;
+  /** The query parameter that may be given several times. */
+  readonly repeatable?: string;
+  readonly body?: BodyDoc & { readonly required?: boolean };
+  /** The response with status 200. */
+  readonly answer: AnswerDoc;
+  /** Other responses by status, besides those in `errors`. */
+  readonly answers?: Readonly<Record<number, AnswerDoc>>;
   /** Native error codes. Each is listed under its HTTP status. */
   readonly errors?: readonly ErrorCode[];
 }
 
-/** Any JSON value. */
-export const ANY_VALUE: Schema = { description: "Any JSON value." };
+export const ANY_VALUE = Type.Unknown({ description: "Any JSON value.", example: "hello" });
 
-/** Any JSON object. Client generators treat a bare `type: "object"` as having no fields. */
-export const ANY_OBJECT: Schema = { type: "object", additionalProperties: true };
-
-/** An object with these fields and no others. */
-export function closedObject(required: readonly string[], properties: Schema): Schema {
-  return { type: "object", required, additionalProperties: false, properties };
+/** A query parameter. A schema gives it its example and description. */
+export function inQuery(name: string, { example, description = "", ...schema }: TSchema) {
+  return { name, in: "query", description, example, schema } satisfies ParameterDoc;
 }
 
 /** The key in the path. */
@@ -68,19 +71,23 @@ export const KEY_IN_PATH: ParameterDoc = {
   example: "greeting",
 };
 
-/** Selects the database of a request on keys. */
-export const DATABASE_IN_QUERY: ParameterDoc = {
-  name: "db",
-  in: "query",
-  description: "The database, as in Redis's `SELECT`.",
-  example: 0,
-  schema: { type: "integer", minimum: 0, maximum: LAST_DATABASE, default: 0 },
-};
+export const DATABASE_IN_QUERY = inQuery(
+  "db",
+  about(
+    whole(0, { minimum: 0, maximum: LAST_DATABASE, default: 0 }),
+    "The database, as in Redis's `SELECT`.",
+  ),
+);
+
+export function limitInQuery(description: string): ParameterDoc {
+  const range = { minimum: 1, maximum: MAX_LIMIT, default: DEFAULT_LIMIT };
+  return inQuery("limit", whole(DEFAULT_LIMIT, { ...range, description }));
+}
 
 /** Converts a route description to the form that Elysia and OpenAPI expect. */
 export function describeRoute(doc: RouteDoc): DocumentDecoration {
   const responses: Record<string, unknown> = errorAnswers(doc.errors ?? []);
-  for (const [status, answer] of Object.entries(doc.answers)) {
+  for (const [status, answer] of Object.entries({ 200: doc.answer, ...doc.answers })) {
     const { content, ...bodiless } = toResponse(answer);
     responses[status] = status === "304" ? bodiless : { ...bodiless, content };
   }
@@ -92,59 +99,39 @@ export function describeRoute(doc: RouteDoc): DocumentDecoration {
       schema: { type: "string" },
       ...parameter,
     })),
-    requestBody: doc.body && {
-      required: doc.body.required ?? true,
-      content: { "application/json": { schema: doc.body.schema, example: doc.body.example } },
-    },
+    requestBody: doc.body && { required: doc.body.required ?? true, content: contentOf(doc.body) },
     responses,
   };
   return detail as DocumentDecoration;
 }
 
-function toResponse(answer: AnswerDoc): Schema {
-  const content = {
-    [answer.contentType ?? "application/json"]: {
-      schema: answer.schema ?? ANY_OBJECT,
-      ...(answer.example === undefined ? {} : { example: answer.example }),
-    },
-  };
+function toResponse(answer: AnswerDoc): JsonSchema {
+  const { description, contentType, example } = answer;
   const headers = Object.fromEntries(
     Object.entries(answer.headers ?? {}).map(([name, description]) => [
       name,
       { description, schema: { type: "string" } },
     ]),
   );
-  return { description: answer.description, headers, content };
+  const content = contentType && { [contentType]: { schema: { type: "string" }, example } };
+  return { description, headers, content: content || contentOf(answer) };
 }
 
-/**
- * Infers a schema from an example. Each field gets the type of its example, except that `value` is
- * any JSON. `more` adds what an example can't show: nullability, enums, descriptions and optional
- * fields.
- */
-export function schemaOf(
-  example: object,
-  required: readonly string[] = [],
-  more: Readonly<Record<string, Schema>> = {},
-): Schema {
-  const properties: Record<string, Schema> = { ...more };
-  for (const [name, value] of Object.entries(example)) {
-    properties[name] = { ...(name === "value" ? ANY_VALUE : typeOf(value)), ...more[name] };
-  }
-  return { type: "object", ...(required.length === 0 ? {} : { required }), properties };
+function contentOf({ schema = anyObject(), example = exampleOf(schema) }: BodyDoc): JsonSchema {
+  return { "application/json": { schema, example } };
 }
 
-function typeOf(value: unknown): Schema {
+/** Describes a response that has no type of its own. Each field gets the type of its example. */
+export function answerLike(description: string, example: object, required?: string[]): AnswerDoc {
+  const fields = Object.entries(example).map(([name, value]) => {
+    return [name, name === "value" ? ANY_VALUE : typeOf(value)];
+  });
+  const schema = { type: "object", required, properties: Object.fromEntries(fields) };
+  return { description, schema, example };
+}
+
+function typeOf(value: unknown): JsonSchema {
   if (Array.isArray(value)) return { type: "array", items: typeOf(value[0] ?? "") };
-  if (typeof value === "object" && value !== null) return ANY_OBJECT;
+  if (typeof value === "object" && value !== null) return anyObject();
   return { type: Number.isInteger(value) ? "integer" : typeof value };
-}
-
-/** Describes a response whose schema is inferred from its example. */
-export function answerLike(
-  description: string,
-  example: object,
-  required?: readonly string[],
-): AnswerDoc {
-  return { description, schema: schemaOf(example, required), example };
 }

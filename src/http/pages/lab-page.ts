@@ -5,11 +5,11 @@
  */
 import type { Session } from "../../api/session.ts";
 import { KvError, refusal } from "../../base/errors.ts";
+import { refuseCrossSiteWrites } from "../access/cross-site.ts";
 import { createVia, splitVia } from "../forwarding/via.ts";
-import type { Fetch } from "../metrics/requests.ts";
 import { type LabNodes, labDirectory } from "../overview/directories.ts";
+import type { Fetch } from "../request/path.ts";
 import { errorAnswer, jsonOf } from "../response/answers.ts";
-import { refuseCrossSiteWrites } from "../server/cross-site.ts";
 import { STORY_PARTS, storiesDocument } from "./stories.ts";
 import { CONSOLE_DOCUMENT, CONSOLE_PARTS, PAGE_HEADERS, type PagePart, part } from "./ui.ts";
 

@@ -1,12 +1,13 @@
 /** The stories page. Every node serves it at `/stories`, and it can be exported as static files. */
-import { Elysia } from "elysia";
-import { describeRoute } from "../openapi/openapi.ts";
+
+import type { RouteDoc } from "../openapi/openapi.ts";
+import { rawRoute } from "../route.ts";
 import base from "../ui/styles/base.css" with { type: "text" };
 import forms from "../ui/styles/forms.css" with { type: "text" };
 import frame from "../ui/styles/frame.css" with { type: "text" };
 import look from "../ui/styles/stories.css" with { type: "text" };
 import { pageScript } from "./page-script.ts";
-import { PAGE_HEADERS, type PagePart, part, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
+import { PAGE_HEADERS, type PagePart, partRoute, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
 
 /** The page's assets, by file name. */
 export const STORY_PARTS = {
@@ -18,31 +19,21 @@ export const STORY_PARTS = {
 } as const satisfies Record<string, PagePart>;
 
 export function stories() {
-  const hidden = { detail: { hide: true } } as const;
-  return new Elysia({ name: "stories" })
-    .get(
-      "/stories",
-      () => new Response(storiesDocument({ parts: "/ui/", home: "/" }), { headers: PAGE_HEADERS }),
-      {
-        detail: describeRoute({
-          tag: "operation",
-          summary: "View the replication stories",
-          description:
-            "A web page that replays replication message by message. It shows how each of " +
-            "the simulator's injected bugs violates a guarantee, and what prevents that.",
-          answers: {
-            200: {
-              description: "The page.",
-              contentType: "text/html",
-              schema: { type: "string" },
-            },
-          },
-        }),
-      },
-    )
-    .get("/ui/stories.js", ({ request }) => part(request, STORY_PARTS["stories.js"]), hidden)
-    .get("/ui/stories.css", ({ request }) => part(request, STORY_PARTS["stories.css"]), hidden);
+  const page = storiesDocument({ parts: "/ui/", home: "/" });
+  return [
+    rawRoute("GET /stories", DOC, () => new Response(page, { headers: PAGE_HEADERS })),
+    ...Object.entries(STORY_PARTS).map(([name, asset]) => partRoute(`/ui/${name}`, asset)),
+  ];
 }
+
+const DOC: RouteDoc = {
+  tag: "operation",
+  summary: "View the replication stories",
+  description:
+    "A web page that replays replication message by message. It shows how each of the " +
+    "simulator's injected bugs violates a guarantee, and what prevents that.",
+  answer: { description: "The page.", contentType: "text/html" },
+};
 
 /**
  * Returns the HTML. `parts` is the base URL of the assets, and `home` the target of the back link.

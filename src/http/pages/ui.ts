@@ -1,12 +1,42 @@
 /** Serves the console at `/` and its assets under `/ui/`. */
-import { Elysia } from "elysia";
+
 import type { Session } from "../../api/session.ts";
 import { tokenOf } from "../access/caller.ts";
 import { tagOf, unchanged } from "../request/entity-tags.ts";
 import { jsonOf, REVALIDATE } from "../response/answers.ts";
+import { type Route, rawRoute } from "../route.ts";
 import icon from "../ui/icon.svg" with { type: "text" };
+import activity from "../ui/styles/activity.css" with { type: "text" };
+import base from "../ui/styles/base.css" with { type: "text" };
+import faults from "../ui/styles/faults.css" with { type: "text" };
+import forms from "../ui/styles/forms.css" with { type: "text" };
+import frame from "../ui/styles/frame.css" with { type: "text" };
+import keys from "../ui/styles/keys.css" with { type: "text" };
+import lab from "../ui/styles/lab.css" with { type: "text" };
+import lessons from "../ui/styles/lessons.css" with { type: "text" };
+import map from "../ui/styles/map.css" with { type: "text" };
+import overview from "../ui/styles/overview.css" with { type: "text" };
+import picture from "../ui/styles/picture.css" with { type: "text" };
+import tables from "../ui/styles/tables.css" with { type: "text" };
+import writeTrace from "../ui/styles/write-trace.css" with { type: "text" };
 import { pageScript } from "./page-script.ts";
-import { CONSOLE_STYLES } from "./styles.ts";
+
+/** Later style sheets override earlier ones. */
+const CONSOLE_STYLES = [
+  base,
+  forms,
+  frame,
+  tables,
+  picture,
+  overview,
+  map,
+  keys,
+  activity,
+  lab,
+  writeTrace,
+  faults,
+  lessons,
+].join("\n");
 
 /** Makes the browser block all traffic to and from hosts other than this node. */
 const POLICY = [
@@ -54,17 +84,16 @@ export const CONSOLE_PARTS: Readonly<Record<string, PagePart>> = {
 
 /** The routes for the console's assets and its session. */
 export function ui(server: Omit<Session, "token">) {
-  const hidden = { detail: { hide: true } } as const;
-  const session = ({ request }: { request: Request }) => {
+  const session = rawRoute("GET /ui/session", undefined, (request) => {
     const token = tokenOf(request);
     const caller = token ? { name: token.name, role: token.role, prefix: token.prefix } : null;
     return jsonOf({ ...server, token: caller } satisfies Session);
-  };
-  const routes = new Elysia({ name: "ui" }).get("/ui/session", session, hidden);
-  for (const [path, asset] of Object.entries(CONSOLE_PARTS)) {
-    routes.get(path, ({ request }) => part(request, asset), hidden);
-  }
-  return routes;
+  });
+  return [session, ...Object.entries(CONSOLE_PARTS).map(([path, asset]) => partRoute(path, asset))];
+}
+
+export function partRoute(path: string, asset: PagePart): Route {
+  return { method: "GET", path, doc: undefined, handle: (request) => part(request, asset) };
 }
 
 /** Returns the page if the client accepts HTML, as browsers do and curl does not. */

@@ -2,7 +2,6 @@
 import { valueTooLarge } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { findUnkeepable, memberTexts } from "../../base/json-text.ts";
-import type { BodyBudget } from "./body-budget.ts";
 import { decompress, KNOWN_ENCODINGS } from "./content-encoding.ts";
 
 /** Allowance for everything in a body except the value: field names, whitespace, an escaped key. */
@@ -183,10 +182,14 @@ export function checkValue(value: string, maxValueBytes: number): string {
   return value;
 }
 
-/**
- * Returns the raw text of each field of a JSON object. Throws `invalid_request` for other input.
- */
+/** Returns the raw text of each field of a JSON object. */
 export function parseFields(text: string): Map<string, string> {
+  parseObject(text);
+  return memberTexts(text);
+}
+
+/** Throws `invalid_request` for anything but a JSON object. */
+export function parseObject(text: string): object {
   if (text.trim() === "") throw invalidRequest("The body is empty; send a JSON object.");
   let parsed: unknown;
   try {
@@ -204,11 +207,11 @@ export function parseFields(text: string): Map<string, string> {
   if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) {
     throw invalidRequest("The body must be a JSON object.");
   }
-  return memberTexts(text);
+  return parsed;
 }
 
 /** Throws `invalid_request` for the first field that is not allowed. */
-export function onlyFields(fields: ReadonlyMap<string, string>, allowed: readonly string[]): void {
+export function onlyFields(fields: { keys(): Iterable<string> }, allowed: readonly string[]): void {
   for (const field of fields.keys()) {
     if (!allowed.includes(field)) {
       throw invalidRequest(
@@ -216,5 +219,44 @@ export function onlyFields(fields: ReadonlyMap<string, string>, allowed: readonl
         { field: field.slice(0, 64) },
       );
     }
+  }
+}
+
+/**
+ * Counts the bytes of large bodies that are still being received. Otherwise, many clients that each
+ * send most of a large body and then stall could exhaust the node's memory.
+ */
+export class BodyBudget {
+  readonly #bytesMax: number;
+  #bytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** The bytes received so far for all incomplete bodies. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /**
+   * Counts received bytes. Above the limit it throws `overloaded` and counts nothing. A body is
+   * always accepted if it is the only one, so that a low limit can't block it forever.
+   */
+  take(bytes: number, ownBytes: number): void {
+    const others = this.#bytes - ownBytes;
+    if (others > 0 && this.#bytes + bytes > this.#bytesMax) {
+      throw refusal(
+        "overloaded",
+        "Too many large request bodies are being received; try again soon.",
+        { receivingBytes: this.#bytes, pendingBytes: this.#bytesMax },
+      );
+    }
+    this.#bytes += bytes;
+  }
+
+  /** Releases the bytes counted for a body, whether or not it completed. */
+  release(bytes: number): void {
+    this.#bytes -= bytes;
   }
 }

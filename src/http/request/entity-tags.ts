@@ -1,8 +1,8 @@
 /** Entity tags and the headers that compare them, If-Match and If-None-Match (RFC 9110, 13.1). */
 
-import type { Fetch } from "../metrics/requests.ts";
 import { errorAnswer, READS } from "../response/answers.ts";
 import { invalidRequest } from "./body.ts";
+import type { Fetch } from "./path.ts";
 
 /** An entity tag without its quotes. */
 export interface EntityTag {

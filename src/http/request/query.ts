@@ -1,15 +1,20 @@
 /**
  * Decodes query parameters and percent-escapes strictly: invalid input is rejected, not replaced.
  */
+
+import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
+import { wholeNumberOf } from "../../base/json-text.ts";
 import { invalidRequest } from "./body.ts";
 
-const NONE: ReadonlyMap<string, string> = new Map();
+export type Query = ReadonlyMap<string, string>;
+
+const NONE: Query = new Map();
 
 /**
  * Returns the decoded parameters with the given names and ignores the others. Throws
  * `invalid_request` if one is malformed or is repeated with different values.
  */
-export function queryOf(url: string, names: readonly string[]): ReadonlyMap<string, string> {
+export function queryOf(url: string, names: readonly string[]): Query {
   return parametersOf(url, (name) => names.includes(name));
 }
 
@@ -17,11 +22,7 @@ export function queryOf(url: string, names: readonly string[]): ReadonlyMap<stri
  * Returns the parameters of a native endpoint. An unknown name throws `invalid_request`. The one
  * that is `repeatable` is left to `allValuesOf`.
  */
-export function strictQuery(
-  url: string,
-  allowed: readonly string[],
-  repeatable?: string,
-): ReadonlyMap<string, string> {
+export function strictQuery(url: string, allowed: readonly string[], repeatable?: string): Query {
   return parametersOf(url, (name) => {
     if (allowed.includes(name)) return name !== repeatable;
     const known =
@@ -34,12 +35,12 @@ export function strictQuery(
 }
 
 /** Returns every value of a parameter that may be repeated. */
-export function allValuesOf(url: string, name: string): string[] {
+function allValuesOf(url: string, name: string): string[] {
   return pairsOf(url, (other) => other === name).map(([, value]) => value);
 }
 
 /** Reads a parameter that is `true` or `false`. */
-export function flagOf(query: ReadonlyMap<string, string>, name: string): boolean | undefined {
+export function flagOf(query: Query, name: string): boolean | undefined {
   const text = query.get(name);
   if (text === undefined) return undefined;
   if (text === "true" || text === "false") return text === "true";
@@ -59,16 +60,14 @@ function pairsOf(url: string, isRead: (name: string) => boolean): [string, strin
   return pairs;
 }
 
-function parametersOf(url: string, isRead: (name: string) => boolean): ReadonlyMap<string, string> {
+function parametersOf(url: string, isRead: (name: string) => boolean): Query {
   if (!url.includes("?")) return NONE;
   const parameters = new Map<string, string>();
   for (const [name, value] of pairsOf(url, isRead)) {
     if ((parameters.get(name) ?? value) !== value) {
       throw invalidRequest(
         `The query parameter ${name} appears twice with different values; specify it only once.`,
-        {
-          field: name,
-        },
+        { field: name },
       );
     }
     parameters.set(name, value);
@@ -94,4 +93,47 @@ export function decodeEscapes(text: string, field?: string): string {
       field === undefined ? undefined : { field },
     );
   }
+}
+
+/** Returns the database that the URL names, or 0. */
+export function databaseIn(url: string): number {
+  const text = url.includes("?") ? queryOf(url, ["db"]).get("db") : undefined;
+  const database = text === undefined ? 0 : parseDatabase(text);
+  if (database !== undefined) return database;
+  throw invalidRequest(`The database must be a whole number from 0 to ${LAST_DATABASE}.`, {
+    field: "db",
+  });
+}
+
+export const DEFAULT_LIMIT = 100;
+export const MAX_LIMIT = 1000;
+/** Each key is searched for every delimiter. */
+export const DELIMITERS_MAX = 8;
+
+export function readLimit(query: Query): number {
+  const text = query.get("limit");
+  const limit = text === undefined ? DEFAULT_LIMIT : (wholeNumberOf(text) ?? 0);
+  if (limit >= 1 && limit <= MAX_LIMIT) return limit;
+  throw invalidRequest(`The limit must be a whole number from 1 to ${MAX_LIMIT}.`, {
+    field: "limit",
+  });
+}
+
+/** Reads a parameter that is a whole number of at least 0. */
+export function countOf(query: Query, field: string): number | undefined {
+  const text = query.get(field);
+  const count = text === undefined ? undefined : (wholeNumberOf(text) ?? -1);
+  if (count === undefined || count >= 0) return count;
+  throw invalidRequest(`The parameter ${field} must be a whole number of at least 0.`, { field });
+}
+
+/** Returns undefined if the parameter is absent. Empty delimiters are ignored. */
+export function readDelimiters(url: string): string[] | undefined {
+  const given = allValuesOf(url, "delimiter");
+  if (given.length > DELIMITERS_MAX) {
+    throw invalidRequest(`There are too many delimiters; specify at most ${DELIMITERS_MAX}.`, {
+      field: "delimiter",
+    });
+  }
+  return given.length === 0 ? undefined : given.filter((delimiter) => delimiter !== "");
 }

@@ -6,7 +6,7 @@ import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { withHttps } from "../../base/loopback.ts";
 import { ruleOf } from "../access/rules.ts";
-import { type Fetch, pathOf } from "../metrics/requests.ts";
+import { type Fetch, pathOf } from "../request/path.ts";
 
 /** Response fields that contain client data. These are never rewritten. */
 const DATA = new Set(["key", "keys", "value", "base64", "data"]);

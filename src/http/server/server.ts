@@ -5,10 +5,10 @@ import { PEER_PATH } from "../../api/forward-port.ts";
 import { Listeners, PortError } from "../../base/listeners.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
-import { gatePeer } from "../access/peer-gate.ts";
+import { refuseBrowserLink } from "../access/cross-site.ts";
+import { gatePeer } from "../access/guard.ts";
+import type { Connections } from "../connections.ts";
 import { refuseRewrittenUrl, routesBySegments } from "../request/rewritten-url.ts";
-import type { Connections } from "./connections.ts";
-import { refuseBrowserLink } from "./cross-site.ts";
 
 /** Handles the requests that are upgraded to links between nodes. */
 export interface PeerSockets<Data> {

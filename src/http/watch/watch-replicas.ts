@@ -3,15 +3,17 @@
  * serving a watch. One stream carries all requested partitions, with one event per line.
  */
 
-import { Elysia } from "elysia";
+import { anyObject, closed, flag, optional, rare, text } from "../../api/schema.ts";
 import type { PartitionedService } from "../../api/service.ts";
 import { ALL, NOW, type ReplicaEvent, type ReplicasWatchOptions } from "../../api/watch.ts";
 import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { isCollection } from "../../entries/value.ts";
-import { ANY_OBJECT, describeRoute } from "../openapi/openapi.ts";
+import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
+import { invalidRequest, readBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
 import { NO_STORE } from "../response/answers.ts";
+import { rawRoute } from "../route.ts";
 import { changeText } from "./watch.ts";
 import { streamOf } from "./watch-stream.ts";
 
@@ -28,46 +30,44 @@ export function watchReplicas(
   { bodies, connections }: HttpParts,
   { watchReplicas: watch }: PartitionedService,
 ) {
-  return new Elysia({ name: "watch-replicas" }).post(
-    "/watch",
-    async ({ request }) => {
-      const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
-      const flags = new URL(request.url).searchParams;
-      const isBackup = flags.get("all") === "true";
-      const watching = watch({
-        ...readOptions(body),
-        ...(isBackup && { prefix: EVERY_DATABASE }),
-        requireLeader: flags.get("stale") !== "true",
-      });
-      connections?.disableTimeout(request);
-      const { signal } = request;
-      const bytesOf = (events: readonly ReplicaEvent[]) =>
-        encoder.encode(events.map((event) => eventText(event, isBackup)).join(""));
-      const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
-      return new Response(events, { headers: HEADERS });
-    },
-    { parse: "none", detail: DOC },
-  );
+  return rawRoute("POST /watch", DOC, async (request) => {
+    const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
+    const flags = new URL(request.url).searchParams;
+    const isBackup = flags.get("all") === "true";
+    const watching = watch({
+      ...readOptions(body),
+      ...(isBackup && { prefix: EVERY_DATABASE }),
+      requireLeader: flags.get("stale") !== "true",
+    });
+    connections?.disableTimeout(request);
+    const { signal } = request;
+    const bytesOf = (events: readonly ReplicaEvent[]) =>
+      encoder.encode(events.map((event) => eventText(event, isBackup)).join(""));
+    const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
+    return new Response(events, { headers: HEADERS });
+  });
 }
 
+const WATCHED = closed({
+  prefix: optional(text("user/", "Only keys with this prefix.")),
+  exact: rare(flag(true, "Only the key that equals the prefix.")),
+  after: anyObject<object>({ example: { 7: 42 }, description: "The position in each partition." }),
+});
+
 function readOptions(body: string): ReplicasWatchOptions {
-  const fields = parseFields(body);
-  onlyFields(fields, ["prefix", "exact", "after"]);
-  const { prefix = "", exact = false, after } = JSON.parse(body) as Record<string, unknown>;
-  if (typeof prefix !== "string") throw wrong("prefix", "a string");
-  if (typeof exact !== "boolean") throw wrong("exact", "true or false");
-  const positions = Object.entries(after ?? {}).map(([partition, position]) => {
+  const { prefix = "", exact = false, after } = parseBody(body, WATCHED);
+  const positions = Object.entries(after).map(([partition, position]) => {
     const isOne =
       position === NOW || position === ALL || (Number.isSafeInteger(position) && position >= 0);
     if (isOne && /^\d{1,5}$/.test(partition)) return [Number(partition), position] as const;
-    throw wrong("after", 'a whole number, "all" or "now" for each partition');
+    throw wrongAfter('a whole number, "all" or "now" for each partition');
   });
-  if (positions.length === 0) throw wrong("after", "an object with at least one partition");
+  if (positions.length === 0) throw wrongAfter("an object with at least one partition");
   return { prefix, exact, after: new Map(positions) };
 }
 
-function wrong(field: string, what: string) {
-  return invalidRequest(`The field "${field}" must be ${what}.`, { field });
+function wrongAfter(what: string) {
+  return invalidRequest(`The field "after" must be ${what}.`, { field: "after" });
 }
 
 function eventText(event: ReplicaEvent, isBackup: boolean): string {
@@ -82,7 +82,7 @@ function eventText(event: ReplicaEvent, isBackup: boolean): string {
   return `${JSON.stringify(about).slice(0, -1)},"items":[${items.join(",")}]}\n`;
 }
 
-const DOC = describeRoute({
+const DOC: RouteDoc = {
   tag: "cluster",
   summary: "Watch the replicas of one worker",
   description:
@@ -92,38 +92,17 @@ const DOC = describeRoute({
     "state, and `now` with the next change. `gone` and `forgotten` mean that this worker " +
     "can't serve the partition. `begins` is repeated when the replica has to catch up again.",
   parameters: [
-    {
-      name: "stale",
-      in: "query",
-      description: "If `true`, also serve replicas that are cut off from their partition.",
-      example: "true",
-    },
-    {
-      name: "all",
-      in: "query",
-      description: "If `true`, watch the stored keys and members of all databases, for a backup.",
-      example: "true",
-    },
+    inQuery("stale", text("true", "Also serve replicas that are cut off from their partition.")),
+    inQuery(
+      "all",
+      text("true", "Watch the stored keys and members of all databases, for a backup."),
+    ),
   ],
-  body: {
-    schema: {
-      type: "object",
-      required: ["after"],
-      properties: {
-        prefix: { type: "string", description: "Only keys with this prefix." },
-        exact: { type: "boolean", description: "Only the key that equals the prefix." },
-        after: { ...ANY_OBJECT, description: "The position in each partition." },
-      },
-    },
-    example: { prefix: "user/", after: { 7: 42 } },
-  },
-  answers: {
-    200: {
-      description: "An endless stream of events.",
-      contentType: "application/x-ndjson",
-      schema: { type: "string" },
-      example: '{"partition":7,"type":"caught-up","position":43}\n',
-    },
+  body: { schema: WATCHED },
+  answer: {
+    description: "An endless stream of events.",
+    contentType: "application/x-ndjson",
+    example: '{"partition":7,"type":"caught-up","position":43}\n',
   },
   errors: ["invalid_request", "overloaded", "storage_failed"],
-});
+};

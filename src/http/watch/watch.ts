@@ -1,13 +1,14 @@
 /** `GET /watch`: committed changes as server-sent events, which an EventSource can resume. */
-import { Elysia } from "elysia";
+
+import { text } from "../../api/schema.ts";
 import type { WatchEvent } from "../../api/watch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { DATABASE_IN_QUERY, describeRoute } from "../openapi/openapi.ts";
+import { DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
-import { strictQuery } from "../request/query.ts";
 import { NO_STORE, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
+import { route } from "../route.ts";
 import { streamOf } from "./watch-stream.ts";
 
 /** Comment lines, which stop proxies from closing an idle stream. */
@@ -24,28 +25,23 @@ const encoder = new TextEncoder();
 
 export function watch(parts: HttpParts) {
   const encoded = new Encoded();
-  return new Elysia({ name: "watch" }).get(
-    "/watch",
-    ({ request }) => {
-      const query = strictQuery(request.url, ["prefix", "after", "db"]);
-      // An EventSource reconnects with its original URL, and sends its position in this header.
-      const after = request.headers.get("last-event-id") ?? query.get("after");
-      const { service, connections } = rangesFor(request, parts);
-      const prefix = query.get("prefix") ?? "";
-      const watching = service.watch({ prefix, after, requireLeader: true });
-      if (request.method === "HEAD") {
-        watching.close();
-        return new Response(null, { headers: HEADERS });
-      }
-      connections?.disableTimeout(request);
-      const { signal } = request;
-      const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
-      const ended = parts.watches.add(request, "stream", prefix);
-      const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE, ended });
-      return new Response(events, { headers: HEADERS });
-    },
-    { detail: WATCH_DOC },
-  );
+  return route("GET /watch", WATCH_DOC, (request, query) => {
+    // An EventSource reconnects with its original URL, and sends its position in this header.
+    const after = request.headers.get("last-event-id") ?? query.get("after");
+    const { service, connections } = rangesFor(request, parts);
+    const prefix = query.get("prefix") ?? "";
+    const watching = service.watch({ prefix, after, requireLeader: true });
+    if (request.method === "HEAD") {
+      watching.close();
+      return new Response(null, { headers: HEADERS });
+    }
+    connections?.disableTimeout(request);
+    const { signal } = request;
+    const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
+    const ended = parts.watches.add(request, "stream", prefix);
+    const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE, ended });
+    return new Response(events, { headers: HEADERS });
+  });
 }
 
 /** Encodes events. Watchers of the same keys get each event in turn, so the last one is cached. */
@@ -90,7 +86,7 @@ export function changeText(entry: ReadEntry, ttlText = ttlField(entry)): string 
   return `{"key":${quote(key)},${valueText}${about}}`;
 }
 
-const WATCH_DOC = describeRoute({
+const WATCH_DOC: RouteDoc = {
   tag: "keys",
   summary: "Watch keys",
   description:
@@ -103,23 +99,14 @@ const WATCH_DOC = describeRoute({
     "in the whole cluster. A node that is cut off ends the stream. A change of a collection " +
     "is a `put` with `type` and `size` instead of `value`.",
   parameters: [
-    { name: "prefix", in: "query", description: "Only keys with this prefix.", example: "user:" },
+    inQuery("prefix", text("user:", "Only keys with this prefix.")),
     DATABASE_IN_QUERY,
-    {
-      name: "after",
-      in: "query",
-      description: "The ID of the last event received.",
-      example: "now",
-    },
+    inQuery("after", text("now", "The ID of the last event received.")),
   ],
-  answers: {
-    200: {
-      description: "An endless stream of events.",
-      contentType: "text/event-stream",
-      schema: { type: "string" },
-      example:
-        'event: put\nid: 4f1c.43\ndata: {"key":"greeting","value":"hi","version":"1.43"}\n\n',
-    },
+  answer: {
+    description: "An endless stream of events.",
+    contentType: "text/event-stream",
+    example: 'event: put\nid: 4f1c.43\ndata: {"key":"greeting","value":"hi","version":"1.43"}\n\n',
   },
   errors: ["invalid_request", "recovering", "storage_failed"],
-});
+};

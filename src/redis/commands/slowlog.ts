@@ -1,5 +1,5 @@
 /** SLOWLOG. It shows the requests of both protocols, with their keys as the only arguments. */
-import type { SlowRequest } from "../../api/activity.ts";
+import type { SlowRequest } from "../../api/answers.ts";
 import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";

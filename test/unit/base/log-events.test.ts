@@ -8,7 +8,7 @@ import { CLUSTER_EVENTS, eventsOf, eventsTable } from "../../../src/base/log-eve
 import { systemRandom } from "../../../src/base/random.ts";
 import { Controller } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
-import { createControllerMetrics } from "../../../src/http/controller/metrics.ts";
+import { createControllerMetrics } from "../../../src/http/metrics/controller.ts";
 import { createMetrics } from "../../../src/http/metrics/metrics.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../support/memory-controller-store.ts";

@@ -1,6 +1,6 @@
 /** A node's slow log, with a bar for each request that shows where its time went. */
 import { useState } from "preact/hooks";
-import type { SlowLogPage, SlowRequest } from "../../../api/activity.ts";
+import type { SlowLogPage, SlowRequest } from "../../../api/answers.ts";
 import { clockTime, count, duration } from "../../../base/words.ts";
 import { ask } from "../net/browser.ts";
 import type { Reply } from "../net/requests.ts";

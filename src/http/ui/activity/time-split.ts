@@ -1,5 +1,5 @@
 /** Where the time of slow requests went, in words and shares. */
-import type { TimeSplit } from "../../../api/activity.ts";
+import type { TimeSplit } from "../../../api/answers.ts";
 import { duration } from "../../../base/words.ts";
 
 export interface Part {

@@ -15,7 +15,7 @@ export const ask: Ask = async ({ method = "GET", path, body, headers, signal, ke
       cache: "no-store",
       signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
       headers: {
-        // Only a same-origin page can send this header; see src/http/server/cross-site.ts.
+        // Only a same-origin page can send this header; see src/http/access/cross-site.ts.
         "x-kvnode-page": "1",
         ...(body === undefined ? {} : { "content-type": "application/json" }),
         ...headers,

@@ -1,13 +1,14 @@
-/** Adds slow HTTP requests to the slow log. */
+/** Records slow HTTP requests in the slow log, and keeps the list of open watches. */
 
-import { type SlowLog, timedKeys } from "../../api/slow-log.ts";
-import type { Timing } from "../../api/timing.ts";
-import { storedKey } from "../../entries/databases.ts";
-import { tokenOf } from "../access/caller.ts";
-import { keyOfPath } from "../kv/keys.ts";
-import { databaseIn } from "../request/database.ts";
-import { errorCodeOf } from "../response/answers.ts";
-import type { Connections } from "../server/connections.ts";
+import type { Excerpt, OpenWatch } from "../api/activity.ts";
+import { type SlowLog, timedKeys } from "../api/slow-log.ts";
+import type { Timing } from "../api/timing.ts";
+import { storedKey } from "../entries/databases.ts";
+import { tokenOf } from "./access/caller.ts";
+import type { Connections } from "./connections.ts";
+import { keyOfPath } from "./request/path.ts";
+import { databaseIn } from "./request/query.ts";
+import { errorCodeOf } from "./response/answers.ts";
 
 /** The route classes of requests on keys. The others are streams, pages and administration. */
 const LOGGED = new Set([
@@ -73,5 +74,32 @@ function keysInPath(url: string, route: string): string[] {
   } catch {
     // The request names no key, or an invalid one.
     return [];
+  }
+}
+
+/** The watches and blocking reads that clients have open, for `GET /clients`. */
+export class OpenWatches {
+  readonly #open = new Set<Omit<OpenWatch, "ageMs"> & { readonly openedAtMs: number }>();
+  readonly #connections: Connections | undefined;
+
+  constructor(connections: Connections | undefined) {
+    this.#connections = connections;
+  }
+
+  /** Lists the watch until the returned function is called. */
+  add(request: Request, kind: OpenWatch["kind"], prefix: string): () => void {
+    const address = this.#connections?.endpointOf(request) ?? "unknown";
+    const tokenName = tokenOf(request)?.name ?? "";
+    const watch = { address, tokenName, kind, prefix, openedAtMs: performance.now() };
+    this.#open.add(watch);
+    return () => this.#open.delete(watch);
+  }
+
+  list(limit: number): Excerpt<OpenWatch> {
+    const nowMs = performance.now();
+    const items = [...this.#open.values().take(limit)].map(({ openedAtMs, ...watch }) => {
+      return { ...watch, ageMs: Math.round(nowMs - openedAtMs) };
+    });
+    return { count: this.#open.size, items };
   }
 }

@@ -1,7 +1,17 @@
-/** Converts between keys and request paths. */
+/** Reads a request's path, and converts between keys and paths. */
 import { checkKey } from "../../api/keys.ts";
-import { invalidRequest } from "../request/body.ts";
-import { decodeEscapes, queryOf } from "../request/query.ts";
+import { invalidRequest } from "./body.ts";
+import { decodeEscapes, queryOf } from "./query.ts";
+
+/** A request handler. */
+export type Fetch = (request: Request) => Response | Promise<Response>;
+
+/** Returns a URL's path as routers match it: not decoded, and without the query. */
+export function pathOf(url: string): string {
+  const start = url.indexOf("/", "https://".length);
+  const query = url.indexOf("?", start);
+  return query === -1 ? url.slice(start) : url.slice(start, query);
+}
 
 /**
  * Returns the key that follows `prefix` (such as `/kv/`) in a request's path. It decodes the raw

@@ -1,13 +1,13 @@
 /** `GET /`: the console for browsers, and a short text summary for other clients. */
 
-import { Elysia } from "elysia";
 import type { ControllerService } from "../../api/controller-service.ts";
 import type { KvService } from "../../api/service.ts";
 import { tokenOf } from "../access/caller.ts";
-import { describeRoute } from "../openapi/openapi.ts";
-import { pageFor } from "../pages/ui.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
+import { rawRoute } from "../route.ts";
+import { pageFor } from "./ui.ts";
 
 /** The root route of a group member or a worker. */
 export function root({ service }: HttpParts) {
@@ -20,29 +20,19 @@ export function controllerRoot({ service }: ControllerParts) {
 }
 
 function front(lines: () => readonly string[]) {
-  return new Elysia({ name: "root" }).get(
-    "/",
-    ({ request }) => {
-      const body = tokenOf(request)?.prefix ? WITHOUT_STATS : lines().join("\n");
-      return pageFor(request) ?? new Response(`${body}\n`, { headers: TEXT_HEADERS });
-    },
-    {
-      detail: describeRoute({
-        tag: "operation",
-        summary: "Get the console or a summary",
-        description:
-          "Clients that accept `text/html` get the console. Other clients get a short summary.",
-        answers: {
-          200: {
-            description: "The page or the summary.",
-            contentType: "text/plain",
-            schema: { type: "string" },
-          },
-        },
-      }),
-    },
-  );
+  return rawRoute("GET /", DOC, (request) => {
+    const body = tokenOf(request)?.prefix ? WITHOUT_STATS : lines().join("\n");
+    return pageFor(request) ?? new Response(`${body}\n`, { headers: TEXT_HEADERS });
+  });
 }
+
+const DOC: RouteDoc = {
+  tag: "operation",
+  summary: "Get the console or a summary",
+  description:
+    "Clients that accept `text/html` get the console. Other clients get a short summary.",
+  answer: { description: "The page or the summary.", contentType: "text/plain" },
+};
 
 /** A token with a key prefix must not see statistics about the whole store. */
 const WITHOUT_STATS = "kvnode: a replicated key-value store. GET /swagger lists all endpoints.";

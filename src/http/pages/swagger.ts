@@ -8,11 +8,13 @@ import { promisify } from "node:util";
 import { brotliDecompress } from "node:zlib";
 import { swagger } from "@elysiajs/swagger";
 import { type DocumentDecoration, Elysia } from "elysia";
-import { SECURITY_SCHEMES, withAccess } from "../access/describe.ts";
+import { type Rule, ruleOf } from "../access/rules.ts";
+import { ERROR_SCHEMA, errorAnswers } from "../openapi/error-docs.ts";
+import { describeRoute } from "../openapi/openapi.ts";
+import scalarPath from "../openapi/scalar/standalone.js.br" with { type: "file" };
 import { tagOf, unchanged } from "../request/entity-tags.ts";
 import { REVALIDATE } from "../response/answers.ts";
-import { ERROR_SCHEMA } from "./error-docs.ts";
-import scalarPath from "./scalar/standalone.js.br" with { type: "file" };
+import type { Route } from "../route.ts";
 
 const SCRIPT_ROUTE = "/swagger/scalar.js";
 const SCRIPT_TYPE = "text/javascript; charset=utf-8";
@@ -65,9 +67,6 @@ export interface DocsOptions {
 /** Serves the page, its script, and `/swagger/json`, which describes the given routes. */
 export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
   const { version, description, tags, templates = {} } = options;
-  for (const { method, path, hooks } of routes) {
-    if (hooks.detail !== undefined) hooks.detail = withAccess(method, path, hooks.detail);
-  }
   const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
   return new Elysia({ name: "docs" })
     .onBeforeHandle(({ set }) => {
@@ -116,7 +115,7 @@ function wildcardPaths(
 ) {
   const paths: Record<string, Record<string, DocumentDecoration>> = {};
   for (const { method, path, hooks } of routes) {
-    if (!path.endsWith("/*") || hooks.detail === undefined) continue;
+    if (!path.endsWith("/*") || hooks.detail?.hide) continue;
     const template = templates[path] ?? `${path.slice(0, -1)}{key}`;
     const name = method.toLowerCase();
     paths[template] ??= {};
@@ -125,4 +124,40 @@ function wildcardPaths(
     paths[template][name] = { operationId, ...hooks.detail };
   }
   return paths;
+}
+
+/** For `components.securitySchemes`. */
+const SECURITY_SCHEMES = {
+  token: { type: "http", scheme: "bearer", description: "A token from `kvnode token create`." },
+  password: {
+    type: "http",
+    scheme: "basic",
+    description: "Any user name, with the token as the password.",
+  },
+} as const;
+
+/** A route's description, with the role that it requires. */
+export function detailOf({ method, path, doc }: Route): DocumentDecoration {
+  if (doc === undefined) return { hide: true };
+  const detail = describeRoute(doc);
+  const rule = ruleOf(method, path);
+  if (rule === undefined) return detail;
+  const role = { "x-kvnode-role": rule.needs };
+  if (rule.needs === "nothing") return { ...detail, ...role, security: [] };
+  return {
+    ...detail,
+    ...role,
+    security: [{ token: [] }, { password: [] }, {}],
+    description: `${detail.description ?? ""}\n\n${sentenceOf(rule)}`.trim(),
+    responses: { ...errorAnswers(["unauthenticated", "forbidden"]), ...detail.responses },
+  } as DocumentDecoration;
+}
+
+function sentenceOf({ needs, withPrefix }: Rule): string {
+  if (needs === "node") return "If PEER_SECRET is set, only other nodes may call this endpoint.";
+  const role = needs === "admin or node" ? "admin" : needs;
+  return (
+    "If TOKENS_FILE is set, requires a token with the role " +
+    `\`${role}\`${withPrefix ? "" : " and no key prefix"}.`
+  );
 }

@@ -1,25 +1,27 @@
 /**
- * Assembles an app from its features, each a named Elysia instance, and adds what all apps share:
- * JSON errors, request metrics and the API documentation.
+ * Assembles an app from its routes, and adds what all apps share: JSON errors, access control,
+ * request metrics and the API documentation.
  */
 
-import { type AnyElysia, Elysia } from "elysia";
-import { invariant } from "../../base/invariant.ts";
-import { Audit } from "../access/audit.ts";
-import { guard } from "../access/guard.ts";
-import type { RequestCounter } from "../metrics/process-metrics.ts";
-import { countRequests, type Fetch, type RequestObserver } from "../metrics/requests.ts";
-import { type DocsOptions, docs } from "../openapi/docs.ts";
-import type { AppOptions } from "../parts.ts";
-import { refuseConditionalWrites } from "../request/entity-tags.ts";
-import { errorAnswer, toKvError } from "../response/answers.ts";
-import { refuseCrossSiteWrites } from "./cross-site.ts";
-import { showHttps } from "./https-addresses.ts";
-import { createNoRoute, type Elsewhere } from "./not-found.ts";
+import { Elysia } from "elysia";
+import { invariant } from "../base/invariant.ts";
+import { Audit } from "./access/audit.ts";
+import { refuseCrossSiteWrites } from "./access/cross-site.ts";
+import { guard } from "./access/guard.ts";
+import type { RequestCounter } from "./metrics/process-metrics.ts";
+import { countRequests, type RequestObserver } from "./metrics/requests.ts";
+import { type DocsOptions, detailOf, docs } from "./pages/swagger.ts";
+import type { AppOptions } from "./parts.ts";
+import { refuseConditionalWrites } from "./request/entity-tags.ts";
+import type { Fetch } from "./request/path.ts";
+import { errorAnswer, toKvError } from "./response/answers.ts";
+import type { Route } from "./route.ts";
+import { showHttps } from "./server/https-addresses.ts";
+import { createNoRoute, type Elsewhere } from "./server/not-found.ts";
 
 export interface ComposeOptions
   extends Pick<AppOptions<unknown, unknown>, "logger" | "access" | "connections" | "overTls"> {
-  readonly features: readonly AnyElysia[];
+  readonly routes: readonly Route[];
   /** Intercepts the requests that bypass the router. */
   readonly around?: (routed: Fetch) => Fetch;
   readonly requests: RequestCounter;
@@ -35,17 +37,7 @@ export interface App {
 
 /** Builds the app without opening a port. */
 export function composeApp(options: ComposeOptions): App {
-  const {
-    features,
-    requests,
-    logger,
-    docs: about,
-    elsewhere,
-    access,
-    connections,
-    overTls = false,
-    around = (routed) => routed,
-  } = options;
+  const { requests, logger, elsewhere, access, connections, overTls = false } = options;
   let noRoute: (path: string, method: string) => Response;
   const app = new Elysia({
     name: "kvnode",
@@ -56,12 +48,20 @@ export function composeApp(options: ComposeOptions): App {
     if (code === "NOT_FOUND") return noRoute(path, request.method);
     return errorAnswer(toKvError(error, logger, request));
   });
-  for (const feature of features) app.use(feature);
-  app.use(docs(app.routes, about));
+  for (const route of options.routes) {
+    const { method, path, handle } = route;
+    // Handlers read their bodies themselves.
+    app.route(method, path, ({ request }) => handle(request), {
+      parse: "none",
+      detail: detailOf(route),
+    });
+  }
+  app.use(docs(app.routes, options.docs));
   noRoute = createNoRoute(app.routes, elsewhere);
   // Wrap `fetch` directly, because Elysia would rebuild its own wrappers for every request.
   const audit = new Audit(options);
-  const calls = refuseConditionalWrites(around(audit.around(app.fetch)));
+  const routed = audit.around(app.fetch);
+  const calls = refuseConditionalWrites(options.around?.(routed) ?? routed);
   let fetch = refuseCrossSiteWrites(overTls ? showHttps(calls) : calls);
   if (access !== undefined) {
     invariant(connections !== undefined, "the guard needs the connections to identify clients");

@@ -3,7 +3,7 @@
  * they reveal no more than `/ready`.
  */
 import { refusal } from "../../base/errors.ts";
-import { pathOf } from "../metrics/requests.ts";
+import { pathOf } from "../request/path.ts";
 import { errorFields, jsonOf } from "../response/answers.ts";
 
 export interface LoadingNode {

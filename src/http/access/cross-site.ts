@@ -14,7 +14,7 @@
  * nodes are safe from that too, because all browser requests for one are rejected.
  */
 import { type KvError, refusal } from "../../base/errors.ts";
-import type { Fetch } from "../metrics/requests.ts";
+import type { Fetch } from "../request/path.ts";
 import { errorAnswer, READS } from "../response/answers.ts";
 
 /** kvnode's own page sends this header with every request. */

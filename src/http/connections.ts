@@ -13,12 +13,13 @@
  * Replication links are exempt and have their own limit.
  */
 
+import { readFileSync } from "node:fs";
+import { readdir, stat } from "node:fs/promises";
 import type { Server } from "bun";
-import { type KvError, refusal } from "../../base/errors.ts";
-import type { Listeners } from "../../base/listeners.ts";
-import type { Logger } from "../../base/log.ts";
-import { errorAnswer } from "../response/answers.ts";
-import { countOpenFiles, openFilesMax } from "./open-files.ts";
+import { type KvError, refusal } from "../base/errors.ts";
+import type { Listeners } from "../base/listeners.ts";
+import type { Logger } from "../base/log.ts";
+import { errorAnswer } from "./response/answers.ts";
 
 /** Connection limits and counters, for metrics. */
 export interface ConnectionCounts {
@@ -39,7 +40,7 @@ export interface ConnectionCounts {
 type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest">;
 
 /** Enough for two connections from every member of the largest group. */
-export const LINKS_MAX = 64;
+const LINKS_MAX = 64;
 
 const POLL_INTERVAL_MS = 250;
 const WARN_EVERY_MS = 10_000;
@@ -206,4 +207,41 @@ function closing(error: KvError): Response {
   const answer = errorAnswer(error);
   answer.headers.set("connection", "close");
   return answer;
+}
+
+/** The runtime's server does not count its connections. Undefined if the OS does not either. */
+async function countOpenFiles(): Promise<number | undefined> {
+  try {
+    // Since Linux 6.2, the directory's size is its number of entries, which avoids listing it.
+    const { size } = await stat("/proc/self/fd");
+    if (size > 0) return size;
+  } catch {
+    // Not Linux.
+  }
+  try {
+    return (await readdir("/dev/fd")).length;
+  } catch (error) {
+    // Listing a directory needs a file descriptor, and none is left.
+    return (error as { code?: string }).code === "EMFILE" ? Number.POSITIVE_INFINITY : undefined;
+  }
+}
+
+/** Returns the limit on open files. Undefined if the OS does not report it. */
+function openFilesMax(): number | undefined {
+  try {
+    const limits = readFileSync("/proc/self/limits", "utf8");
+    const max = Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1]);
+    return Number.isSafeInteger(max) ? max : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Like `request.signal`, but its reason is a KvError, so that it is not logged as a bug. */
+export function clientGone({ signal }: Request): AbortSignal {
+  const gone = new AbortController();
+  const abort = () => gone.abort(refusal("stopping", "The client has disconnected."));
+  if (signal.aborted) abort();
+  else signal.addEventListener("abort", abort);
+  return gone.signal;
 }

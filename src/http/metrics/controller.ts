@@ -7,8 +7,12 @@ import {
   type ControllerService,
   HEARTBEAT_OUTCOMES,
 } from "../../api/controller-service.ts";
-import type { StallStatus } from "../../api/stalls.ts";
-import { type ControllerStatus, PARTITION_STATES, type PartitionView } from "../../api/status.ts";
+import {
+  type ControllerStatus,
+  PARTITION_STATES,
+  type PartitionView,
+  type StallStatus,
+} from "../../api/status.ts";
 import type { EventCounts } from "../../base/log.ts";
 import { CLUSTER_EVENTS } from "../../base/log-events.ts";
 import {
@@ -17,8 +21,8 @@ import {
   defineRequests,
   metricsIn,
   type RequestCounter,
-} from "../metrics/process-metrics.ts";
-import { defineStalls } from "../metrics/resource-metrics.ts";
+} from "./process-metrics.ts";
+import { defineStalls } from "./resource-metrics.ts";
 
 export interface ControllerMetrics extends RequestCounter {
   /** Renders all metrics in the Prometheus text format. */

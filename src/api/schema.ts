@@ -1,0 +1,126 @@
+/**
+ * Describes the bodies of the HTTP API. A field is declared once, with its type, an example and a
+ * description. The TypeScript type (`TypeOf`), the OpenAPI 3.0 schema, the example of the whole
+ * body (`exampleOf`) and, for a request, the validation all follow from that.
+ */
+import {
+  Kind,
+  OptionalKind,
+  type SchemaOptions,
+  type Static,
+  type TObject,
+  type TProperties,
+  type TSchema,
+  type TUnsafe,
+  Type,
+} from "@sinclair/typebox";
+
+export type TypeOf<S extends TSchema> = Static<S>;
+/** The type of an object with these fields. */
+export type Fields<F extends TProperties> = Readonly<TypeOf<TObject<F>>>;
+export type Schema<T = unknown> = TUnsafe<T>;
+
+/** These are symbols, so that they stay out of the OpenAPI document. */
+const RARE = Symbol("rare");
+export const FALLBACK = Symbol("fallback");
+
+/** A description, or any keywords of JSON Schema. */
+type About = string | SchemaOptions;
+
+/** Adds to a schema, or replaces its description. */
+export function about<S extends TSchema>(schema: S, more: About = {}): S {
+  return { ...schema, ...(typeof more === "string" ? { description: more } : more) };
+}
+
+export function text(example: string | null, more?: About): Schema<string> {
+  return Type.Unsafe(about(Type.String({ example }), more));
+}
+
+export function whole(example: number | null, more?: About): Schema<number> {
+  return Type.Unsafe(about(Type.Integer({ example }), more));
+}
+
+export function real(example: number | null, more?: About): Schema<number> {
+  return Type.Unsafe(about(Type.Number({ example }), more));
+}
+
+export function flag(example: boolean, more?: About): Schema<boolean> {
+  return Type.Unsafe(about(Type.Boolean({ example }), more));
+}
+
+/** For a field that is either true or absent. */
+export const TRUE = flag(true) as Schema<true>;
+
+/** A time in ISO 8601. */
+export function time(description?: string): Schema<string> {
+  return about(text("2025-01-01T12:00:00.000Z", { format: "date-time" }), description);
+}
+
+/** One of these words. The first is the example. */
+export function choice<const T extends string>(words: readonly T[], more?: About): Schema<T> {
+  const schema = { [Kind]: "Choice", type: "string", enum: words, example: words[0] };
+  return about(Type.Unsafe<T>(schema), more);
+}
+
+export function list<S extends TSchema>(item: S, more?: About): Schema<readonly TypeOf<S>[]> {
+  return Type.Unsafe(about(Type.Array(item), more));
+}
+
+export function texts(example: readonly string[], more?: About): Schema<readonly string[]> {
+  return about(list(Type.String(), { example }), more);
+}
+
+/** An object with any names, whose values are strings. */
+export function textsByName(example: Readonly<Record<string, string>>, description: string) {
+  const schema = { type: "object", additionalProperties: Type.String(), description, example };
+  return Type.Unsafe<Readonly<Record<string, string>>>(schema);
+}
+
+/** Client generators treat a bare `type: "object"` as having no fields. */
+export function anyObject<T>(more?: About): Schema<T> {
+  return Type.Unsafe(about(Type.Object({}, { additionalProperties: true }), more));
+}
+
+/** All fields are required, except those that are optional or have a fallback. */
+export function object<F extends TProperties>(fields: F, more?: About): Schema<Fields<F>> {
+  const required = Object.entries(fields)
+    .filter(([, field]) => !(OptionalKind in field || FALLBACK in field))
+    .map(([name]) => name);
+  return Type.Unsafe(about({ ...Type.Object(fields), required: required[0] && required }, more));
+}
+
+/** An object with these fields and no others. */
+export function closed<F extends TProperties>(fields: F, more?: About) {
+  return about(object(fields, { additionalProperties: false }), more);
+}
+
+/** OpenAPI 3.0 has a keyword instead of a null type. An `enum` must list null as well. */
+export function orNull<S extends TSchema>(schema: S, more?: About): Schema<TypeOf<S> | null> {
+  const words = schema.enum && [...schema.enum, null];
+  return Type.Unsafe(about({ ...schema, nullable: true, enum: words }, more));
+}
+
+export function optional<S extends TSchema>(schema: S, more?: About) {
+  return Type.Optional(Type.Unsafe<TypeOf<S> | undefined>(about(schema, more)));
+}
+
+/** An optional field that the example of the whole body leaves out. */
+export function rare<S extends TSchema>(schema: S, more?: About) {
+  return optional<S>({ ...schema, [RARE]: true }, more);
+}
+
+/**
+ * A field that a request may omit. It is not JSON Schema's `default`, because client generators
+ * make such fields required.
+ */
+export function orElse<S extends TSchema>(fallback: Partial<TypeOf<S>>, schema: S): S {
+  return { ...schema, [FALLBACK]: fallback, [RARE]: true };
+}
+
+export function exampleOf(schema: SchemaOptions): unknown {
+  if ("example" in schema) return schema.example;
+  if (schema.items !== undefined) return [exampleOf(schema.items)];
+  if (schema.properties === undefined) return undefined;
+  const usual = Object.entries<TSchema>(schema.properties).filter(([, field]) => !(RARE in field));
+  return Object.fromEntries(usual.map(([name, field]) => [name, exampleOf(field)]));
+}

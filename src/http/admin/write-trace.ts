@@ -1,0 +1,72 @@
+/** `GET /lab/write`: the trace of one write on the leader. */
+
+import { object, orNull, text } from "../../api/schema.ts";
+import { SEEN_WRITE, type SeenWrite, type WriteTrace } from "../../api/write-trace.ts";
+import { formatDuration } from "../../base/duration.ts";
+import { KvError } from "../../base/errors.ts";
+import { formatVersion } from "../../entries/version.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
+import type { HttpParts } from "../parts.ts";
+import { jsonOf } from "../response/answers.ts";
+import { route } from "../route.ts";
+
+/** Returns the timeline of the last traced write at each follower. */
+export function writeTrace({ service }: HttpParts) {
+  return route("GET /lab/write", DOC, () => {
+    if (service.traceWrite !== undefined) return jsonOf(answerOf(service.traceWrite()));
+    throw new KvError({
+      code: "not_found",
+      message:
+        "Workers of a partitioned cluster do not trace writes; use the leader of a " +
+        "group, such as one started by `kvnode cluster`.",
+    });
+  });
+}
+
+const AGAIN = "The next write will be traced: write a key, then repeat this request.";
+
+function answerOf(trace: WriteTrace | undefined) {
+  if (trace === undefined) return { write: null, next: AGAIN };
+  const { entry, required, minDelayMs, maxDelayMs, storedMs, answeredMs, releasedBy } = trace;
+  const write: SeenWrite = {
+    key: entry.key,
+    version: formatVersion(entry),
+    required,
+    minDelay: formatDuration(minDelayMs),
+    maxDelay: formatDuration(maxDelayMs),
+    storedMs: rounded(storedMs),
+    answeredMs: rounded(answeredMs),
+    releasedBy: releasedBy ?? null,
+    copies: trace.copies.map(({ node, delayMs, leftMs, arrivedMs, heldMs, confirmedMs }) => ({
+      node,
+      delayMs: rounded(delayMs),
+      leftMs: rounded(leftMs),
+      arrivedMs: rounded(arrivedMs),
+      heldMs: rounded(heldMs),
+      confirmedMs: rounded(confirmedMs),
+    })),
+  };
+  return { write, next: AGAIN };
+}
+
+/** Rounds to a microsecond. Returns null if the step has not happened or is unknown. */
+function rounded(ms: number | undefined): number | null {
+  return ms === undefined ? null : Math.round(ms * 1_000) / 1_000;
+}
+
+const DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Trace one write",
+  description:
+    "Leader only. Shows when a write was sent to each follower, arrived and was " +
+    "acknowledged, and which acknowledgement completed it. Each request enables tracing for " +
+    "the next client write only, so other writes are not slowed down: call this endpoint, " +
+    "write a key, then call it again. Times are milliseconds since the leader accepted the " +
+    "write, on the leader's clock. Times on followers are estimated from the link's " +
+    "round-trip time, because their clocks are not comparable.",
+  answer: {
+    description: "The last traced write.",
+    schema: object({ write: orNull(SEEN_WRITE), next: text(AGAIN) }),
+  },
+  errors: ["invalid_request", "not_leader", "not_found"],
+};
