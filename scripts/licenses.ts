@@ -8,7 +8,7 @@ const PACKAGE = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/;
 const LICENSE_FILE = /^licen[sc]e/i;
 
 /** The licenses of embedded code that no package's license file covers. */
-const NOTICES = ["src/http/openapi/scalar/LICENSE", "src/redis/lua/LICENSE"];
+const NOTICES = ["node_modules/rapidoc/dist/rapidoc-min.js.LICENSE.txt", "src/redis/lua/LICENSE"];
 
 /** Returns the name, version and license text of every package that contains one of these files. */
 export function licensesOf(files: readonly string[]): string {

@@ -25,7 +25,10 @@ const TASKS = {
   build: (args) => runInForeground(BUN, ["scripts/build.ts", ...args]),
   release: (args) => runInForeground(BUN, ["scripts/release.ts", ...args]),
   postpack: () => runInForeground(BUN, ["scripts/pack.ts"]),
-  "renew:scalar": (args) => runInForeground(BUN, ["scripts/renew-scalar.ts", ...args]),
+  async "renew:scalar"() {
+    console.log("The viewer of /swagger is now a dependency: run npm install -E rapidoc@latest.");
+    return 0;
+  },
   test: (args) => test("quick", args),
   "test:all": (args) => test("all", args),
   "test:long": () => test("all", LONG_FILES),

@@ -81,7 +81,7 @@ describe("the page", () => {
     expect(scripts).toEqual(["/swagger/scalar.js"]);
     const script = await call("GET", `${url}/swagger/scalar.js`);
     expect(script.headers.get("content-type")).toStartWith("text/javascript");
-    expect(script.text.length).toBeGreaterThan(1_000_000);
+    expect(script.text.length).toBeGreaterThan(100_000);
   });
 
   test("has a content security policy that blocks other hosts", async () => {
@@ -92,14 +92,9 @@ describe("the page", () => {
     expect(policy).not.toMatch(/https?:|\*/);
   });
 
-  test("disables the features that would contact other hosts", async () => {
+  test("shows the node's own document, and offers to load no other", async () => {
     const { text } = await call("GET", `${url}/swagger`);
-    const configuration = /data-configuration='([^']*)'/.exec(text)?.[1] ?? "{}";
-    expect(JSON.parse(configuration)).toMatchObject({
-      agent: { disabled: true },
-      telemetry: false,
-      withDefaultFonts: false,
-      hideClientButton: true,
-    });
+    expect(text).toContain('spec-url="/swagger/json"');
+    expect(text).toContain('show-header="false"');
   });
 });

@@ -92,7 +92,7 @@ async function expectToWork(folder: string, runtime: string): Promise<void> {
     ["/kv/greeting", "hello"],
     ["/ui/page.js", "/status"],
     ["/swagger", "/swagger/scalar.js"],
-    ["/swagger/scalar.js", "@scalar/api-reference"],
+    ["/swagger/scalar.js", "rapidoc v"],
   ] as const) {
     expect(await (await fetch(url + path)).text()).toContain(part);
   }

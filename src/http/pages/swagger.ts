@@ -1,51 +1,53 @@
 /**
- * `GET /swagger`: the OpenAPI document and an interactive page for it. The page's script is
- * embedded in the executable, and every feature that would contact another host is disabled.
+ * `GET /swagger`: the OpenAPI document, and RapiDoc as its viewer. The viewer's script is embedded
+ * in the executable, and contacts no other host.
  */
 
 import { resolve } from "node:path";
-import { promisify } from "node:util";
-import { brotliDecompress } from "node:zlib";
 import { swagger } from "@elysiajs/swagger";
 import { type DocumentDecoration, Elysia } from "elysia";
+import viewerFile from "rapidoc" with { type: "file" };
 import { type Rule, ruleOf } from "../access/rules.ts";
 import { ERROR_SCHEMA, errorAnswers } from "../openapi/error-docs.ts";
 import { describeRoute } from "../openapi/openapi.ts";
-import scalarPath from "../openapi/scalar/standalone.js.br" with { type: "file" };
-import { tagOf, unchanged } from "../request/entity-tags.ts";
 import { REVALIDATE } from "../response/answers.ts";
 import type { Route } from "../route.ts";
+import { type PagePart, part, SCRIPT_TYPE } from "./ui.ts";
 
+/** The path is named after the viewer of 0.1 to 0.3. It stays, because proxies may list it. */
 const SCRIPT_ROUTE = "/swagger/scalar.js";
-const SCRIPT_TYPE = "text/javascript; charset=utf-8";
 
-/** Disables external fonts, the assistant, telemetry, the proxy and the editor. */
-const OFFLINE_PAGE = {
-  spec: { url: "/swagger/json" },
-  agent: { disabled: true },
-  mcp: { disabled: true },
-  telemetry: false,
-  withDefaultFonts: false,
-  hideClientButton: true,
-  showDeveloperTools: "never",
-  proxyUrl: "",
-  // Rendering every operation of the first tag would block the page for seconds.
-  defaultOpenFirstTag: false,
-};
+const PAGE = `<!doctype html>
+<html lang="en">
+  <head>
+    <meta charset="utf-8">
+    <meta name="viewport" content="width=device-width, initial-scale=1">
+    <title>API – kvnode</title>
+    <link rel="icon" href="/ui/icon.svg" type="image/svg+xml">
+    <script type="module" src="${SCRIPT_ROUTE}"></script>
+  </head>
+  <body style="margin: 0; height: 100vh">
+    <rapi-doc spec-url="/swagger/json" render-style="focused" color-scheme="system"
+      show-header="false" allow-server-selection="false" allow-spec-file-download="true"
+      sort-endpoints-by="none" show-method-in-nav-bar="as-colored-text" use-path-in-nav-bar="true"
+      fill-request-fields-with-example="true"></rapi-doc>
+  </body>
+</html>
+`;
 
 /** Makes the browser block all requests to other hosts, whatever the script attempts. */
 const CONTENT_SECURITY_POLICY = [
   "default-src 'self'",
-  "script-src 'self' 'unsafe-inline' 'unsafe-eval'",
   "style-src 'self' 'unsafe-inline'",
   "img-src 'self' data: blob:",
-  "font-src 'self' data:",
-  "worker-src 'self' blob:",
   "form-action 'none'",
 ].join("; ");
 
-/** The page's script, cached after the first request. */
-let scalar: Promise<Buffer> | undefined;
+/** In a bundle, the path is relative to the bundle. */
+const VIEWER: PagePart = {
+  text: () => Bun.file(resolve(import.meta.dir, String(viewerFile))).text(),
+  type: SCRIPT_TYPE,
+};
 
 interface DescribedRoute {
   readonly method: string;
@@ -69,43 +71,26 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
   const { version, description, tags, templates = {} } = options;
   const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
   return new Elysia({ name: "docs" })
-    .onBeforeHandle(({ set }) => {
+    .onBeforeHandle(({ set, path }) => {
       set.headers["content-security-policy"] = CONTENT_SECURITY_POLICY;
       // After an upgrade, the same address may describe different endpoints.
       set.headers["cache-control"] = REVALIDATE;
+      // The plugin's own page would load its viewer from another host.
+      if (path !== "/swagger") return undefined;
+      return new Response(PAGE, { headers: { "content-type": "text/html; charset=utf-8" } });
     })
-    .get(SCRIPT_ROUTE, ({ request }) => script(request), { detail: { hide: true } })
+    .get(SCRIPT_ROUTE, ({ request }) => part(request, VIEWER), { detail: { hide: true } })
     .use(
       swagger({
         path: "/swagger",
-        scalarCDN: SCRIPT_ROUTE,
-        scalarConfig: OFFLINE_PAGE,
         documentation: {
-          info: {
-            title: "kvnode",
-            version,
-            description,
-          },
+          info: { title: "kvnode", version, description },
           tags: tags.filter(({ name }) => used.has(name)),
           components: { schemas: { Error: ERROR_SCHEMA }, securitySchemes: SECURITY_SCHEMES },
           paths: wildcardPaths(routes, templates),
         },
       }),
     );
-}
-
-async function script(request: Request): Promise<Response> {
-  scalar ??= unpack(scalarPath);
-  const headers = { etag: tagOf(await scalar), "cache-control": REVALIDATE };
-  return (
-    unchanged(request, headers) ??
-    new Response(await scalar, { headers: { ...headers, "content-type": SCRIPT_TYPE } })
-  );
-}
-
-async function unpack(path: string): Promise<Buffer> {
-  // In a bundle, the path is relative to the bundle.
-  return promisify(brotliDecompress)(await Bun.file(resolve(import.meta.dir, path)).bytes());
 }
 
 /** Describes the routes that end in a wildcard, which the plugin omits. */

@@ -2,7 +2,7 @@
 
 import type { Session } from "../../api/session.ts";
 import { tokenOf } from "../access/caller.ts";
-import { tagOf, unchanged } from "../request/entity-tags.ts";
+import { namesTag } from "../request/entity-tags.ts";
 import { jsonOf, REVALIDATE } from "../response/answers.ts";
 import { type Route, rawRoute } from "../route.ts";
 import icon from "../ui/icon.svg" with { type: "text" };
@@ -105,11 +105,12 @@ export function pageFor(request: Request): Response | undefined {
 /** Responds with an asset, or with 304 if the browser has it cached. */
 export async function part(request: Request, { text: read, type }: PagePart): Promise<Response> {
   const text = await read();
-  const headers = { ...SHARED_HEADERS, etag: tagOf(text) };
-  return (
-    unchanged(request, headers) ??
-    new Response(text, { headers: { ...headers, "content-type": type } })
-  );
+  // The tag changes only if an upgrade changes the asset.
+  const headers = { ...SHARED_HEADERS, etag: `"${Bun.hash(text).toString(16)}"` };
+  if (namesTag(request.headers.get("if-none-match") ?? "", headers.etag)) {
+    return new Response(null, { status: 304, headers });
+  }
+  return new Response(text, { headers: { ...headers, "content-type": type } });
 }
 
 /** Whether Accept lists `text/html` with a nonzero weight (RFC 9110). Wildcards do not count. */

@@ -41,23 +41,6 @@ export function namesTag(header: string, tag: string): boolean {
 }
 
 /**
- * Returns a content-based tag for a page asset, which changes only if an upgrade changes the asset.
- */
-export function tagOf(content: string | Uint8Array): string {
-  return `"${Bun.hash(content).toString(16)}"`;
-}
-
-/** Returns 304 if the client already has this tag, or else undefined. */
-export function unchanged(
-  request: Request,
-  headers: { readonly etag: string; readonly "cache-control": string },
-): Response | undefined {
-  const known = request.headers.get("if-none-match");
-  if (known === null || !namesTag(known, headers.etag)) return undefined;
-  return new Response(null, { status: 304, headers });
-}
-
-/**
  * Rejects writes with If-Match or If-None-Match on routes that would ignore the header and apply
  * the write anyway. Only `/kv/{key}` evaluates these headers.
  */
