@@ -2,7 +2,15 @@
 import { accessSync, constants } from "node:fs";
 import { parseAddress, splitList } from "./address.ts";
 import { NotAllowed, quoteGiven, SettingError } from "./setting.ts";
-import type { EtcdSettings } from "./settings.ts";
+
+/** How a controller reaches etcd. */
+export interface EtcdSettings {
+  /** Each is `http://host:port` or `https://host:port`. */
+  readonly endpoints: readonly string[];
+  readonly caFile: string | undefined;
+  readonly certFile: string | undefined;
+  readonly keyFile: string | undefined;
+}
 
 const FILES = ["CONTROLLER_STORE_CA", "CONTROLLER_STORE_CERT", "CONTROLLER_STORE_KEY"] as const;
 

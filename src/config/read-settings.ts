@@ -4,16 +4,16 @@
  */
 import { defaultAddress, whyMisleading } from "./address.ts";
 import { cleanValue, suspiciousCharacterHint, trimAll } from "./clean-value.ts";
-import { concerns, type Described, describeSettings } from "./describe.ts";
 import { misspelledVariables } from "./misspelled.ts";
 import { resolveSettings } from "./resolve.ts";
+import { type Setting, showValue } from "./row.ts";
 import { type Environment, NotAllowed, quoteGiven, SettingError } from "./setting.ts";
-import type { CommonSettings, Settings } from "./settings.ts";
+import type { CommonSettings, Resolved, Settings } from "./settings.ts";
 import {
+  concerns,
   flagOf,
   type Parsed,
   SETTINGS,
-  type Setting,
   type SettingName,
   settingNames,
 } from "./table.ts";
@@ -29,7 +29,7 @@ export interface SettingSources {
 export interface ReadSettings {
   readonly settings: Settings;
   /** The effective value of each setting, for the startup log line. */
-  readonly described: Described;
+  readonly described: Readonly<Partial<Record<SettingName, string>>>;
   /** The settings that were set explicitly. The others have their defaults. */
   readonly given: ReadonlySet<SettingName>;
   /**
@@ -57,11 +57,38 @@ export function readSettings(sources: SettingSources): ReadSettings {
     .map(([, each]) => `${showGiven(each)} has no effect on a ${role}: remove it.`);
   return {
     settings: resolved.settings,
-    described: describeSettings(resolved),
+    described: describeSettings(resolved, parsed),
     given: new Set(given.keys()),
     ignored: [...ignored, ...misspelledVariables(sources.env)],
     misleading: whyMisleading(resolved.settings, configuredPeers(resolved.settings)),
   };
+}
+
+/** Formats the settings that apply to the node's role, in table order. */
+function describeSettings({ settings, notes }: Resolved<Settings>, parsed: Parsed) {
+  const { requiresTls, peerSecrets: PEER_SECRET } = settings.security;
+  const grouped = { ...parsed, TLS_LINKS: requiresTls ? "required" : "optional", PEER_SECRET };
+  const names = settingNames().filter((name) => concerns(name, settings.role));
+  const described = names.map((name) => {
+    const row: Setting = SETTINGS[name];
+    const value = row.field ? settings[row.field as keyof Settings] : grouped[name];
+    return [name, showValue(row, value) + (notes[name] ?? "")];
+  });
+  return Object.fromEntries(described);
+}
+
+/** The settings shown at every startup: what the node is, its address and its data directory. */
+const SHOWN_AT_START: readonly string[] = [
+  "ROLE",
+  "NODE_ID",
+  "ADDRESS",
+  "WRITE_QUORUM",
+  "DATA_DIR",
+];
+
+/** Whether a log field is a setting that the pretty format shows only at the `debug` level. */
+export function isSettingOfDetail(field: string): boolean {
+  return field in SETTINGS && !SHOWN_AT_START.includes(field);
 }
 
 /** Parsing drops the scheme, so without this check an https address would silently use HTTP. */
@@ -119,7 +146,7 @@ function parseOne(name: SettingName, sources: SettingSources, parsed: Parsed): G
 }
 
 function parseGiven(name: SettingName, given: Given, env: Environment): unknown {
-  const row = SETTINGS[name] as Setting<unknown>;
+  const row: Setting = SETTINGS[name];
   const text = row.asWritten ? trimAll(given.text) : cleanValue(given.text);
   try {
     if (text.includes("\ufffd")) throw new NotAllowed(NOT_UTF8);

@@ -1,4 +1,4 @@
-/** Applies defaults and runs the checks that involve more than one setting. */
+/** Computes the settings that depend on others, and runs the checks that involve several. */
 
 import { join, resolve } from "node:path";
 import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "../base/default-quorum.ts";
@@ -6,27 +6,24 @@ import { formatDuration } from "../base/duration.ts";
 import { isLoopback, isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";
 import { resolveEtcd } from "./controller-store.ts";
-import { PENDING_BYTES, resolveMemory } from "./max-memory.ts";
+import { resolveMemory } from "./max-memory.ts";
+import type { Role } from "./row.ts";
 import { resolveSecurity } from "./security.ts";
 import { SettingError } from "./setting.ts";
 import type {
   CommonSettings,
+  Computed,
   ControllerSettings,
   GroupNodeSettings,
-  LivenessSettings,
   ReplicaSettings,
-  Role,
+  Resolved,
   Settings,
   WorkerSettings,
 } from "./settings.ts";
-import type { Parsed, Resolved } from "./table.ts";
+import { type Parsed, SETTINGS, type SettingsOf, settingsOf } from "./table.ts";
 
-const MIB = 1024 ** 2;
-const DEFAULT_PORT = 5000;
 /** A group's quorum counts followers. A partition's counts replicas, including the primary. */
 const DEFAULT_REPLICA_QUORUM = 2;
-const DEFAULT_PARTITIONS = 64;
-const DEFAULT_REPLICAS = 3;
 
 /** A write quorum, and the note that follows it in the startup log line. */
 interface Quorum<T> {
@@ -44,21 +41,11 @@ export function resolveSettings(parsed: Parsed, terminal: boolean): Resolved<Set
   return resolveGroupNode(role, common, parsed);
 }
 
-function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSettings {
-  const host = parsed.HOST ?? "0.0.0.0";
-  const port = parsed.PORT ?? DEFAULT_PORT;
+function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): Computed {
+  const { host, port } = settingsOf(role, parsed);
   return {
     nodeId: parsed.NODE_ID ?? role,
-    host,
-    port,
     address: parsed.ADDRESS ?? defaultAddress(host, port),
-    replicationTimeoutMs: parsed.REPLICATION_TIMEOUT ?? 2_000,
-    cluster: parsed.CLUSTER ?? "kvnode",
-    maxValueBytes: parsed.MAX_VALUE_BYTES ?? MIB,
-    pendingBytes: parsed.PENDING_BYTES ?? PENDING_BYTES,
-    maxConnections: parsed.MAX_CONNECTIONS ?? 4_096,
-    idleTimeoutMs: parsed.IDLE_TIMEOUT ?? 30_000,
-    logLevel: parsed.LOG_LEVEL ?? "info",
     logFormat: parsed.LOG_FORMAT ?? (terminal ? "pretty" : "json"),
     security: resolveSecurity(parsed),
   };
@@ -66,7 +53,7 @@ function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): CommonSet
 
 function resolveGroupNode(
   role: GroupNodeSettings["role"],
-  common: CommonSettings,
+  common: Computed,
   parsed: Parsed,
 ): Resolved<GroupNodeSettings> {
   if (parsed.CONTROLLER !== undefined) {
@@ -75,25 +62,14 @@ function resolveGroupNode(
         "Remove it, or make this node a worker (ROLE=worker).",
     );
   }
-  const followers = parsed.FOLLOWERS ?? [];
-  if (role === "leader") {
-    refuseItself("FOLLOWERS", "leader", followers, common);
-  }
-  const quorum = resolveQuorum(role, followers.length, parsed);
-  const replicaSettings = resolveReplicas(parsed);
+  const given = { ...settingsOf(role, parsed), ...common };
+  if (role === "leader") refuseItself("FOLLOWERS", role, given.followers, given);
+  const quorum = resolveQuorum(role, given.followers.length, parsed);
+  const { settings, notes } = resolveReplicas(parsed);
+  const defaultQuorum = parsed.WRITE_QUORUM === undefined;
   return {
-    settings: {
-      role,
-      ...common,
-      ...replicaSettings.settings,
-      followers,
-      members: parsed.MEMBERS,
-      writeQuorum: quorum.value,
-      defaultQuorum: parsed.WRITE_QUORUM === undefined,
-      failoverMs: parsed.FAILOVER_TIMEOUT,
-      readLevel: parsed.READ_LEVEL,
-    },
-    notes: { ...replicaSettings.notes, WRITE_QUORUM: quorum.note },
+    settings: { ...given, ...settings, role, writeQuorum: quorum.value, defaultQuorum },
+    notes: { ...notes, WRITE_QUORUM: quorum.note },
   };
 }
 
@@ -146,49 +122,38 @@ function nameAfter(address: string): string {
 }
 
 /** The cluster parameters apply only if this is the first worker and the controller sets none. */
-function resolveWorker(common: CommonSettings, parsed: Parsed): Resolved<WorkerSettings> {
+function resolveWorker(common: Computed, parsed: Parsed): Resolved<WorkerSettings> {
   const controllers = parsed.CONTROLLER;
   if (controllers === undefined) {
     throw new SettingError(
       "CONTROLLER is missing: a worker needs its controller's URL, such as http://controller:8000.",
     );
   }
-  refuseItself("CONTROLLER", "worker", controllers, common);
-  const replicaSettings = resolveReplicas(parsed);
-  const quorum = resolveReplicaQuorum(parsed);
+  const given = { ...settingsOf("worker", parsed), ...common };
+  refuseItself("CONTROLLER", "worker", controllers, given);
+  const { settings, notes } = resolveReplicas(parsed);
+  const { value: writeQuorum = DEFAULT_REPLICA_QUORUM, note } = resolveReplicaQuorum(parsed);
+  checkLiveness(given);
   return {
-    settings: {
-      role: "worker",
-      ...common,
-      ...replicaSettings.settings,
-      ...resolveLiveness(parsed),
-      partitions: parsed.PARTITIONS ?? DEFAULT_PARTITIONS,
-      replicas: parsed.REPLICAS ?? DEFAULT_REPLICAS,
-      writeQuorum: quorum.value ?? DEFAULT_REPLICA_QUORUM,
-      controllers,
-      rebalanceBytesPerSecond: parsed.REBALANCE_RATE ?? 32 * MIB,
-    },
-    notes: { ...replicaSettings.notes, WRITE_QUORUM: quorum.note },
+    settings: { ...given, ...settings, role: "worker", writeQuorum, controllers },
+    notes: { ...notes, WRITE_QUORUM: note },
   };
 }
 
-function resolveController(common: CommonSettings, parsed: Parsed): Resolved<ControllerSettings> {
-  const workers = parsed.WORKERS ?? [];
-  refuseItself("WORKERS", "controller", workers, common);
+function resolveController(common: Computed, parsed: Parsed): Resolved<ControllerSettings> {
+  const given = { ...settingsOf("controller", parsed), ...common };
+  refuseItself("WORKERS", "controller", given.workers, given);
   const quorum = resolveReplicaQuorum(parsed);
+  checkLiveness(given);
   return {
     settings: {
+      ...given,
       role: "controller",
-      ...common,
-      workers,
-      ...resolveLiveness(parsed),
       dataDirectory: parsed.DATA_DIR ?? resolve(join("kvnode-data", common.nodeId)),
       etcd: resolveEtcd(parsed),
       partitions: parsed.PARTITIONS,
       replicas: parsed.REPLICAS,
       writeQuorum: quorum.value,
-      checkIntervalMs: parsed.CHECK_INTERVAL ?? 2_000,
-      rebalancePartitions: parsed.REBALANCE_PARTITIONS ?? 4,
     },
     notes: { WRITE_QUORUM: quorum.note },
   };
@@ -231,34 +196,24 @@ function resolveQuorum(
 }
 
 function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
-  if (parsed.REDIS_PORT === (parsed.PORT ?? DEFAULT_PORT)) {
+  const given = settingsOf("leader", parsed);
+  if (given.redisPort === given.port) {
     throw new SettingError(
       "REDIS_PORT and PORT are the same: choose a different port for one of them.",
     );
   }
-  const delay = resolveDelay(parsed.MIN_DELAY, parsed.MAX_DELAY);
+  const delay = resolveDelay(given);
   const memory = resolveMemory(parsed);
+  checkScriptTimeout(given);
   return {
-    settings: {
-      minDelayMs: delay.minMs,
-      maxDelayMs: delay.maxMs,
-      dataDirectory: parsed.DATA_DIR,
-      ...memory.settings,
-      tombstoneMaxAgeMs: parsed.TOMBSTONE_MAX_AGE ?? 3_600_000,
-      tombstoneMaxBytes: parsed.TOMBSTONE_MAX_BYTES,
-      slowlogThresholdMs: parsed.SLOWLOG_THRESHOLD ?? 10,
-      scriptTimeoutMs: resolveScriptTimeout(parsed),
-      scriptMemoryBytes: parsed.SCRIPT_MEMORY ?? 64 * MIB,
-      warmUpMs: parsed.WARM_UP,
-      redisPort: parsed.REDIS_PORT,
-    },
+    settings: { maxDelayMs: delay.maxMs, ...memory.settings },
     notes: { MAX_DELAY: delay.note, ...memory.notes },
   };
 }
 
 /** A leader sends no heartbeat while a script runs. The default fits any FAILOVER_TIMEOUT. */
-function resolveScriptTimeout({ SCRIPT_TIMEOUT: ms = 500, FAILOVER_TIMEOUT: failoverMs }: Parsed) {
-  if (failoverMs === undefined || ms <= failoverMs / 2) return ms;
+function checkScriptTimeout({ scriptTimeoutMs: ms, failoverMs }: SettingsOf<"leader">): void {
+  if (failoverMs === undefined || ms <= failoverMs / 2) return;
   const problem = `SCRIPT_TIMEOUT="${formatDuration(ms)}" is not allowed`;
   throw new SettingError(
     `${problem}: a slow script would cause an election; use at most ` +
@@ -267,26 +222,19 @@ function resolveScriptTimeout({ SCRIPT_TIMEOUT: ms = 500, FAILOVER_TIMEOUT: fail
 }
 
 /** A minimum alone means a constant delay. A maximum alone means a delay from 0 up to it. */
-function resolveDelay(
-  minMs: number | undefined,
-  maxMs: number | undefined,
-): { minMs: number; maxMs: number; note: string } {
-  if (maxMs === undefined) {
-    const note = minMs ? " (defaults to MIN_DELAY)" : "";
-    return { minMs: minMs ?? 0, maxMs: minMs ?? 0, note };
-  }
-  if ((minMs ?? 0) <= maxMs) return { minMs: minMs ?? 0, maxMs, note: "" };
+function resolveDelay({ minDelayMs: minMs, maxDelayMs: maxMs }: SettingsOf<"leader">) {
+  if (maxMs === undefined) return { maxMs: minMs, note: minMs ? " (defaults to MIN_DELAY)" : "" };
+  if (minMs <= maxMs) return { maxMs, note: "" };
   throw new SettingError(
-    `MIN_DELAY="${formatDuration(minMs ?? 0)}" is not allowed: it must not exceed ` +
+    `MIN_DELAY="${formatDuration(minMs)}" is not allowed: it must not exceed ` +
       `MAX_DELAY, which is ${formatDuration(maxMs)}.`,
   );
 }
 
 /** Both roles check this: with a timeout within the interval, every worker would appear down. */
-function resolveLiveness(parsed: Parsed): LivenessSettings {
-  const heartbeatIntervalMs = parsed.HEARTBEAT_INTERVAL ?? 1_000;
-  const heartbeatTimeoutMs = parsed.HEARTBEAT_TIMEOUT ?? 6_000;
-  if (heartbeatTimeoutMs > heartbeatIntervalMs) return { heartbeatIntervalMs, heartbeatTimeoutMs };
+function checkLiveness(given: SettingsOf<"worker" | "controller">): void {
+  const { heartbeatIntervalMs, heartbeatTimeoutMs } = given;
+  if (heartbeatTimeoutMs > heartbeatIntervalMs) return;
   throw new SettingError(
     `HEARTBEAT_TIMEOUT="${formatDuration(heartbeatTimeoutMs)}" is not allowed: it must be ` +
       `longer than HEARTBEAT_INTERVAL, which is ${formatDuration(heartbeatIntervalMs)} (use ` +
@@ -299,7 +247,7 @@ function resolveLiveness(parsed: Parsed): LivenessSettings {
  * lowered; the default is capped at the number of replicas.
  */
 function resolveReplicaQuorum(parsed: Parsed): Quorum<number | undefined> {
-  const { WRITE_QUORUM: requested, REPLICAS: replicas = DEFAULT_REPLICAS } = parsed;
+  const { WRITE_QUORUM: requested, REPLICAS: replicas = SETTINGS.REPLICAS.default } = parsed;
   if (requested === undefined) {
     if (replicas >= DEFAULT_REPLICA_QUORUM) return { value: undefined, note: "" };
     const note = ` (the default ${DEFAULT_REPLICA_QUORUM} exceeds REPLICAS)`;

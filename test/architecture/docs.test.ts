@@ -1,10 +1,11 @@
 /** Checks that the README and the docs agree with the code. */
+
 import { describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
+import { settingsTable } from "../../scripts/doc-tables.ts";
 import { ERROR_STATUS } from "../../src/base/errors.ts";
 import { EXIT_HELP } from "../../src/base/exit-code.ts";
-import { settingsTable } from "../../src/config/table.ts";
 import { commandLine } from "../support/command-line.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");

@@ -88,14 +88,3 @@ export function ruleOf(method: string, path: string): Rule | undefined {
   }
   return undefined;
 }
-
-/** Renders the table of endpoints in docs/operate/security.md. */
-export function rulesTable(): string {
-  const kinds = Map.groupBy(RULES, ({ rule }) => {
-    return `${rule.needs} | ${rule.withPrefix ? "yes" : "no"} | ${rule.audited ? "yes" : "no"}`;
-  });
-  const rows = [...kinds].map(([kind, calls]) => {
-    return `| ${kind} | ${calls.map(({ method, path }) => `\`${method} ${path}\``).join(", ")} |`;
-  });
-  return ["| needs | with a prefix | audited | calls |", "|---|---|---|---|", ...rows].join("\n");
-}

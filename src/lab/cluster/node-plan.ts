@@ -6,7 +6,8 @@ import { invariant } from "../../base/invariant.ts";
 import { withHttps } from "../../base/loopback.ts";
 import { defaultAddress } from "../../config/address.ts";
 import { readDirectory, readSettings } from "../../config/read-settings.ts";
-import type { Role, Settings } from "../../config/settings.ts";
+import type { Role } from "../../config/row.ts";
+import type { Settings } from "../../config/settings.ts";
 import { SETTINGS, type SettingName, settingNames } from "../../config/table.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -112,7 +113,7 @@ export function readPlanned<R extends Role>(
 export function warmUpMsOf({ env }: NodePlan): number {
   if (env.WARM_UP === undefined) return 0;
   const { settings } = readSettings({ env });
-  return settings.role === "controller" ? 0 : (settings.warmUpMs ?? 0);
+  return settings.role === "controller" ? 0 : settings.warmUpMs;
 }
 
 /** Throws CommandError unless `port` and the next `others` ports are all valid port numbers. */

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { formatDuration } from "../../base/duration.ts";
 import { invariant } from "../../base/invariant.ts";
 import { defaultAddress } from "../../config/address.ts";
-import { concerns } from "../../config/describe.ts";
 import { readDirectory } from "../../config/read-settings.ts";
-import { GROUP_ROLES, type GroupNodeSettings } from "../../config/settings.ts";
-import { settingNames } from "../../config/table.ts";
+import { GROUP_ROLES } from "../../config/row.ts";
+import type { GroupNodeSettings } from "../../config/settings.ts";
+import { concerns, settingNames } from "../../config/table.ts";
 import {
   type Environment,
   type NodePlan,

@@ -6,7 +6,8 @@
 import { formatDuration } from "../../base/duration.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { defaultAddress, FOLLOWERS_MAX } from "../../config/address.ts";
-import { GROUP_ROLES, type GroupNodeSettings } from "../../config/settings.ts";
+import { GROUP_ROLES } from "../../config/row.ts";
+import type { GroupNodeSettings } from "../../config/settings.ts";
 import {
   type Environment,
   type NodePlan,

@@ -1,10 +1,12 @@
 /** The settings: the error for every invalid value, and how valid values are read. */
+
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
+import { settingsTable } from "../../../scripts/doc-tables.ts";
 import { readSettings, withListeningPort } from "../../../src/config/read-settings.ts";
 import { SettingError } from "../../../src/config/setting.ts";
 import type { GroupNodeSettings } from "../../../src/config/settings.ts";
-import { settingNames, settingsTable } from "../../../src/config/table.ts";
+import { settingNames } from "../../../src/config/table.ts";
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -183,7 +185,8 @@ describe("a refused setting", () => {
 
 describe("the settings", () => {
   test("have working defaults", () => {
-    expect(settingsOf({})).toEqual({
+    expect(settingsOf({})).toEqual<object>({
+      warmUpMs: 0,
       security: {
         tls: {},
         requiresTls: false,

@@ -1,8 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { availableMemory } from "../../../src/config/available-memory.ts";
-import { resolveMemory } from "../../../src/config/max-memory.ts";
+import { availableMemory, resolveMemory } from "../../../src/config/max-memory.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
