@@ -31,7 +31,7 @@ import { list, usage } from "./kv/list.ts";
 import { prefixSteps } from "./kv/prefix-steps.ts";
 import { transactions } from "./kv/transactions.ts";
 import { transact } from "./legacy/transact.ts";
-import { createMetrics, type Metrics } from "./metrics/metrics.ts";
+import { Metrics } from "./metrics/metrics.ts";
 import { addStaleWarning } from "./metrics/requests.ts";
 import { memberDirectory, workerDirectory } from "./overview/directories.ts";
 import { overview } from "./overview/overview.ts";
@@ -54,7 +54,7 @@ export interface NodeAppOptions extends AppOptions<KvService, Metrics>, Activity
 export function createApp(options: NodeAppOptions) {
   const { service, logger, pendingBytes, connections } = options;
   const slowLog = options.slowLog ?? new SlowLog(DEFAULT_SLOW_MS, systemClock);
-  const metrics = options.metrics ?? createMetrics({ pendingBytes });
+  const metrics = options.metrics ?? new Metrics({ pendingBytes });
   const parts = withForwarded({
     ...options,
     metrics,
@@ -109,7 +109,7 @@ export function createApp(options: NodeAppOptions) {
     ...options,
     routes,
     around: (routed) => keysFirst(calls, logger, routed),
-    requests: metrics,
+    requests: metrics.requests,
     observer: parts.slow,
     elsewhere: partitioned === undefined ? [] : [MEMBERS_ELSEWHERE],
     docs: {

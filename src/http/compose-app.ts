@@ -8,8 +8,7 @@ import { invariant } from "../base/invariant.ts";
 import { Audit } from "./access/audit.ts";
 import { refuseCrossSiteWrites } from "./access/cross-site.ts";
 import { guard } from "./access/guard.ts";
-import type { RequestCounter } from "./metrics/process-metrics.ts";
-import { countRequests, type RequestObserver } from "./metrics/requests.ts";
+import { countRequests, type RequestCounts, type RequestObserver } from "./metrics/requests.ts";
 import { type DocsOptions, detailOf, docs } from "./pages/swagger.ts";
 import type { AppOptions } from "./parts.ts";
 import { refuseConditionalWrites } from "./request/entity-tags.ts";
@@ -24,7 +23,7 @@ export interface ComposeOptions
   readonly routes: readonly Route[];
   /** Intercepts the requests that bypass the router. */
   readonly around?: (routed: Fetch) => Fetch;
-  readonly requests: RequestCounter;
+  readonly requests: RequestCounts;
   readonly observer?: RequestObserver;
   readonly docs: DocsOptions;
   readonly elsewhere?: readonly Elsewhere[];

@@ -14,7 +14,7 @@ import { Controller } from "../controller/controller.ts";
 import { ElectedController } from "../controller/election/service.ts";
 import { ControllerView } from "../controller/service.ts";
 import { createControllerApp } from "../http/controller/app.ts";
-import { createControllerMetrics } from "../http/metrics/controller.ts";
+import { ControllerMetrics } from "../http/metrics/controller.ts";
 import { errorAnswer } from "../http/response/answers.ts";
 import { EtcdStore } from "../storage/etcd/store.ts";
 import { hasControllerStore, openControllerStore } from "../storage/sqlite-controller.ts";
@@ -53,7 +53,7 @@ export function serveController(
         stalls,
         access: security.access,
         overTls: security.certificates.server !== undefined,
-        metrics: createControllerMetrics(logger.counts),
+        metrics: new ControllerMetrics(logger.counts),
       });
       return { fetch, end };
     },

@@ -17,8 +17,7 @@ import { withListeningPort } from "../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { createEngine } from "../engine/engine.ts";
 import { createApp } from "../http/app.ts";
-import { createMetrics } from "../http/metrics/metrics.ts";
-import { measureStorage } from "../http/metrics/storage-metrics.ts";
+import { Metrics } from "../http/metrics/metrics.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
 import type { Network } from "../links/network.ts";
 import { RedisListener } from "../redis/listener.ts";
@@ -80,7 +79,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   let served: Served | undefined;
   let progress = "";
   const report = (phrase: string) => (progress = phrase);
-  const metrics = createMetrics({ ...configured, events: logger.counts });
+  const metrics = new Metrics({ ...configured, events: logger.counts });
   const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
   const garbage = createGarbage(configured.maxMemoryBytes);
   const meter = collecting(garbage, metrics.links);
@@ -105,9 +104,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       // The interpreter needs the node, which needs an engine only once it has started.
       const engine: CreateEngine = (leader) => createEngine(leader, interpreter);
       const parts = { settings, network, createFile: filesIn(directory), createEngine: engine };
-      served = startupStep(() =>
-        create({ ...parts, storage: measureStorage(storage, metrics.storage) }),
-      );
+      served = startupStep(() => create({ ...parts, storage: metrics.storage.measure(storage) }));
       const { node, here, anyKey, end } = served;
       const peers = new Mesh({ ...served, network, clock: systemClock, logger });
       closeLast(peers);

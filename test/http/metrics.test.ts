@@ -6,8 +6,7 @@ import type { NodeCounters } from "../../src/api/service.ts";
 import type { NodeStatus } from "../../src/api/status.ts";
 import { type Storage, StorageError } from "../../src/api/storage.ts";
 import { DurationHistogram } from "../../src/http/metrics/duration-histogram.ts";
-import { createMetrics } from "../../src/http/metrics/metrics.ts";
-import { measureStorage } from "../../src/http/metrics/storage-metrics.ts";
+import { Metrics } from "../../src/http/metrics/metrics.ts";
 import { invalidRequest } from "../../src/http/request/body.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { call } from "../support/call.ts";
@@ -33,10 +32,8 @@ const STATUS: NodeStatus = {
   possibleLoss: ["Something may be lost."],
 };
 
-type Exposition = ReturnType<typeof createMetrics>;
-
 async function readAll(
-  metrics: Exposition,
+  metrics: Metrics,
   counters?: NodeCounters,
 ): Promise<Readonly<Record<string, number>>> {
   const text = await metrics.render({ status: STATUS, ready: true, counters });
@@ -67,9 +64,9 @@ function createDisk(): { storage: Storage; full: boolean } {
 
 describe("the disk metrics", () => {
   test("count commits, entries and durations, and report a failing disk", async () => {
-    const metrics = createMetrics();
+    const metrics = new Metrics();
     const disk = createDisk();
-    const storage = measureStorage(disk.storage, metrics.storage);
+    const storage = metrics.storage.measure(disk.storage);
     const atFirst = { kvnode_storage_failed: 0, kvnode_storage_failures_total: 0 };
     expect(await readAll(metrics)).toMatchObject(atFirst);
     storage.commit([{ group: 0, entries: [entry, entry] }]);
@@ -97,15 +94,15 @@ describe("the disk metrics", () => {
   });
 
   test("are neither exported nor measured in memory mode", async () => {
-    const metrics = createMetrics();
+    const metrics = new Metrics();
     const memory = createMemoryStorage();
-    expect(measureStorage(memory, metrics.storage)).toBe(memory);
+    expect(metrics.storage.measure(memory)).toBe(memory);
     expect(Object.keys(await readAll(metrics)).join()).not.toContain("storage");
   });
 });
 
 test("the write duration histogram counts all writes except refused ones", async () => {
-  const metrics = createMetrics();
+  const metrics = new Metrics();
   metrics.writeAcknowledged(0.1, 2);
   metrics.writeAcknowledged(0.4, 3);
   metrics.writeFailed(60_000, new Error("lost"));
@@ -142,7 +139,7 @@ test("the duration histogram renders like the Prometheus client's", async () => 
 });
 
 test("messages and bytes on links to other nodes are counted", async () => {
-  const metrics = createMetrics();
+  const metrics = new Metrics();
   metrics.links.sent(10);
   metrics.links.sent(5);
   metrics.links.received(7);
@@ -158,7 +155,7 @@ test("messages and bytes on links to other nodes are counted", async () => {
 
 describe("the group metrics", () => {
   test("report the integer part of epochs, members and possible losses", async () => {
-    expect(await readAll(createMetrics())).toMatchObject({
+    expect(await readAll(new Metrics())).toMatchObject({
       kvnode_epoch: 7,
       kvnode_promised_epoch: 8,
       kvnode_blank: 0,
@@ -168,7 +165,7 @@ describe("the group metrics", () => {
   });
 
   test("include the node's counters, and omit those it does not report", async () => {
-    const metrics = createMetrics({ linkQueueBytes: 10, pendingBytes: 20 });
+    const metrics = new Metrics({ linkQueueBytes: 10, pendingBytes: 20 });
     const without = await readAll(metrics, { pendingWrites: 0 });
     expect(without).toMatchObject({
       kvnode_pending_writes: 0,

@@ -6,7 +6,7 @@ import { MEMBERS_ELSEWHERE } from "../admin/members.ts";
 import { controllerMetricsRoute } from "../admin/metrics.ts";
 import { composeApp } from "../compose-app.ts";
 import { createVia, via } from "../forwarding/via.ts";
-import { type ControllerMetrics, createControllerMetrics } from "../metrics/controller.ts";
+import { ControllerMetrics } from "../metrics/controller.ts";
 import { controllerDirectory } from "../overview/directories.ts";
 import { overview } from "../overview/overview.ts";
 import { controllerRoot } from "../pages/root.ts";
@@ -20,7 +20,7 @@ import { cluster } from "./status.ts";
 
 /** Builds the app without opening a port. Serve it through its `fetch`. */
 export function createControllerApp(options: AppOptions<ControllerService, ControllerMetrics>) {
-  const { metrics = createControllerMetrics() } = options;
+  const { metrics = new ControllerMetrics() } = options;
   const atLeader = createAtLeader(options.service, options.forwardTimeoutMs);
   const parts = { ...options, metrics, atLeader, bodies: new BodyBudget(options.pendingBytes) };
   const directory = controllerDirectory(parts);
@@ -38,7 +38,7 @@ export function createControllerApp(options: AppOptions<ControllerService, Contr
   return composeApp({
     ...options,
     routes,
-    requests: metrics,
+    requests: metrics.requests,
     elsewhere: [KEYS_ELSEWHERE, MEMBERS_ELSEWHERE],
     docs: {
       version: options.version,

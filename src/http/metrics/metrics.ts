@@ -1,26 +1,15 @@
-/**
- * A node's Prometheus metrics. Per-request counts are kept in plain numbers and copied to the
- * registry on each scrape. Gauges are read from the node at the same time.
- */
+/** A node's Prometheus metrics: what it counts per request and message, and the whole scrape. */
 
-import { Registry } from "prom-client";
 import type { Traffic } from "../../api/overview.ts";
 import type { RedisCounts, WriteMeter } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
 import type { EventCounts } from "../../base/log.ts";
 import { DurationHistogram } from "./duration-histogram.ts";
-import { defineLinks, type LinkMeter } from "./link-metrics.ts";
-import {
-  defineEvents,
-  defineProcess,
-  defineRequests,
-  metricsIn,
-  type RequestCounter,
-} from "./process-metrics.ts";
-import { defineRedis } from "./redis-metrics.ts";
-import { defineResources, defineStalls } from "./resource-metrics.ts";
-import { defineState, type Limits, type NodeState } from "./state-metrics.ts";
-import { defineStorage, type StorageMeter } from "./storage-metrics.ts";
+import { CONNECTIONS, COUNTERS, type NodeState, REDIS, STATUS } from "./node.ts";
+import { PROCESS } from "./process.ts";
+import { RequestCounts } from "./requests.ts";
+import { StorageMeter } from "./storage-metrics.ts";
+import { defineTable, joined, type MetricTable } from "./table.ts";
 
 /** Covers a write on an idle local group (0.2 ms) up to the default timeout (2 s) and beyond. */
 const LATENCY_BUCKETS_SECONDS = [
@@ -30,100 +19,131 @@ const LATENCY_BUCKETS_SECONDS = [
 
 const KEY_ROUTES = ["/kv", "/batch", "/set", "/get", "/write", "/read", "/put"];
 
-const WRITE_OUTCOMES = ["acknowledged", "refused", "indeterminate", "failed"] as const;
-
-export interface Metrics extends RequestCounter, WriteMeter {
-  readonly storage: StorageMeter;
-  readonly links: LinkMeter;
-  /** Starts exporting the metrics of the node's Redis port. */
-  addRedis(count: () => RedisCounts): void;
-  /** The counters from which the console draws throughput and latency. */
-  traffic(): Traffic;
-  /** Renders all metrics in the Prometheus text format. */
-  render(state: NodeState): Promise<string>;
-  readonly contentType: string;
-}
-
-export interface MetricsOptions extends Limits {
+export interface MetricsOptions {
   readonly role?: "leader" | "follower" | "worker";
   /** Counts of this process's log events. If undefined, the metric is not exported. */
   readonly events?: EventCounts;
+  readonly linkQueueBytes?: number | undefined;
+  readonly pendingBytes?: number | undefined;
 }
 
-/** Creates metrics with their own registry, so that one process can run several nodes. */
-export function createMetrics(options: MetricsOptions = {}): Metrics {
-  const registry = new Registry();
-  const flow = defineFlow(registry);
-  const state = defineState(registry, options);
-  const setResources = defineResources(registry);
-  const setStalls = defineStalls(registry);
-  const process = defineProcess(registry);
-  const outcomes = { acknowledged: 0, refused: 0, indeterminate: 0, failed: 0 };
-  let acknowledgements = 0;
-  const requests = defineRequests(registry);
-  const links = defineLinks(registry);
-  const source = options.role === "worker" ? "worker" : "node";
-  const events = options.events && defineEvents(registry, source, options.events);
-  let setRedis: (() => void) | undefined;
-  let countRedis: (() => RedisCounts) | undefined;
+/** Counts the messages in one direction between this node and the others. */
+class LinkTraffic {
+  bytes = 0;
+  messages = 0;
 
-  return {
-    contentType: registry.contentType,
-    storage: defineStorage(registry),
-    links,
-    addRedis(count) {
-      setRedis = defineRedis(registry, count);
-      countRedis = count;
-    },
-    writeAcknowledged(elapsedMs, acks) {
-      outcomes.acknowledged += 1;
-      acknowledgements += acks;
-      flow.latency.count(elapsedMs / 1000);
-    },
-    writeFailed(elapsedMs, error) {
-      const outcome = (error instanceof KvError ? error.outcome : undefined) ?? "failed";
-      outcomes[outcome] += 1;
-      if (outcome !== "refused") flow.latency.count(elapsedMs / 1000);
-    },
-    requestAnswered: requests.requestAnswered,
-    traffic: () => ({
-      requests: requests.countOf(KEY_ROUTES) + (countRedis?.().commands ?? 0),
-      writes: outcomes.acknowledged + outcomes.indeterminate + outcomes.failed,
-      writeMs: 1_000 * flow.latency.sumSeconds,
-    }),
-    async render(now) {
-      flow.writes.reset();
-      for (const outcome of WRITE_OUTCOMES) flow.writes.inc({ outcome }, outcomes[outcome]);
-      flow.acknowledgements(acknowledgements);
-      requests.set();
-      links.set();
-      setRedis?.();
-      events?.set();
-      state.set(now);
-      setResources(now.status);
-      setStalls(now.stalls);
-      process.set();
-      return `${await registry.metrics()}\n${flow.latency.render()}`;
-    },
+  readonly count = (bytes: number): void => {
+    this.bytes += bytes;
+    this.messages += 1;
   };
 }
 
-function defineFlow(registry: Registry) {
-  const { counter, total } = metricsIn(registry);
-  return {
-    writes: counter(
-      "kvnode_writes_total",
-      "Writes and deletes that clients sent to this node, by outcome.",
-      ["outcome"],
-    ),
-    acknowledgements: total(
-      "kvnode_write_acknowledgements_total",
-      "Follower acknowledgements received by the time writes were answered.",
-    ),
-    latency: new DurationHistogram({
-      name: "kvnode_write_duration_seconds",
-      help: "Time from receiving a write until its outcome is known, excluding refused writes.",
-      bucketsSeconds: LATENCY_BUCKETS_SECONDS,
-    }),
+export class Metrics implements WriteMeter {
+  readonly options: MetricsOptions;
+  readonly requests = new RequestCounts();
+  readonly storage = new StorageMeter();
+  readonly sent = new LinkTraffic();
+  readonly received = new LinkTraffic();
+  readonly links = { sent: this.sent.count, received: this.received.count };
+  readonly outcomes = { acknowledged: 0, refused: 0, indeterminate: 0, failed: 0 };
+  acknowledgements = 0;
+  readonly #latency = new DurationHistogram({
+    name: "kvnode_write_duration_seconds",
+    help: "Time from receiving a write until its outcome is known, excluding refused writes.",
+    bucketsSeconds: LATENCY_BUCKETS_SECONDS,
+  });
+  readonly #tables = {
+    own: defineTable(OWN),
+    status: defineTable(STATUS),
+    counters: defineTable(COUNTERS),
+    connections: defineTable(CONNECTIONS),
+    redis: defineTable(REDIS),
+    process: defineTable(PROCESS),
   };
+  #countRedis: (() => RedisCounts) | undefined;
+
+  constructor(options: MetricsOptions = {}) {
+    this.options = options;
+  }
+
+  /** Starts exporting the metrics of the node's Redis port. */
+  addRedis(count: () => RedisCounts): void {
+    this.#countRedis = count;
+  }
+
+  writeAcknowledged(elapsedMs: number, acks: number): void {
+    this.outcomes.acknowledged += 1;
+    this.acknowledgements += acks;
+    this.#latency.count(elapsedMs / 1000);
+  }
+
+  writeFailed(elapsedMs: number, error: unknown): void {
+    const outcome = (error instanceof KvError ? error.outcome : undefined) ?? "failed";
+    this.outcomes[outcome] += 1;
+    if (outcome !== "refused") this.#latency.count(elapsedMs / 1000);
+  }
+
+  /** The counters from which the console draws throughput and latency. */
+  traffic(): Traffic {
+    const { acknowledged, indeterminate, failed } = this.outcomes;
+    const onKeys = this.requests.series().filter(([route]) => KEY_ROUTES.includes(route));
+    const commands = this.#countRedis?.().commands ?? 0;
+    return {
+      requests: onKeys.reduce((sum, [, , count]) => sum + count, commands),
+      writes: acknowledged + indeterminate + failed,
+      writeMs: 1_000 * this.#latency.sumSeconds,
+    };
+  }
+
+  render({ status, ready, counters, connections, stalls }: NodeState): Promise<string> {
+    const { role, events: counts } = this.options;
+    const events = counts && ({ source: role === "worker" ? "worker" : "node", counts } as const);
+    const tables = this.#tables;
+    return joined([
+      tables.own(this),
+      tables.status({ ...status, ready }),
+      tables.counters(counters),
+      tables.connections(connections),
+      tables.redis(this.#countRedis?.()),
+      tables.process({ requests: this.requests, stalls, events }),
+      this.storage.render(),
+      this.#latency.render(),
+    ]);
+  }
 }
+
+const OWN: MetricTable<Metrics> = {
+  kvnode_writes_total: {
+    help: "Writes and deletes that clients sent to this node, by outcome.",
+    labels: ["outcome"],
+    series: ({ outcomes }) => Object.entries(outcomes),
+  },
+  kvnode_write_acknowledgements_total: {
+    help: "Follower acknowledgements received by the time writes were answered.",
+    read: ({ acknowledgements }) => acknowledgements,
+  },
+  kvnode_link_sent_bytes_total: {
+    help: "Message bytes sent to other nodes, excluding network overhead.",
+    read: ({ sent }) => sent.bytes,
+  },
+  kvnode_link_received_bytes_total: {
+    help: "Message bytes received from other nodes, excluding network overhead.",
+    read: ({ received }) => received.bytes,
+  },
+  kvnode_link_sent_messages_total: {
+    help: "Messages sent to other nodes; one event loop turn sends one message per node.",
+    read: ({ sent }) => sent.messages,
+  },
+  kvnode_link_received_messages_total: {
+    help: "Messages received from other nodes.",
+    read: ({ received }) => received.messages,
+  },
+  kvnode_follower_queue_bytes_max: {
+    help: "Queue limit above which a follower switches to catch-up.",
+    read: ({ options }) => options.linkQueueBytes,
+  },
+  kvnode_pending_bytes_max: {
+    help: "Pending bytes above which writes fail with overloaded.",
+    read: ({ options }) => options.pendingBytes,
+  },
+};

@@ -2,33 +2,65 @@
 
 import type { KvService } from "../../api/service.ts";
 import type { Fetch } from "../request/path.ts";
-import type { RequestCounter } from "./process-metrics.ts";
 
 /** First path segments that get their own label. The rest are `other`, to limit memory use. */
 const COUNTED_SEGMENTS = [
-  ...["kv", "status", "config", "digest", "dump", "health", "ready", "metrics", "swagger"],
-  ...["set", "get", "write", "read", "put", "admin", "ping", "replicate"],
-  ...[
-    "keys",
-    "batch",
-    "settle",
-    "watch",
-    "pull",
-    "map",
-    "workers",
-    "heartbeat",
-    "events",
-    "via",
-    "stories",
-    "usage",
-    "slowlog",
-    "clients",
-  ],
+  "kv",
+  "status",
+  "config",
+  "digest",
+  "dump",
+  "health",
+  "ready",
+  "metrics",
+  "swagger",
+  "set",
+  "get",
+  "write",
+  "read",
+  "put",
+  "admin",
+  "ping",
+  "replicate",
+  "keys",
+  "batch",
+  "settle",
+  "watch",
+  "pull",
+  "map",
+  "workers",
+  "heartbeat",
+  "events",
+  "via",
+  "stories",
+  "usage",
+  "slowlog",
+  "clients",
 ];
 const ROUTE_CLASSES: ReadonlyMap<string, string> = new Map([
   ["", "/"],
   ...COUNTED_SEGMENTS.map((segment) => [segment, `/${segment}`] as const),
 ]);
+
+/** Counts responses by route class (`/kv`, `/get`, …) and status. */
+export class RequestCounts {
+  readonly #counts = new Map<string, Map<number, number>>();
+
+  add(route: string, status: number): void {
+    let statuses = this.#counts.get(route);
+    if (statuses === undefined) {
+      statuses = new Map();
+      this.#counts.set(route, statuses);
+    }
+    statuses.set(status, (statuses.get(status) ?? 0) + 1);
+  }
+
+  series() {
+    return [...this.#counts].flatMap(([route, statuses]) =>
+      [...statuses].map(([status, count]) => [route, status, count] as const),
+    );
+  }
+}
 
 /** Learns how long each request took. */
 export interface RequestObserver {
@@ -37,7 +69,7 @@ export interface RequestObserver {
 
 /** Counts responses by route class and status, and reports their duration to `observer`. */
 export function countRequests(
-  metrics: RequestCounter,
+  counts: RequestCounts,
   handle: Fetch,
   observer?: RequestObserver,
 ): Fetch {
@@ -46,12 +78,12 @@ export function countRequests(
     const answer = handle(request);
     const route = routeClass(request.url);
     if (answer instanceof Response) {
-      metrics.requestAnswered(route, answer.status);
+      counts.add(route, answer.status);
       observer?.answered(request, route, answer, performance.now() - startedAtMs);
       return answer;
     }
     return answer.then((response) => {
-      metrics.requestAnswered(route, response.status);
+      counts.add(route, response.status);
       observer?.answered(request, route, response, performance.now() - startedAtMs);
       return response;
     });

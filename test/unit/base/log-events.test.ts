@@ -8,8 +8,8 @@ import { CLUSTER_EVENTS, eventsOf, eventsTable } from "../../../src/base/log-eve
 import { systemRandom } from "../../../src/base/random.ts";
 import { Controller } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
-import { createControllerMetrics } from "../../../src/http/metrics/controller.ts";
-import { createMetrics } from "../../../src/http/metrics/metrics.ts";
+import { ControllerMetrics } from "../../../src/http/metrics/controller.ts";
+import { Metrics } from "../../../src/http/metrics/metrics.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 
@@ -42,7 +42,7 @@ test.each([
   ["leader", "node"],
   ["worker", "worker"],
 ] as const)("a %s exposes a series for each event from the start, at 0", async (role, source) => {
-  const text = await createMetrics({ role, events: new Map() }).render({
+  const text = await new Metrics({ role, events: new Map() }).render({
     status: NODE,
     ready: true,
   });
@@ -57,7 +57,7 @@ test("a controller exposes a series for each event from the start, at 0", async 
     store: new MemoryControllerStore(),
     logger: silentLogger,
   });
-  const text = await createControllerMetrics().render(new ControllerView(controller));
+  const text = await new ControllerMetrics().render(new ControllerView(controller));
   for (const event of eventsOf("controller").keys()) expect(text).toContain(lineOf(event, 0));
   for (const type of Object.keys(CLUSTER_EVENTS)) {
     expect(text).toContain(`kvnode_cluster_events_total{type="${type}"} 0`);
@@ -67,7 +67,7 @@ test("a controller exposes a series for each event from the start, at 0", async 
 
 test("every logged event is counted, whatever its level", async () => {
   const logger = countingLogger(silentLogger);
-  const metrics = createMetrics({ events: logger.counts });
+  const metrics = new Metrics({ events: logger.counts });
   logger.debug("follower.lost");
   logger.warn("follower.lost");
   const text = await metrics.render({ status: NODE, ready: true });
