@@ -196,7 +196,7 @@ export const SERVER_STATUS = {
 export type StatusAnswer<Status extends Delays = NodeStatus> = Omit<Status, keyof Delays> &
   Fields<typeof SERVER_STATUS>;
 
-export const WORKER_VIEW = object({
+const WORKER_FIELDS = {
   id: text("w1"),
   address: text(WORKER_URL),
   slot: whole(0, "Assigned once and never reused."),
@@ -205,7 +205,9 @@ export const WORKER_VIEW = object({
   partitions: whole(48, "The number of partitions with a replica on this worker."),
   primaries: whole(16, "The number of partitions whose primary is this worker."),
   disk: REPORTED_DISK,
-});
+};
+/** This release always sends `disk`, and its OpenAPI document says so. */
+export const WORKER_VIEW = object(WORKER_FIELDS, { required: Object.keys(WORKER_FIELDS) });
 export type WorkerView = TypeOf<typeof WORKER_VIEW>;
 
 export const PLACED_REPLICA = {

@@ -55,7 +55,7 @@ describe("the OpenAPI document", () => {
     const paths = body.paths as Record<string, Record<string, Operation>>;
     for (const [path, operations] of Object.entries(paths)) {
       for (const [method, { requestBody, parameters = [] }] of Object.entries(operations)) {
-        const example = requestBody?.content["application/json"]?.example;
+        const example = requestBody?.content["application/json"]?.examples?.example?.value;
         // These fail on a leader without followers: a quorum of 3, manual entries, a new member.
         const needsFollowers = ["/config", "/admin/set_quorum", "/replicate", "/members"].includes(
           path,

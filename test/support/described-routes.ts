@@ -37,7 +37,7 @@ export interface Operation {
 interface Described {
   readonly schema?: object;
   readonly example?: unknown;
-  readonly examples?: object;
+  readonly examples?: Readonly<Record<string, { readonly value: unknown }>>;
 }
 
 /**

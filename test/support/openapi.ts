@@ -102,7 +102,7 @@ export function requiredExamples({ parameters = [] }: Operation, place: "path" |
 
 /** The example of the JSON body, if the operation takes one. */
 export function exampleBody({ requestBody }: Operation): unknown {
-  return requestBody?.content["application/json"]?.example;
+  return requestBody?.content["application/json"]?.examples?.example?.value;
 }
 
 /** Sends the operation's own example. */

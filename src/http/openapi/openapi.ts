@@ -97,6 +97,8 @@ export function describeRoute(doc: RouteDoc): DocumentDecoration {
     description: doc.description,
     parameters: (doc.parameters ?? []).map((parameter) => ({
       schema: { type: "string" },
+      // Otherwise the viewer would send the example of every optional parameter.
+      "x-fill-example": parameter.required ? "yes" : "no",
       ...parameter,
     })),
     requestBody: doc.body && { required: doc.body.required ?? true, content: contentOf(doc.body) },
@@ -118,7 +120,8 @@ function toResponse(answer: AnswerDoc): JsonSchema {
 }
 
 function contentOf({ schema = anyObject(), example = exampleOf(schema) }: BodyDoc): JsonSchema {
-  return { "application/json": { schema, example } };
+  // The viewer misreads a plain `example` that is an object, such as {"value": 1}.
+  return { "application/json": { schema, examples: { example: { value: example } } } };
 }
 
 /** Describes a response that has no type of its own. Each field gets the type of its example. */

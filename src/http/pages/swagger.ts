@@ -29,8 +29,8 @@ const PAGE = `<!doctype html>
   <body style="margin: 0; height: 100vh">
     <rapi-doc spec-url="/swagger/json" render-style="focused" color-scheme="system"
       show-header="false" allow-server-selection="false" allow-spec-file-download="true"
-      sort-endpoints-by="none" show-method-in-nav-bar="as-colored-text" use-path-in-nav-bar="true"
-      fill-request-fields-with-example="true"></rapi-doc>
+      sort-endpoints-by="none" show-method-in-nav-bar="as-colored-text" use-path-in-nav-bar="true">
+    </rapi-doc>
   </body>
 </html>
 `;
