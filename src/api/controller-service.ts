@@ -15,9 +15,14 @@ import type {
 
 /** The outcomes of a heartbeat: `taken` if it was accepted, or else an error code. */
 export const HEARTBEAT_OUTCOMES = [
-  ...(["taken", "invalid_request", "not_member", "id_taken"] as const),
-  ...(["unsafe", "storage_failed", "stopping"] as const),
-];
+  "taken",
+  "invalid_request",
+  "not_member",
+  "id_taken",
+  "unsafe",
+  "storage_failed",
+  "stopping",
+] as const;
 
 /** Totals since the controller started. */
 export interface ControllerCounters {

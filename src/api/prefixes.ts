@@ -2,6 +2,18 @@
 
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Usage } from "./answers.ts";
+import {
+  about,
+  closed,
+  list,
+  object,
+  orNull,
+  rare,
+  real,
+  type TypeOf,
+  text,
+  whole,
+} from "./schema.ts";
 
 /** Selects the keys with a prefix, and groups them by delimiters, none of which is empty. */
 export interface Grouping {
@@ -40,11 +52,23 @@ export interface UsageOptions extends Grouping {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Each key is searched for every delimiter. */
+export const DELIMITERS_MAX = 8;
+
+const KEY_TEXT = text("", { format: "unicode" });
+const AFTER = orNull(KEY_TEXT, { example: null });
+const COUNT = whole(0, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
+
 /** Asks for the usage of the next keys in some partitions. */
-export interface UsageStep extends Grouping {
-  readonly partitions: readonly number[];
-  readonly after: string | null;
-}
+export const USAGE_STEP = closed({
+  prefix: KEY_TEXT,
+  delimiters: rare(
+    list(about(KEY_TEXT, { minLength: 1, example: "/" }), { maxItems: DELIMITERS_MAX }),
+  ),
+  partitions: list(COUNT, { uniqueItems: true }),
+  after: AFTER,
+});
+export type UsageStep = TypeOf<typeof USAGE_STEP>;
 
 /** The usage of a run of keys. Its prefixes are unordered, and may have keys on other pages. */
 export interface UsagePage extends Omit<Usage, "truncated"> {
@@ -62,26 +86,25 @@ export interface DeletePrefixOptions {
   readonly onProgress?: ((deleted: number) => void) | undefined;
 }
 
-/** How far a prefix delete has come in one partition. */
-export interface DeleteCursor {
-  readonly after: string | null;
-  /** The leader's epoch and newest sequence number at the start. Later entries are new. */
-  readonly epoch: number;
-  readonly sequence: number;
-  /** How many more new entries may be deleted. After that they are skipped, so the delete ends. */
-  readonly newKeysLeft: number;
-}
+/** How far a prefix delete has come in one partition. Entries after its start are new. */
+const CURSOR = object({
+  after: AFTER,
+  epoch: real(1, "The leader's epoch at the start."),
+  sequence: about(COUNT, "The newest sequence number at the start."),
+  newKeysLeft: about(COUNT, "How many more new entries may be deleted before they are skipped."),
+});
+export type DeleteCursor = TypeOf<typeof CURSOR>;
 
 /** Asks a partition's leader to delete the next batch of keys. */
-export interface DeleteStep {
-  readonly partition: number;
-  readonly prefix: string;
-  /** Null deletes nothing, and only returns the first cursor. */
-  readonly cursor: DeleteCursor | null;
-}
+export const DELETE_STEP = closed({
+  partition: about(COUNT, "0 in a group."),
+  prefix: about(KEY_TEXT, { example: "session:" }),
+  cursor: orNull(CURSOR, { example: null, description: "Null only asks for the first cursor." }),
+});
+export type DeleteStep = TypeOf<typeof DELETE_STEP>;
 
-export interface DeletedBatch {
-  readonly deleted: number;
-  /** Null if the partition is done. */
-  readonly next: DeleteCursor | null;
-}
+export const DELETED_BATCH = object({
+  deleted: whole(0),
+  next: orNull(CURSOR, { example: null, description: "The next `cursor`, or null at the end." }),
+});
+export type DeletedBatch = TypeOf<typeof DELETED_BATCH>;

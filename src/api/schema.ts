@@ -23,6 +23,7 @@ export type Schema<T = unknown> = TUnsafe<T>;
 /** These are symbols, so that they stay out of the OpenAPI document. */
 const RARE = Symbol("rare");
 export const FALLBACK = Symbol("fallback");
+export const NOT_NULL = Symbol("not null");
 
 /** A description, or any keywords of JSON Schema. */
 type About = string | SchemaOptions;
@@ -97,7 +98,8 @@ export function closed<F extends TProperties>(fields: F, more?: About) {
 /** OpenAPI 3.0 has a keyword instead of a null type. An `enum` must list null as well. */
 export function orNull<S extends TSchema>(schema: S, more?: About): Schema<TypeOf<S> | null> {
   const words = schema.enum && [...schema.enum, null];
-  return Type.Unsafe(about({ ...schema, nullable: true, enum: words }, more));
+  const nullable = { [Kind]: "Nullable", [NOT_NULL]: schema, nullable: true, enum: words };
+  return Type.Unsafe(about({ ...schema, ...nullable }, more));
 }
 
 export function optional<S extends TSchema>(schema: S, more?: About) {

@@ -23,7 +23,6 @@ const QUOTE = /["'`“”„‘’‚«»]/u;
 /** All whitespace, byte order marks and text direction marks. */
 const INVISIBLE_AT_ENDS = /^[\s\p{Cf}]+|[\s\p{Cf}]+$/gu;
 
-/** Removes invisible characters from both ends. */
 export function trimAll(text: string): string {
   return text.replace(INVISIBLE_AT_ENDS, "");
 }

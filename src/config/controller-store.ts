@@ -3,7 +3,6 @@ import { accessSync, constants } from "node:fs";
 import { parseAddress, splitList } from "./address.ts";
 import { NotAllowed, quoteGiven, SettingError } from "./setting.ts";
 
-/** How a controller reaches etcd. */
 export interface EtcdSettings {
   /** Each is `http://host:port` or `https://host:port`. */
   readonly endpoints: readonly string[];

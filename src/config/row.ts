@@ -3,8 +3,7 @@
 import { formatBytes } from "../base/bytes.ts";
 import { formatDuration } from "../base/duration.ts";
 import { parseAddressList } from "./address.ts";
-import { parseDirectory } from "./directory.ts";
-import { parseFile, parseSecrets } from "./secret.ts";
+import { parseDirectory, parseFile, parseSecrets } from "./paths.ts";
 import {
   type Environment,
   parseChoice,
@@ -20,10 +19,8 @@ export const ROLES = ["leader", "follower", "controller", "worker"] as const;
 
 export type Role = (typeof ROLES)[number];
 
-/** The roles of a leader/follower group. */
 export const GROUP_ROLES = ["leader", "follower"] as const satisfies readonly Role[];
 
-/** The roles of a partitioned cluster. */
 export const PARTITIONED_ROLES = ["controller", "worker"] as const satisfies readonly Role[];
 
 /** How a value is read and shown. */

@@ -1,6 +1,6 @@
 /** Validates the TLS, token and peer secret settings, and reports what they leave unprotected. */
 import { readFileSync } from "node:fs";
-import { parseSecrets } from "./secret.ts";
+import { parseSecrets } from "./paths.ts";
 import { NotAllowed, SettingError } from "./setting.ts";
 import type { CommonSettings, SecuritySettings } from "./settings.ts";
 import type { Parsed } from "./table.ts";
@@ -18,7 +18,6 @@ const NEEDS = [
   ["TLS_LINKS", "TLS_CA"],
 ] as const;
 
-/** Throws SettingError if the security settings conflict. */
 export function resolveSecurity(parsed: Parsed): SecuritySettings {
   for (const [given, needed] of NEEDS) {
     if (parsed[given] === undefined || parsed[needed] !== undefined) continue;

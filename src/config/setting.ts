@@ -41,7 +41,6 @@ export function parseChoice<const T extends string>(
   return Object.assign(parse, { choices });
 }
 
-/** Parses a decimal whole number from `least` to `most`. */
 export function parseWhole(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
@@ -80,7 +79,6 @@ function amountAdvice(text: string): string {
   return "";
 }
 
-/** Parses a size in bytes, from `least` to `most`. */
 export function parseSize(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = readBytes(text);

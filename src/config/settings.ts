@@ -20,7 +20,6 @@ export interface Computed {
   readonly security: SecuritySettings;
 }
 
-/** The settings for encryption and authentication. */
 export interface SecuritySettings {
   /** The paths of the TLS files that are configured. */
   readonly tls: Partial<Record<"TLS_CERT" | "TLS_KEY" | "TLS_CA" | "TLS_CLIENT_CA", string>>;

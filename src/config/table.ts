@@ -58,7 +58,6 @@ function parseMaxMemory(text: string): number {
   return parseSize(MEMORY_BYTES_MIN, 65_536 * 1024 * MIB)(text);
 }
 
-/** The longest simulated delay, in milliseconds. */
 export const DELAY_MS_MAX = 60_000;
 
 /**
@@ -472,7 +471,6 @@ export function concerns(name: SettingName, role: Role): boolean {
   return roles === undefined || roles.includes(role);
 }
 
-/** Names of all settings, in the table's order. */
 export function settingNames(): readonly SettingName[] {
   return Object.keys(SETTINGS) as SettingName[];
 }

@@ -12,8 +12,16 @@ import { errorCodeOf } from "./response/answers.ts";
 
 /** The route classes of requests on keys. The others are streams, pages and administration. */
 const LOGGED = new Set([
-  ...["/kv", "/batch", "/settle", "/usage", "/transact"],
-  ...["/set", "/get", "/write", "/read", "/put"],
+  "/kv",
+  "/batch",
+  "/settle",
+  "/usage",
+  "/transact",
+  "/set",
+  "/get",
+  "/write",
+  "/read",
+  "/put",
 ]);
 
 const BLOCKING = /[?&](?:wait|atleast)=/;

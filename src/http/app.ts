@@ -7,28 +7,23 @@ import { OpenWatches, SlowRequests } from "./activity.ts";
 import { activity } from "./admin/activity.ts";
 import { config } from "./admin/config.ts";
 import { health } from "./admin/health.ts";
-import { hold } from "./admin/hold.ts";
-import { MEMBERS_ELSEWHERE, members } from "./admin/members.ts";
+import { MEMBERS_ELSEWHERE, members, promote } from "./admin/members.ts";
 import { metricsRoute } from "./admin/metrics.ts";
-import { promote } from "./admin/promote.ts";
 import { status, workerStatus } from "./admin/status.ts";
 import { writeTrace } from "./admin/write-trace.ts";
-import { keysPull } from "./compat/keys-pull.ts";
-import { pingReplicate } from "./compat/ping-replicate.ts";
 import { putAdmin } from "./compat/put-admin.ts";
+import { keysPull, pingReplicate } from "./compat/replicate.ts";
 import { setGet, statusData } from "./compat/set-get.ts";
 import { COMPAT_TAGS } from "./compat/shared.ts";
 import { writeRead } from "./compat/write-read.ts";
 import { composeApp } from "./compose-app.ts";
-import { leaderProxy } from "./forwarding/leader-proxy.ts";
 import { createVia, via } from "./forwarding/via.ts";
-import { backup } from "./kv/backup.ts";
+import { backup, hold } from "./kv/backup.ts";
 import { contents } from "./kv/contents.ts";
-import { databases } from "./kv/databases.ts";
-import { deletePrefix } from "./kv/delete-prefix.ts";
+import { deletePrefix, prefixSteps } from "./kv/delete-prefix.ts";
 import { keyHandlers, keysFirst, kv } from "./kv/kv.ts";
-import { list, usage } from "./kv/list.ts";
-import { prefixSteps } from "./kv/prefix-steps.ts";
+import { leaderProxy } from "./kv/leader-proxy.ts";
+import { databases, listKeys, usage } from "./kv/list.ts";
 import { transactions } from "./kv/transactions.ts";
 import { transact } from "./legacy/transact.ts";
 import { Metrics } from "./metrics/metrics.ts";
@@ -68,7 +63,7 @@ export function createApp(options: NodeAppOptions) {
   const calls = keyHandlers(parts);
   const directory = partitioned ? workerDirectory(parts, partitioned) : memberDirectory(parts);
   const routes = [
-    list(parts),
+    listKeys(parts),
     kv(calls),
     deletePrefix(parts),
     usage(parts),

@@ -11,8 +11,8 @@ import { guard } from "./access/guard.ts";
 import { countRequests, type RequestCounts, type RequestObserver } from "./metrics/requests.ts";
 import { type DocsOptions, detailOf, docs } from "./pages/swagger.ts";
 import type { AppOptions } from "./parts.ts";
-import { refuseConditionalWrites } from "./request/entity-tags.ts";
 import type { Fetch } from "./request/path.ts";
+import { refuseConditionalWrites } from "./request/preconditions.ts";
 import { errorAnswer, toKvError } from "./response/answers.ts";
 import type { Route } from "./route.ts";
 import { showHttps } from "./server/https-addresses.ts";
@@ -34,7 +34,6 @@ export interface App {
   readonly routes: readonly { readonly method: string; readonly path: string }[];
 }
 
-/** Builds the app without opening a port. */
 export function composeApp(options: ComposeOptions): App {
   const { requests, logger, elsewhere, access, connections, overTls = false } = options;
   let noRoute: (path: string, method: string) => Response;

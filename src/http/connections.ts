@@ -21,7 +21,6 @@ import type { Listeners } from "../base/listeners.ts";
 import type { Logger } from "../base/log.ts";
 import { errorAnswer } from "./response/answers.ts";
 
-/** Connection limits and counters, for metrics. */
 export interface ConnectionCounts {
   /** The approximate number of client connections. Undefined if the OS does not report it. */
   readonly open: number | undefined;
@@ -50,7 +49,6 @@ const OTHER_FILES = 256;
 /** Monitoring endpoints are cheap, so they are always served. */
 const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:health|ready|metrics)(?:\?|$)/;
 
-/** Enforces one node's connection limits. */
 export class Connections {
   /** Counts the call links. They are open connections, and must not crowd out replication links. */
   callLinks: () => number = () => 0;
@@ -104,7 +102,6 @@ export class Connections {
     return copy;
   }
 
-  /** Returns the client's IP address. */
   addressOf(request: Request): string {
     return withoutMapping(this.#farEndOf(request)?.address ?? "unknown");
   }

@@ -55,7 +55,6 @@ export type AtLeader = (
   body?: string,
 ) => Response | Promise<Response>;
 
-/** The dependencies of a controller's features. */
 export interface ControllerParts extends Parts<ControllerService, ControllerMetrics> {
   readonly atLeader: AtLeader;
 }
@@ -87,7 +86,6 @@ export function partsFor(request: Request, parts: HttpParts): HttpParts {
   return forwarded !== undefined && request.headers.has(FORWARDED_HEADER) ? forwarded : parts;
 }
 
-/** The dependencies of requests on keys. */
 export interface KeyParts extends Pick<HttpParts, "writes" | "connections" | "watches"> {
   readonly service: KeyService;
 }

@@ -142,7 +142,11 @@ describe("a cluster of four workers", () => {
     for (const [index, partition] of body.partitions.entries()) {
       expect(partition).toMatchObject({ partition: index, generation: 1, epoch: 1, missing: [] });
       expect(partition.members[0]).toContainAllKeys([
-        ...["id", "address", "role", "state", "lagEntries"],
+        "id",
+        "address",
+        "role",
+        "state",
+        "lagEntries",
       ]);
     }
     expect(body.moving).toEqual([]);

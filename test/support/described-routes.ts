@@ -7,10 +7,20 @@ const NEVER_FAIL = new Set(["GET /health"]);
 
 /** Routes that are not API endpoints, or that only report a missing key. */
 const NOT_DESCRIBED = new Set([
-  ...["GET /swagger", "GET /swagger/json", "GET /swagger/scalar.js"],
-  ...["GET /ui/page.js", "GET /ui/page.css", "GET /ui/icon.svg", "GET /ui/session"],
-  ...["GET /ui/stories.js", "GET /ui/stories.css"],
-  ...["PUT /kv", "PUT /kv/", "GET /kv/", "DELETE /kv/", "PATCH /kv/"],
+  "GET /swagger",
+  "GET /swagger/json",
+  "GET /swagger/scalar.js",
+  "GET /ui/page.js",
+  "GET /ui/page.css",
+  "GET /ui/icon.svg",
+  "GET /ui/session",
+  "GET /ui/stories.js",
+  "GET /ui/stories.css",
+  "PUT /kv",
+  "PUT /kv/",
+  "GET /kv/",
+  "DELETE /kv/",
+  "PATCH /kv/",
 ]);
 
 /** The wildcards that do not stand for a key. */

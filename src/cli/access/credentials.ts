@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { trimAll, withoutQuotes } from "../../config/clean-value.ts";
-import { parseFile } from "../../config/secret.ts";
+import { parseFile } from "../../config/paths.ts";
 import { type Environment, NotAllowed } from "../../config/setting.ts";
 import type { TlsFlags } from "../../diagnosis/advised-commands.ts";
 

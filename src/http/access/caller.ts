@@ -9,12 +9,10 @@ const CALLER = Symbol("caller");
 
 type Marked = Request & { [CALLER]?: Caller };
 
-/** Returns the caller that `setCaller` recorded. */
 export function callerOf(request: Marked): Caller {
   return request[CALLER];
 }
 
-/** Returns the caller's token, if it presented one. */
 export function tokenOf(request: Request): Token | undefined {
   const caller = callerOf(request);
   return caller === "node" ? undefined : caller;

@@ -15,73 +15,68 @@ export interface Rule {
 }
 
 /** The console's calls on keys. The node that they are proxied to checks the token's prefix. */
-function proxied(method: string, ...paths: string[]): string[] {
-  return ["leader", "any"].flatMap((alias) =>
-    paths.map((path) => `${method} /via/${alias}${path}`),
-  );
+function proxied(method: string, ...paths: string[]): string {
+  const aliased = ["leader", "any"].flatMap((alias) => paths.map((path) => `/via/${alias}${path}`));
+  return [method, ...aliased].join(" ");
 }
 
-/** A trailing `*` matches the rest of the path. `GET` includes `HEAD`. */
-const TABLE: readonly (readonly [Rule, ...calls: string[]])[] = [
-  [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health", "GET /ready"],
+/**
+ * Each string is a method and its paths. A trailing `*` matches the rest of the path, and `GET`
+ * includes `HEAD`.
+ */
+const TABLE: readonly (readonly [Rule, ...endpoints: string[]])[] = [
+  [{ needs: "nothing", withPrefix: true, namesNodes: true }, "GET /health /ready"],
   [
     { needs: "read", withPrefix: true },
-    ...["GET /kv/*", "GET /kv", "GET /usage", "GET /watch", "GET /get/*", "GET /read", "GET /ping"],
-    ...["GET /databases", "GET /ui/*", "GET /stories", "GET /swagger", "GET /swagger/*"],
-    ...proxied("GET", "/kv/*", "/kv", "/usage", "/watch", "/databases"),
+    "GET /kv/* /kv /usage /watch /get/* /read /ping /databases /ui/* /stories /swagger /swagger/*",
+    proxied("GET", "/kv/*", "/kv", "/usage", "/watch", "/databases"),
   ],
   [{ needs: "read", withPrefix: true, namesNodes: true }, "GET /"],
   [
     { needs: "read", namesNodes: true },
-    ...["GET /status", "GET /lab/write", "GET /map", "GET /workers", "GET /events"],
-    ...["GET /members", "GET /overview"],
+    "GET /status /lab/write /map /workers /events /members /overview",
   ],
-  [
-    { needs: "read" },
-    ...["GET /config", "GET /metrics", "GET /digest", "GET /dump", "GET /keys"],
-    ...["GET /admin/store", "GET /via/*"],
-  ],
+  [{ needs: "read" }, "GET /config /metrics /digest /dump /keys /admin/store /via/*"],
   [{ needs: "read", audited: true }, "GET /backup"],
   [
     { needs: "write", withPrefix: true },
-    ...["PUT /kv/*", "PATCH /kv/*", "DELETE /kv/*", "PUT /kv"],
-    ...["POST /batch", "POST /settle", "POST /set", "POST /write", "PUT /put/*", "POST /put/*"],
-    ...["PUT", "PATCH", "DELETE"].flatMap((method) => proxied(method, "/kv/*")),
-    ...proxied("DELETE", "/kv"),
+    "PUT /kv/* /kv /put/*",
+    "PATCH /kv/*",
+    "DELETE /kv/*",
+    "POST /batch /settle /set /write /put/*",
+    proxied("PUT", "/kv/*"),
+    proxied("PATCH", "/kv/*"),
+    proxied("DELETE", "/kv/*", "/kv"),
   ],
   [{ needs: "write", withPrefix: true, audited: true }, "DELETE /kv"],
   [{ needs: "write" }, "PUT /via/*", "DELETE /via/*"],
   [
     { needs: "admin", audited: true, namesNodes: true },
-    ...["PATCH /config", "POST /admin/set_quorum", "POST /admin/promote", "POST /admin/drain"],
-    ...["POST /restore", "POST /via/*", "PATCH /via/*", "POST /members", "DELETE /members/*"],
+    "PATCH /config /via/*",
+    "POST /admin/set_quorum /admin/promote /admin/drain /restore /via/* /members",
+    "DELETE /members/*",
   ],
-  [{ needs: "admin" }, "GET /slowlog", "DELETE /slowlog", "GET /clients"],
-  [{ needs: "admin or node" }, "POST /replicate", "POST /replicate/*", "POST /pull"],
+  [{ needs: "admin" }, "GET /slowlog /clients", "DELETE /slowlog"],
+  [{ needs: "admin or node" }, "POST /replicate /replicate/* /pull"],
   [
     { needs: "node" },
     "GET /peer",
-    "POST /heartbeat",
-    "POST /presence",
-    "POST /hold",
-    "POST /watch",
-    "POST /transact",
-    "POST /steps/delete",
-    "POST /steps/usage",
+    "POST /heartbeat /presence /hold /watch /transact /steps/delete /steps/usage",
   ],
 ];
 
 /** Every endpoint with its rule. If several match a request, the first one applies. */
-export const RULES = TABLE.flatMap(([rule, ...calls]) =>
-  calls.map((call) => {
-    const [method = "", path = ""] = call.split(" ");
-    return { method, path, stem: path.endsWith("*") ? path.slice(0, -1) : undefined, rule };
+export const RULES = TABLE.flatMap(([rule, ...endpoints]) =>
+  endpoints.flatMap((endpoint) => {
+    const [method = "", ...paths] = endpoint.split(" ");
+    return paths.map((path) => {
+      return { method, path, stem: path.endsWith("*") ? path.slice(0, -1) : undefined, rule };
+    });
   }),
 );
 
 const BY_METHOD = Map.groupBy(RULES, ({ method }) => method);
 
-/** Returns undefined for an unknown endpoint. */
 export function ruleOf(method: string, path: string): Rule | undefined {
   for (const each of BY_METHOD.get(method === "HEAD" ? "GET" : method) ?? []) {
     if (each.stem === undefined ? path === each.path : path.startsWith(each.stem)) return each.rule;

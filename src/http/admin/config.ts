@@ -5,15 +5,14 @@ import { CONFIG, type ConfigAnswer } from "../../api/config.ts";
 import { closed, flag, optional, rare, whole } from "../../api/schema.ts";
 import type { CurrentConfig, LabConfig } from "../../api/service.ts";
 import { durationMs, formatDuration, readDuration } from "../../base/duration.ts";
-import { wholeNumberOf } from "../../base/json-text.ts";
 import { noteAudited } from "../access/audit.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, partsFor } from "../parts.ts";
-import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
+import { invalidField, invalidRequest, readBody } from "../request/body.ts";
+import { parseBody, show } from "../request/json-body.ts";
 import { jsonOf } from "../response/answers.ts";
 import { route } from "../route.ts";
 
-const FIELDS = ["writeQuorum", "minDelay", "maxDelay"] as const;
 /** A longer time is probably a mistake in the unit. */
 const REVERT_AFTER_HOURS_MAX = 24;
 
@@ -21,7 +20,7 @@ export function config(parts: HttpParts) {
   return [
     route("GET /config", GET_DOC, () => answer(parts.service.config())),
     route("PATCH /config", PATCH_DOC, async (request) => {
-      const { change, options } = readChange(parseFields(await readBody(request, parts)));
+      const { change, options } = readChange(await readBody(request, parts));
       noteAudited(request, { ...change, ...options });
       return answer(await partsFor(request, parts).service.configure(change, options));
     }),
@@ -44,82 +43,52 @@ function answer(config: CurrentConfig): Response {
   } satisfies ConfigAnswer);
 }
 
-function readChange(fields: ReadonlyMap<string, string>) {
-  onlyFields(fields, Object.keys(CHANGE.properties));
-  const force = readForce(fields);
-  const revertAfterMs = readRevertAfterMs(fields, force);
-  if (revertAfterMs === undefined && !FIELDS.some((field) => fields.has(field))) {
-    throw invalidRequest(
-      `The body contains no setting; send at least one of ${FIELDS.join(", ")}.`,
-    );
-  }
-  const quorum = fields.get("writeQuorum");
-  if (force && quorum === undefined) {
-    throw invalidRequest("force is only valid together with writeQuorum; remove it.", {
-      field: "force",
-    });
-  }
-  const minDelay = fields.get("minDelay");
-  const maxDelay = fields.get("maxDelay");
+function readChange(body: string) {
+  const { force = false, revertAfter, ...given } = parseBody(body, CHANGE);
+  const { writeQuorum, minDelay, maxDelay } = given;
   const change: Partial<LabConfig> = {
-    ...(quorum === undefined ? {} : { writeQuorum: readQuorum(quorum, "writeQuorum") }),
-    ...(minDelay === undefined ? {} : { minDelayMs: readDelayMs(minDelay, "minDelay") }),
-    ...(maxDelay === undefined ? {} : { maxDelayMs: readDelayMs(maxDelay, "maxDelay") }),
+    ...(writeQuorum !== undefined && { writeQuorum }),
+    ...(minDelay !== undefined && { minDelayMs: readDelayMs(minDelay, "minDelay") }),
+    ...(maxDelay !== undefined && { maxDelayMs: readDelayMs(maxDelay, "maxDelay") }),
   };
-  return { change, options: { force, ...(revertAfterMs !== undefined && { revertAfterMs }) } };
+  const isEmpty = Object.keys(change).length === 0;
+  if (revertAfter !== undefined) {
+    return {
+      change,
+      options: { force, revertAfterMs: readRevertAfterMs(revertAfter, force, isEmpty) },
+    };
+  }
+  if (isEmpty) {
+    throw invalidRequest("The body contains no setting; send writeQuorum, minDelay or maxDelay.");
+  }
+  if (force && writeQuorum === undefined) {
+    throw invalidField("force", "force is only valid together with writeQuorum; remove it.");
+  }
+  return { change, options: { force } };
 }
 
-function readRevertAfterMs(fields: ReadonlyMap<string, string>, force: boolean) {
+function readRevertAfterMs(given: unknown, force: boolean, isAlone: boolean): number {
   const field = "revertAfter";
-  const text = fields.get(field);
-  if (text === undefined) return undefined;
-  const ms = readDelayMs(text, field, "30s");
+  const ms = readDelayMs(given, field, "30s");
   if (!(ms <= REVERT_AFTER_HOURS_MAX * 3_600_000)) {
-    throw invalidRequest(`revertAfter must be at most ${REVERT_AFTER_HOURS_MAX}h.`, { field });
+    throw invalidField(field, `revertAfter must be at most ${REVERT_AFTER_HOURS_MAX}h.`);
   }
-  if (force) {
-    throw invalidRequest("A forced change can't be temporary; remove revertAfter.", { field });
-  }
-  if (ms === 0 && FIELDS.some((name) => fields.has(name))) {
-    throw invalidRequest("A revertAfter of 0 ends a temporary change; send it alone.", { field });
+  if (force) throw invalidField(field, "A forced change can't be temporary; remove revertAfter.");
+  if (ms === 0 && !isAlone) {
+    throw invalidField(field, "A revertAfter of 0 ends a temporary change; send it alone.");
   }
   return ms;
 }
 
-/** Reads the field `force`, which defaults to false. */
-function readForce(fields: ReadonlyMap<string, string>): boolean {
-  const text = fields.get("force") ?? "false";
-  if (text === "true" || text === "false") return text === "true";
-  throw invalidRequest(`force must be true or false, not ${text.slice(0, 40)}.`, {
-    field: "force",
-  });
-}
-
-/** Parses a write quorum from JSON text. The service checks it against the number of followers. */
-export function readQuorum(text: string, field: string): number {
-  const quorum = wholeNumberOf(text);
-  if (quorum !== undefined && quorum >= 0) return quorum;
-  throw invalidRequest(
-    `${field} must be a whole number from 0 to the number of followers, not ${text.slice(0, 40)}.`,
-    { field },
-  );
-}
-
-function readDelayMs(text: string, field: string, example = "0.1ms"): number {
-  const value: unknown = JSON.parse(text);
+function readDelayMs(value: unknown, field: string, example = "0.1ms"): number {
   if (typeof value === "number" && Number.isFinite(value) && value >= 0) return value;
   const duration = typeof value === "string" ? readDuration(value) : undefined;
-  if (duration === undefined) {
-    throw invalidRequest(
-      `${field} must be a duration such as "${example}", or milliseconds, ` +
-        `not ${text.slice(0, 40)}.`,
-      { field },
-    );
-  }
-  return durationMs(duration.amount, duration.unit ?? "ms");
+  if (duration !== undefined) return durationMs(duration.amount, duration.unit ?? "ms");
+  const allowed = `a duration such as "${example}", or milliseconds`;
+  throw invalidField(field, `${field} must be ${allowed}, not ${show(value)}.`);
 }
 
-const DURATION = Type.Unsafe({
+const DURATION = Type.Unknown({
   oneOf: [{ type: "string" }, { type: "number" }],
   description: "A duration with a unit. A plain number means milliseconds.",
 });

@@ -1,21 +1,33 @@
-/** `GET /members`, `POST /members` and `DELETE /members/{node}`: the members of a group. */
+/** `/members` lists, adds and removes the members of a group. `/admin/promote` picks its leader. */
 import {
   MEMBER_CHANGE,
   MEMBER_LIST,
   type MemberChange,
   type MemberService,
 } from "../../api/members.ts";
-import { closed, exampleOf, flag, object, rare, text } from "../../api/schema.ts";
+import {
+  choice,
+  closed,
+  exampleOf,
+  flag,
+  object,
+  optional,
+  rare,
+  text,
+  whole,
+} from "../../api/schema.ts";
 import { parseAddress, parseMember } from "../../config/address.ts";
 import { NotAllowed } from "../../config/setting.ts";
+import { generationOf } from "../../entries/epoch.ts";
 import { noteAudited } from "../access/audit.ts";
 import { createMemberForwarding } from "../forwarding/member-forwarding.ts";
 import type { ParameterDoc, RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidRequest, readBody } from "../request/body.ts";
+import { invalidField, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { pathOf } from "../request/path.ts";
 import { decodeEscapes } from "../request/query.ts";
+import { jsonOf } from "../response/answers.ts";
 import { route } from "../route.ts";
 import type { Elsewhere } from "../server/not-found.ts";
 
@@ -54,7 +66,7 @@ function parsed(field: string, text: string, parse: (text: string) => string): s
     return parse(text.trim());
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error;
-    throw invalidRequest(`The ${field} is invalid: ${error.message}.`, { field });
+    throw invalidField(field, `The ${field} is invalid: ${error.message}.`);
   }
 }
 
@@ -78,7 +90,6 @@ const CHANGE_ERRORS = [
   "forward_lost",
 ] as const;
 
-/** The member in the path. */
 const NODE_IN_PATH: ParameterDoc = {
   name: "node",
   in: "path",
@@ -120,4 +131,40 @@ const REMOVE_DOC: RouteDoc = {
   parameters: [NODE_IN_PATH],
   answer: { description: "The node is not a member.", schema: MEMBER_CHANGE, example: REMOVED },
   errors: [...CHANGE_ERRORS, "unknown_member"],
+};
+
+const PROMOTION = closed({ force: optional(flag(false)) });
+
+/** The endpoint behind `kvnode promote`. It responds once the node is the leader. */
+export function promote(parts: HttpParts) {
+  const { service } = parts;
+  return route("POST /admin/promote", PROMOTE_DOC, async (request) => {
+    const { force = false } = parseBody((await readBody(request, parts)).trim() || "{}", PROMOTION);
+    await service.promote(noteAudited(request, { force }));
+    const { node, role, epoch, leader } = service.status();
+    return jsonOf({ node, role, epoch: generationOf(epoch), leader });
+  });
+}
+
+const PROMOTE_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Make this node the leader",
+  description:
+    "The node collects votes from the other members, merges their newest state and becomes " +
+    "leader in a new epoch. If the old leader is still running, it becomes a follower. 409 " +
+    "`unsafe` means that nothing changed; `missing` lists the nodes whose votes are needed " +
+    "to rule out losing acknowledged writes. With `force` the election proceeds without " +
+    "them and is logged as possible data loss. A node that is already the leader responds " +
+    "immediately.",
+  body: { required: false, schema: PROMOTION },
+  answer: {
+    description: "This node is the leader.",
+    schema: object({
+      node: text("follower1"),
+      role: choice(["leader"]),
+      epoch: whole(2),
+      leader: text("http://127.0.0.1:5001", "This node's own address."),
+    }),
+  },
+  errors: ["invalid_request", "unsafe", "too_large", "recovering", "storage_failed", "stopping"],
 };

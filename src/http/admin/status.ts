@@ -45,7 +45,6 @@ export function status(parts: HttpParts, extra: StatusExtra) {
   });
 }
 
-/** This group member's status. */
 export function ownStatus({ service, address, stalls, metrics }: HttpParts): StatusAnswer {
   return {
     ...statusFields(service.status(), address),
@@ -69,7 +68,6 @@ export function statusFields(status: NodeStatus, address: string | undefined) {
   };
 }
 
-/** The result of `/ready`, as status fields. */
 export function readinessFields(readiness: Readiness) {
   return { ready: readiness.ready, reason: readiness.ready ? null : readiness.reason };
 }

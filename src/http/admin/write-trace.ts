@@ -10,7 +10,6 @@ import type { HttpParts } from "../parts.ts";
 import { jsonOf } from "../response/answers.ts";
 import { route } from "../route.ts";
 
-/** Returns the timeline of the last traced write at each follower. */
 export function writeTrace({ service }: HttpParts) {
   return route("GET /lab/write", DOC, () => {
     if (service.traceWrite !== undefined) return jsonOf(answerOf(service.traceWrite()));

@@ -8,11 +8,11 @@ import type { ReadEntry } from "../../entries/reading.ts";
 import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { noteAudited } from "../access/audit.ts";
-import { readQuorum } from "../admin/config.ts";
 import { writeItem } from "../kv/transactions.ts";
 import { ANY_VALUE, answerLike, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidRequest, parseFields, readBody } from "../request/body.ts";
+import { parseFields, parseObject, readBody } from "../request/body.ts";
+import { checkBody } from "../request/json-body.ts";
 import { keyOfPath } from "../request/path.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
@@ -44,12 +44,7 @@ export function putAdmin(parts: HttpParts) {
   });
 
   const setQuorum = answering(parts, adminError, async (request) => {
-    const fields = parseFields(await readBody(request, parts));
-    const text = fields.get("quorum");
-    if (text === undefined) {
-      throw invalidRequest('The field "quorum" is missing in the body.', { field: "quorum" });
-    }
-    const quorum = readQuorum(text, "quorum");
+    const { quorum } = checkBody(parseObject(await readBody(request, parts)), QUORUM.schema);
     const { writeQuorum } = await service.configure(noteAudited(request, { writeQuorum: quorum }));
     return jsonOf({ status: "ok", quorum: writeQuorum });
   });
@@ -105,10 +100,12 @@ const PUT_DOC: RouteDoc = {
   }),
 };
 
+const QUORUM = bodyWith({ quorum: whole(3, { minimum: 0 }) });
+
 const QUORUM_DOC: RouteDoc = {
   tag: COMPAT_TAGS.putAdmin.name,
   summary: "Set the write quorum",
-  body: bodyWith({ quorum: whole(3, { minimum: 0 }) }),
+  body: QUORUM,
   answer: answerLike("The new quorum is in effect.", { status: "ok", quorum: 3 }),
   answers: failures(adminError, {
     invalid_request: "Invalid request; nothing changed.",

@@ -28,7 +28,6 @@ import {
   WRITE_FAILURES,
 } from "./shared.ts";
 
-/** The maximum number of keys in the status. */
 const STATUS_KEYS = 1000;
 /** The approximate size limit of those keys and values. A thousand values can take a gigabyte. */
 const STATUS_TEXT = 4 * 1024 * 1024;

@@ -6,13 +6,12 @@
 
 import type { TProperties } from "@sinclair/typebox";
 import { checkKey } from "../../api/keys.ts";
-import { object, optional, text, whole } from "../../api/schema.ts";
+import { object, text } from "../../api/schema.ts";
 import { type ErrorCode, KvError } from "../../base/errors.ts";
-import { wholeNumberOf } from "../../base/json-text.ts";
 import { exampleError } from "../openapi/error-docs.ts";
 import { ANY_VALUE, type AnswerDoc, answerLike, inQuery } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { checkValue, invalidRequest, parseFields, readBody } from "../request/body.ts";
+import { checkValue, invalidField, parseFields, readBody } from "../request/body.ts";
 import type { Fetch } from "../request/path.ts";
 import { queryOf } from "../request/query.ts";
 import { jsonOf, toKvError } from "../response/answers.ts";
@@ -21,20 +20,17 @@ import { jsonOf, toKvError } from "../response/answers.ts";
 export type ErrorForm = (error: KvError) => readonly [fields: object, status: number];
 
 /** The OpenAPI description of a body. Other fields are ignored. */
-export function bodyWith(fields: TProperties, required = true) {
+export function bodyWith<F extends TProperties>(fields: F, required = true) {
   return { required, schema: object(fields, { additionalProperties: true }) };
 }
 
 export const ITEM = { key: text("greeting"), value: ANY_VALUE };
-export const MANUAL_VERSION = optional(whole(7, { minimum: 1 }));
 
-/** The key and value as query parameters. */
 export const ITEM_IN_QUERY = [
   inQuery("key", text("greeting", "An alternative to the body.")),
   inQuery("value", text("hello", "An alternative to the body.")),
 ];
 
-/** The failures that all writes share. */
 export const WRITE_FAILURES = {
   invalid_request: "Invalid request.",
   not_leader: "This node is not the leader.",
@@ -78,24 +74,21 @@ export function acksOf(error: KvError): number {
   return typeof acks === "number" ? acks : 0;
 }
 
-/** Reads a body `{"key", "value"}`. The value is returned as its original JSON text. */
-export async function readItem(
-  request: Request,
-  parts: HttpParts,
-): Promise<{ key: string; value: string; fields: ReadonlyMap<string, string> }> {
+/** The value and all fields are raw JSON text. */
+export interface Item {
+  readonly key: string;
+  readonly value: string;
+  readonly fields: ReadonlyMap<string, string>;
+}
+
+export async function readItem(request: Request, parts: HttpParts): Promise<Item> {
   const fields = parseFields(await readBody(request, parts));
   const key = stringField(fields, "key");
   return { key: checkKey(key), value: valueField(fields, parts), fields };
 }
 
-/**
- * Reads the key and value from the body or the query. A value in the query is always a string.
- * Other fields are returned as raw JSON text.
- */
-export async function readItemOrQuery(
-  request: Request,
-  parts: HttpParts,
-): Promise<{ key: string; value: string; fields: ReadonlyMap<string, string> }> {
+/** A value in the query is always a string. */
+export async function readItemOrQuery(request: Request, parts: HttpParts): Promise<Item> {
   const query = queryOf(request.url, ["key", "value", "version"]);
   if (!query.has("key") && !query.has("value")) return await readItem(request, parts);
   const value = query.get("value");
@@ -107,7 +100,6 @@ export async function readItemOrQuery(
   };
 }
 
-/** Validates the field "value" and returns its raw JSON text. */
 export function valueField(fields: ReadonlyMap<string, string>, parts: HttpParts): string {
   const value = fields.get("value");
   if (value === undefined) throw missing("value", "the body");
@@ -121,24 +113,16 @@ export function requiredParameter(query: ReadonlyMap<string, string>, name: stri
   return value;
 }
 
-/** Parses a manually assigned version from JSON text. Returns undefined if there is none. */
-export function readVersion(text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  const version = wholeNumberOf(text) ?? 0;
-  if (version >= 1) return version;
-  throw invalidRequest("The version must be a whole number of at least 1.", { field: "version" });
-}
-
 function stringField(fields: ReadonlyMap<string, string>, name: string): string {
   const text = fields.get(name);
   if (text === undefined) throw missing(name, "the body");
   const value: unknown = JSON.parse(text);
   if (typeof value === "string") return value;
-  throw invalidRequest(`The field "${name}" must be a string.`, { field: name });
+  throw invalidField(name, `The field "${name}" must be a string.`);
 }
 
 function missing(name: string, where: string): KvError {
-  return invalidRequest(`The field "${name}" is missing in ${where}.`, { field: name });
+  return invalidField(name, `The field "${name}" is missing in ${where}.`);
 }
 
 export const COMPAT_TAGS = {

@@ -12,7 +12,13 @@ import { withoutHttps } from "../../base/loopback.ts";
 import { noteAudited } from "../access/audit.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
-import { type BodyLimits, invalidRequest, parseObject, readBody } from "../request/body.ts";
+import {
+  type BodyLimits,
+  invalidField,
+  invalidRequest,
+  parseObject,
+  readBody,
+} from "../request/body.ts";
 import { checkBody, show, withFallbacks } from "../request/json-body.ts";
 import { jsonOf } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
@@ -66,10 +72,10 @@ async function readLarge(request: Request, limits: BodyLimits): Promise<string> 
 function readHeartbeat(body: string): Heartbeat {
   const fields = withFallbacks(parseObject(body), HEARTBEAT) as { protocol: unknown };
   if (fields.protocol !== HEARTBEAT_PROTOCOL) {
-    throw invalidRequest(
+    throw invalidField(
+      "protocol",
       `This controller uses heartbeat protocol version ${HEARTBEAT_PROTOCOL}, but the ` +
         `worker uses ${show(fields.protocol)}; run the same kvnode version on both.`,
-      { field: "protocol" },
     );
   }
   const received = checkBody(fields, HEARTBEAT);
@@ -82,10 +88,10 @@ function addressOf(given: string): string {
   const isBare = /^http:\/\/[^/\\?#@\s]+$/i.test(address);
   const url = isBare && address.length <= ADDRESS_CHARACTERS_MAX ? URL.parse(address) : null;
   if (url !== null && url.port !== "0") return address;
-  throw invalidRequest(
+  throw invalidField(
+    "address",
     `The field "address" must be the worker's own URL, such as http://worker1:8001, but is ` +
       `${show(given)}.`,
-    { field: "address" },
   );
 }
 

@@ -19,8 +19,24 @@ export type FindNode = (request: Request, name: string) => Destination | Promise
 
 /** Only a node's client endpoints are allowed, so that the proxy can't reach other services. */
 const PROXIED_ROUTES = new Set([
-  ...["kv", "keys", "status", "digest", "dump", "health", "ready", "metrics", "config", "pull"],
-  ...["replicate", "map", "usage", "watch", "slowlog", "clients", "events", "databases"],
+  "kv",
+  "keys",
+  "status",
+  "digest",
+  "dump",
+  "health",
+  "ready",
+  "metrics",
+  "config",
+  "pull",
+  "replicate",
+  "map",
+  "usage",
+  "watch",
+  "slowlog",
+  "clients",
+  "events",
+  "databases",
 ]);
 
 /** These take as long as the amount of data or a change of members requires. */

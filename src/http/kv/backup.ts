@@ -3,7 +3,9 @@
  */
 import { createHash } from "node:crypto";
 import { type BackupEnd, type BackupHead, FORMAT_HEADER, isMemberLine } from "../../api/backup.ts";
+import { HELD, HOLD_CALL, HOLD_MS_MAX } from "../../api/hold.ts";
 import { choice } from "../../api/schema.ts";
+import type { PartitionedService } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -14,14 +16,15 @@ import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
 import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidRequest } from "../request/body.ts";
+import { invalidField, readBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
 import { countOf, type Query } from "../request/query.ts";
 import { jsonOf, NO_STORE } from "../response/answers.ts";
 import { route } from "../route.ts";
 import { delayedLine, keyLine, memberLine } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
 import { PARTITION_IN_QUERY } from "./contents.ts";
-import { databasesInUse, FIRST_KEY } from "./databases.ts";
+import { databasesInUse, FIRST_KEY } from "./list.ts";
 
 const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
@@ -32,7 +35,6 @@ const CLUSTER_PAUSE = { times: 80, msMax: 1_000 };
 
 const encoder = new TextEncoder();
 
-/** The backup and restore routes of a group member or a worker. */
 export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
@@ -85,11 +87,11 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
 function readQuery(query: Query) {
   const level = query.get("level") ?? "linearizable";
   if (level !== "local" && level !== "linearizable") {
-    throw invalidRequest("The level must be local or linearizable.", { field: "level" });
+    throw invalidField("level", "The level must be local or linearizable.");
   }
   const partition = countOf(query, "partition");
   if (partition !== undefined && level !== "local") {
-    throw invalidRequest("A backup of one partition needs level=local.", { field: "partition" });
+    throw invalidField("partition", "A backup of one partition needs level=local.");
   }
   return { isLocal: level === "local", partition };
 }
@@ -233,4 +235,23 @@ const RESTORE_DOC: RouteDoc = {
     "keys.",
   answer: answerLike("The store has no keys.", { empty: true }, ["empty"]),
   errors: ["invalid_request", "not_empty", "not_leader", "recovering", "storage_failed"],
+};
+
+/** `POST /hold`: workers pause each other's writes, so that a backup is consistent. */
+export function hold(parts: HttpParts, partitioned: PartitionedService) {
+  return route("POST /hold", HOLD_DOC, async (request) => {
+    return jsonOf(await partitioned.hold(parseBody(await readBody(request, parts), HOLD_CALL)));
+  });
+}
+
+const HOLD_DOC: RouteDoc = {
+  tag: "cluster",
+  summary: "Pause writes briefly",
+  description:
+    "Internal: workers use this to take a consistent backup. New writes wait, and the " +
+    "response is sent when the writes in progress have finished. Writes resume " +
+    `automatically after ${HOLD_MS_MAX} ms.`,
+  body: { schema: HOLD_CALL },
+  answer: { description: "The partitions that this worker leads.", schema: HELD },
+  errors: ["invalid_request"],
 };

@@ -1,15 +1,18 @@
-/** `DELETE /kv?prefix=`: deletes all keys with a prefix. */
+/** `DELETE /kv?prefix=`, and the steps of that and of `/usage` that one node asks of another. */
 
+import { DELETE_STEP, USAGE_STEP } from "../../api/prefixes.ts";
+import type { Schema } from "../../api/schema.ts";
 import type { KvError } from "../../base/errors.ts";
 import { noteAudited, noteOutcome } from "../access/audit.ts";
 import { clientGone } from "../connections.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
-import { invalidRequest } from "../request/body.ts";
+import { invalidField, invalidRequest, readBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
 import { failWithoutKey } from "../request/path.ts";
 import { databaseIn, flagOf, queryOf, strictQuery } from "../request/query.ts";
 import { errorFields, jsonOf, NO_STORE, toKvError } from "../response/answers.ts";
-import { rawRoute } from "../route.ts";
-import { DELETE_PREFIX_DOC } from "./prefix-docs.ts";
+import { rawRoute, route } from "../route.ts";
+import { DELETE_BATCH_DOC, DELETE_PREFIX_DOC, USAGE_PAGE_DOC } from "./prefix-docs.ts";
 
 /** The shortest time between two lines of progress. */
 const PROGRESS_EVERY_MS = 200;
@@ -47,9 +50,10 @@ function readOptions({ url, headers }: Request) {
   const query = strictQuery(url, ["prefix", "all", "progress", "db"]);
   const prefix = query.get("prefix") ?? "";
   if (flagOf(query, "all") !== true && prefix === "") {
-    throw invalidRequest("An empty prefix matches every key; add all=true to delete them all.", {
-      field: "prefix",
-    });
+    throw invalidField(
+      "prefix",
+      "An empty prefix matches every key; add all=true to delete them all.",
+    );
   }
   if (headers.has("idempotency-key")) {
     throw invalidRequest("A prefix delete is not atomic; send it without Idempotency-Key.");
@@ -95,4 +99,23 @@ class ProgressLines {
     this.#controller?.close();
     return outcome;
   }
+}
+
+/** Enough for 65,536 partitions. */
+const BODY_BYTES_MAX = 1024 ** 2;
+
+/** `POST /steps/delete` and `POST /steps/usage`: the steps that one node asks of another. */
+export function prefixSteps({ service, forwarded, bodies }: HttpParts) {
+  const read = async <T>(request: Request, schema: Schema<T>) =>
+    parseBody(await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies }), schema);
+  const here = forwarded?.service ?? service;
+  const remove = route("POST /steps/delete", DELETE_BATCH_DOC, async (request) =>
+    jsonOf(await here.deleteBatch(await read(request, DELETE_STEP))),
+  );
+  const { partitioned } = service;
+  if (partitioned === undefined) return [remove];
+  const count = route("POST /steps/usage", USAGE_PAGE_DOC, async (request) =>
+    jsonOf(partitioned.usagePage(await read(request, USAGE_STEP))),
+  );
+  return [remove, count];
 }

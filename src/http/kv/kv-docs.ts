@@ -73,7 +73,6 @@ export const TTL = orNull(text("30s", "Time to live, with its unit; null for non
 export const BASE64 = text("/9j/", { format: "byte" });
 const ETAG = { etag: "The version as an entity tag." };
 
-/** The fields that describe a stored value. */
 export const STORED = {
   value: optional(ANY_VALUE, "Any JSON value; absent if the key holds bytes or a collection."),
   base64: rare(BASE64, "Replaces `value` if the key holds bytes."),

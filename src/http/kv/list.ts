@@ -1,13 +1,22 @@
-/** `GET /kv` lists the live keys with a prefix, a page at a time, and `GET /usage` counts them. */
+/** `GET /kv`, `GET /usage` and `GET /databases`: what keys there are. */
+
+import type { DatabaseList } from "../../api/answers.ts";
+import { databaseService } from "../../api/database-service.ts";
+import { list, object, optional, whole } from "../../api/schema.ts";
 import type { KeyService, ListPage } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
+import { KvError } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
+import { ALL_DATABASES } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
+import { scopeService } from "../../security/scope.ts";
+import { tokenOf } from "../access/caller.ts";
 import { clientGone } from "../connections.ts";
+import type { RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { flagOf, readDelimiters, readLimit } from "../request/query.ts";
 import { jsonOf, jsonText, quote } from "../response/answers.ts";
@@ -18,7 +27,7 @@ import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
 /** A page ends early after this much text. A thousand values can take a gigabyte. */
 const PAGE_TEXT_BUDGET = 8 * 1024 * 1024;
 
-export function list(parts: HttpParts) {
+export function listKeys(parts: HttpParts) {
   return route("GET /kv", LIST_DOC, async (request, query) => {
     const { service } = rangesFor(request, parts);
     const options = {
@@ -46,7 +55,7 @@ export function usage(parts: HttpParts) {
 }
 
 /** Continues past a long run of deleted or expired keys, to the next key or to the end. */
-export async function listPastEmptyPages(
+async function listPastEmptyPages(
   service: Pick<KeyService, "list">,
   options: ListOptions,
 ): Promise<ListPage> {
@@ -92,3 +101,48 @@ function contentFields(entry: ReadEntry, withValue: boolean): string {
   }
   return valueBytes === undefined ? valueField(entry) : `"bytes":${valueBytes}`;
 }
+
+export const FIRST_KEY = { prefix: "", after: null, limit: 1 };
+
+export function databases(parts: HttpParts) {
+  const { service } = parts;
+  return route("GET /databases", DATABASES_DOC, async (request) => {
+    const token = parts.access && tokenOf(request);
+    const inUse = await databasesInUse(token ? scopeService(service, token) : service);
+    // Anything else would need a scan.
+    const isCounted = service.partitioned === undefined && !token?.prefix;
+    const countOf = (db: number) => isCounted && { keys: service.databaseStats(db).keys };
+    return jsonOf({
+      databases: inUse.map((db) => ({ db, ...countOf(db) })),
+    } satisfies DatabaseList);
+  });
+}
+
+/** Looks for the first key of each database. */
+export async function databasesInUse(service: KeyService): Promise<number[]> {
+  const found: number[] = [];
+  for (const database of ALL_DATABASES) {
+    try {
+      const page = await listPastEmptyPages(databaseService(service, database), FIRST_KEY);
+      if (page.items.length > 0 || page.next !== null) found.push(database);
+    } catch (error) {
+      // While a node of an earlier release takes part, only database 0 has keys.
+      if (database > 0 && error instanceof KvError && error.code === "upgrade_first") break;
+      throw error;
+    }
+  }
+  return found;
+}
+
+const DATABASES_DOC: RouteDoc = {
+  tag: "keys",
+  summary: "List the databases that have keys",
+  description:
+    "A member of a group looks at its own replica, and a worker at all partitions. A token " +
+    "with a prefix sees only its own keys.",
+  answer: {
+    description: "The databases in order. Workers, and tokens with a prefix, get no `keys`.",
+    schema: object({ databases: list(object({ db: whole(1), keys: optional(whole(12)) })) }),
+  },
+  errors: ["invalid_request", "recovering", "overloaded", "storage_failed"],
+};

@@ -1,11 +1,10 @@
 /** The OpenAPI descriptions of the calls on all keys with a prefix. */
 import type { Usage } from "../../api/answers.ts";
+import { DELETE_STEP, DELETED_BATCH, USAGE_STEP } from "../../api/prefixes.ts";
 import {
-  anyObject,
   flag,
   list,
   object,
-  optional,
   orNull,
   rare,
   type Schema,
@@ -130,17 +129,12 @@ export const DELETE_PREFIX_DOC: RouteDoc = {
   errors: [...DELETE_ERRORS, "interrupted"],
 };
 
-const CURSOR = orNull(anyObject({ example: null }));
-
 export const DELETE_BATCH_DOC: RouteDoc = {
   tag: "cluster",
   summary: "Delete one batch of a prefix",
   description: "Internal: the node that serves `DELETE /kv` sends this to each leader.",
-  body: { schema: object({ partition: whole(0), prefix: text("session:"), cursor: CURSOR }) },
-  answer: {
-    description: "The batch is committed. `next` is the next `cursor`, or null at the end.",
-    schema: object({ deleted: whole(0), next: CURSOR }),
-  },
+  body: { schema: DELETE_STEP },
+  answer: { description: "The batch is committed.", schema: DELETED_BATCH },
   errors: DELETE_ERRORS,
 };
 
@@ -148,14 +142,7 @@ export const USAGE_PAGE_DOC: RouteDoc = {
   tag: "cluster",
   summary: "Count a run of keys",
   description: "Internal: the worker that serves `GET /usage` sends this to each primary.",
-  body: {
-    schema: object({
-      prefix: text(""),
-      delimiters: optional(texts(["/"])),
-      partitions: list(whole(7)),
-      after: KEY_OR_NULL,
-    }),
-  },
+  body: { schema: USAGE_STEP },
   answer: {
     description: "The usage up to `next`, in those of the partitions that this worker leads.",
     schema: object({ ...SUMS, partitions: list(whole(7)), next: KEY_OR_NULL }),

@@ -5,19 +5,16 @@ import { type KvError, refusal } from "../../base/errors.ts";
 import { toBytes } from "../../base/value-bytes.ts";
 import { toJson, type Value } from "../../entries/value.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidRequest, readRawBody } from "../request/body.ts";
+import { invalidField, readRawBody } from "../request/body.ts";
 import { keyOfPath } from "../request/path.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
 import { ttlOf } from "../request/ttl.ts";
 import { REVALIDATE } from "../response/answers.ts";
 
-/** Whether the query has the `raw` parameter. */
 export function isRaw(url: string): boolean {
   const raw = queryOf(url, ["raw"]).get("raw");
   if (raw !== undefined && raw !== "" && raw !== "true") {
-    throw invalidRequest("The parameter raw takes no value; omit it to get JSON.", {
-      field: "raw",
-    });
+    throw invalidField("raw", "The parameter raw takes no value; omit it to get JSON.");
   }
   return raw !== undefined;
 }
@@ -32,7 +29,6 @@ export async function rawPutOf(request: Request, parts: HttpParts): Promise<Oper
   return { do: "put", key, value, type: "bytes", ...expiry };
 }
 
-/** The error for `?raw` on a collection. */
 export function notRaw(key: string): KvError {
   const message = "The key holds a collection, which has no raw value; read it without raw.";
   return refusal("wrong_type", message, { key });

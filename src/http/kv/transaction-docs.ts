@@ -146,6 +146,12 @@ export const BATCH_DOC: RouteDoc = {
 
 const OUTCOMES = ["applied", "void", "unknown"] satisfies Settled["outcome"][];
 
+export const IN_DOUBT = closed({
+  idempotencyKey: text(IDEMPOTENCY_KEY.example),
+  key: about(KEY, "Any key used in the request."),
+  age: rare(text("5s")),
+});
+
 export const SETTLE_DOC: RouteDoc = {
   tag: "keys",
   summary: "Find out whether a request was applied",
@@ -155,13 +161,7 @@ export const SETTLE_DOC: RouteDoc = {
     "idempotency key may have expired; sending `age` (how long ago you sent the request) " +
     "makes this less likely.",
   parameters: [DATABASE_IN_QUERY],
-  body: {
-    schema: closed({
-      idempotencyKey: text(IDEMPOTENCY_KEY.example),
-      key: about(KEY, "Any key used in the request."),
-      age: rare(text("5s")),
-    }),
-  },
+  body: { schema: IN_DOUBT },
   answer: {
     description: "The final outcome of the request.",
     schema: object({ outcome: choice(OUTCOMES), version: optional(orNull(VERSION)) }),

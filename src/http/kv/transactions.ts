@@ -1,5 +1,4 @@
-/** `PATCH /kv/{key}`, `POST /batch` and `POST /settle`, and writes to one key. */
-
+/** `PUT`, `DELETE` and `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
 import { checkKey } from "../../api/keys.ts";
 import type { Operation } from "../../api/operations.ts";
 import { BATCH_BYTES_MAX, type TransactionAnswer } from "../../api/transaction.ts";
@@ -7,28 +6,27 @@ import { invariant } from "../../base/invariant.ts";
 import type { Version } from "../../entries/version.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
-import { invalidRequest, onlyFields, parseFields, readBody } from "../request/body.ts";
+import { invalidRequest, onlyFields, parseFields, readBody, valueOfBody } from "../request/body.ts";
+import { parseBody } from "../request/json-body.ts";
 import { keyOfPath } from "../request/path.ts";
-import { conditionsOf, onceOf, requestIdOf } from "../request/preconditions.ts";
+import { conditionsOf, hasPreconditions, onceOf, requestIdOf } from "../request/preconditions.ts";
 import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
 import { quote, writtenText } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
-import {
-  confirmedFields,
-  resultText,
-  ttlField,
-  valueField,
-  versionText,
-} from "../response/transaction-text.ts";
+import { resultText, ttlField, valueField, versionText } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
-import { BATCH_DOC, PATCH_DOC, SETTLE_DOC } from "./transaction-docs.ts";
+import { isRaw, rawPutOf } from "./raw.ts";
+import { BATCH_DOC, IN_DOUBT, PATCH_DOC, SETTLE_DOC } from "./transaction-docs.ts";
+
+const PREFIX = "/kv/";
+const PARAMETERS = ["key", "db"];
 
 /** A batch's response with more than this in values is streamed, as encoding it takes long. */
 const STREAMED_UNITS = 8 * 1024 * 1024;
 
 /** Runs one operation with the preconditions and idempotency key in the request's headers. */
-export function executeOne(
+function executeOne(
   request: Request,
   parts: HttpParts,
   operation: Operation,
@@ -52,22 +50,19 @@ export async function writeItem(
   return { version, acks };
 }
 
-/** The routes for atomic updates and for `POST /settle`. */
 export function transactions(parts: HttpParts) {
-  const ownNode = quote(parts.service.nodeId);
-  const nodeOf = ({ node }: TransactionAnswer) => (node === undefined ? ownNode : quote(node));
+  const confirmed = createConfirmed(parts);
 
   async function patch(request: Request): Promise<Response> {
     const { url } = request;
-    if (url.includes("?")) strictQuery(url, ["key", "db"]);
-    const key = keyOfPath(url, "/kv/");
+    const key = keyOf(url);
     const fields = parseFields(await readBody(request, parts));
     const answer = await executeOne(request, parts, patchOf(key, fields), databaseIn(url));
     const [result] = answer.results;
     if (result === undefined) throw new Error("one operation has one result");
     return writtenText(
       `{"key":${quote(key)},${valueField(result)},"version":${versionText(result.version)}` +
-        `${ttlField(result)},${confirmedFields(answer, nodeOf(answer))}}`,
+        `${ttlField(result)},${confirmed(answer)}}`,
     );
   }
 
@@ -79,20 +74,18 @@ export function transactions(parts: HttpParts) {
     const answer = await writes.execute(transaction, parts.slow.timingOf(request));
     const { version, results } = answer;
     const head = `{"version":${versionText(version)},"results":[`;
-    const tail = `],${confirmedFields(answer, nodeOf(answer))}}`;
+    const tail = `],${confirmed(answer)}}`;
     const units = results.reduce((sum, { value = "" }) => sum + value.length, 0);
     if (units > STREAMED_UNITS) return streamMembers(results, { head, member: resultText, tail });
     return writtenText(head + results.map(resultText).join(",") + tail);
   }
 
   async function settle(request: Request): Promise<Response> {
-    const fields = parseFields(await readBody(request, parts));
-    onlyFields(fields, ["idempotencyKey", "key", "age"]);
-    const age = fields.get("age");
+    const { idempotencyKey, key, age } = parseBody(await readBody(request, parts), IN_DOUBT);
     const inDoubt = {
-      ...requestIdOf(request, textOf(fields, "idempotencyKey")),
-      key: checkKey(textOf(fields, "key")),
-      ...(age === undefined ? {} : { ageMs: ttlOf(textOf(fields, "age"), "age") }),
+      ...requestIdOf(request, idempotencyKey),
+      key: checkKey(key),
+      ...(age === undefined ? {} : { ageMs: ttlOf(age, "age") }),
     };
     const { service } = keysFor(request, parts, databaseIn(request.url));
     const settled = await service.settle(inDoubt, parts.slow.timingOf(request));
@@ -121,9 +114,54 @@ function patchOf(key: string, fields: ReadonlyMap<string, string>): Operation {
   return { do: "renew", key, ttlMs: expiry.ttlMs };
 }
 
-function textOf(fields: ReadonlyMap<string, string>, name: string): string {
-  const text = fields.get(name);
-  const value: unknown = text === undefined ? undefined : JSON.parse(text);
-  if (typeof value === "string") return value;
-  throw invalidRequest(`The field "${name}" is required and must be a string.`, { field: name });
+/** `PUT` and `DELETE /kv/{key}`, each a transaction with one operation. This is the hot path. */
+export function createKeyWrites(parts: HttpParts) {
+  const { maxValueBytes } = parts;
+  const confirmed = createConfirmed(parts);
+
+  async function put(request: Request): Promise<Response> {
+    const { url } = request;
+    const operation =
+      url.includes("?") && isRaw(url)
+        ? await rawPutOf(request, parts)
+        : putOf(keyOf(url), await readBody(request, parts));
+    const answer = await executeOne(request, parts, operation, databaseIn(url));
+    const version = versionText(answer.version);
+    return writtenText(`{"key":${quote(operation.key)},"version":${version},${confirmed(answer)}}`);
+  }
+
+  function putOf(key: string, body: string): Operation {
+    let ttl: string | undefined;
+    const value = valueOfBody(body, maxValueBytes, (found) => {
+      ttl = found;
+    });
+    if (ttl === undefined) return { do: "put", key, value };
+    return { do: "put", key, value, ttlMs: ttlOfJson(ttl) };
+  }
+
+  async function remove(request: Request): Promise<Response> {
+    const key = keyOf(request.url);
+    const answer = await executeOne(request, parts, { do: "delete", key }, databaseIn(request.url));
+    const { existed, tombstone } = answer.results[0] ?? {};
+    // With a precondition or an idempotency key, a null version means that nothing was written.
+    const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;
+    const version = versionText(answer.version ?? earlier);
+    return writtenText(
+      `{"key":${quote(key)},"version":${version},"existed":${existed},${confirmed(answer)}}`,
+    );
+  }
+
+  return { put, remove };
+}
+
+function keyOf(url: string): string {
+  if (url.includes("?")) strictQuery(url, PARAMETERS);
+  return keyOfPath(url, PREFIX);
+}
+
+/** Returns the formatter of the fields that end every write's response. */
+function createConfirmed({ service }: HttpParts) {
+  const ownNode = quote(service.nodeId);
+  return ({ acks, required, node }: TransactionAnswer) =>
+    `"acks":${acks},"required":${required},"node":${node === undefined ? ownNode : quote(node)}`;
 }

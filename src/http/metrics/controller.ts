@@ -22,7 +22,6 @@ export class ControllerMetrics {
     process: defineTable(PROCESS),
   };
 
-  /** `events` counts log events. */
   constructor(events: EventCounts = new Map()) {
     this.#events = events;
   }

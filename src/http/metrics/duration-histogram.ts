@@ -21,12 +21,10 @@ export class DurationHistogram {
     this.#counts = [...options.bucketsSeconds.map(() => 0), 0];
   }
 
-  /** The total of all durations. */
   get sumSeconds(): number {
     return this.#sumSeconds;
   }
 
-  /** Counts one duration. */
   count(seconds: number): void {
     let bucket = 0;
     for (const bound of this.#options.bucketsSeconds) {

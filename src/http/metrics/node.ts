@@ -6,7 +6,6 @@ import { generationOf } from "../../entries/epoch.ts";
 import type { ConnectionCounts } from "../connections.ts";
 import type { Metric, MetricTable } from "./table.ts";
 
-/** The node's state at scrape time. */
 export interface NodeState {
   readonly status: NodeStatus;
   /** As `/ready` reports it. */

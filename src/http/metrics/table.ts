@@ -1,4 +1,4 @@
-/** Metrics as tables. Events are counted in plain numbers, and a scrape reads them from a source. */
+/** Metrics as tables. Events are counted in plain numbers, which a scrape then reads. */
 import { Counter, Gauge, Registry } from "prom-client";
 
 type Value = number | boolean;
@@ -49,7 +49,6 @@ function onlySeries(value: Value | undefined): Series[] | undefined {
   return value === undefined ? undefined : [[value]];
 }
 
-/** Joins the texts of several tables. */
 export async function joined(texts: readonly (string | Promise<string>)[]): Promise<string> {
   return (await Promise.all(texts)).filter((text) => text.trim() !== "").join("\n");
 }

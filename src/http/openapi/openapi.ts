@@ -26,7 +26,6 @@ interface BodyDoc {
   readonly example?: unknown;
 }
 
-/** An endpoint's response for one status code. */
 export interface AnswerDoc extends BodyDoc {
   readonly description: string;
   /** If it is not JSON, the body is a string. */
@@ -58,7 +57,6 @@ export function inQuery(name: string, { example, description = "", ...schema }: 
   return { name, in: "query", description, example, schema } satisfies ParameterDoc;
 }
 
-/** The key in the path. */
 export const KEY_IN_PATH: ParameterDoc = {
   name: "key",
   in: "path",

@@ -3,7 +3,6 @@
 /** Defined in release builds (scripts/program.ts), but not when running from source. */
 declare const KVNODE_PAGE_SCRIPTS: Readonly<Record<PageScript, string>> | undefined;
 
-/** The entry point of each browser script. */
 const ENTRIES = {
   page: "ui/main.tsx",
   stories: "ui/stories/main.tsx",

@@ -9,12 +9,10 @@ import { NO_STORE } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
 import { pageFor } from "./ui.ts";
 
-/** The root route of a group member or a worker. */
 export function root({ service }: HttpParts) {
   return front(() => linesOf(service));
 }
 
-/** The root route of a controller. */
 export function controllerRoot({ service }: ControllerParts) {
   return front(() => linesOfController(service));
 }

@@ -7,9 +7,15 @@ import forms from "../ui/styles/forms.css" with { type: "text" };
 import frame from "../ui/styles/frame.css" with { type: "text" };
 import look from "../ui/styles/stories.css" with { type: "text" };
 import { pageScript } from "./page-script.ts";
-import { PAGE_HEADERS, type PagePart, partRoute, SCRIPT_TYPE, STYLE_TYPE } from "./ui.ts";
+import {
+  documentOf,
+  PAGE_HEADERS,
+  type PagePart,
+  partRoute,
+  SCRIPT_TYPE,
+  STYLE_TYPE,
+} from "./ui.ts";
 
-/** The page's assets, by file name. */
 export const STORY_PARTS = {
   "stories.js": { text: () => pageScript("stories"), type: SCRIPT_TYPE },
   "stories.css": {
@@ -41,20 +47,6 @@ const DOC: RouteDoc = {
 export function storiesDocument(where: { readonly parts: string; readonly home?: string }): string {
   const { parts, home } = where;
   const back = home === undefined ? "" : ` data-home="${home}"`;
-  return `<!doctype html>
-<html lang="en" data-icon="${parts}icon.svg"${back}>
-  <head>
-    <meta charset="utf-8">
-    <meta name="viewport" content="width=device-width, initial-scale=1">
-    <meta name="color-scheme" content="light dark">
-    <title>Replication stories – kvnode</title>
-    <link rel="icon" href="${parts}icon.svg" type="image/svg+xml">
-    <link rel="stylesheet" href="${parts}stories.css">
-    <script defer src="${parts}stories.js"></script>
-  </head>
-  <body>
-    <noscript>This page requires JavaScript.</noscript>
-  </body>
-</html>
-`;
+  const data = ` data-icon="${parts}icon.svg"${back}`;
+  return documentOf({ title: "Replication stories – kvnode", parts, name: "stories", data });
 }

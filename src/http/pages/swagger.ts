@@ -55,7 +55,6 @@ interface DescribedRoute {
   readonly hooks: { detail?: DocumentDecoration };
 }
 
-/** The general information in the OpenAPI document. */
 export interface DocsOptions {
   /** The executable's version. */
   readonly version: string;
@@ -111,7 +110,6 @@ function wildcardPaths(
   return paths;
 }
 
-/** For `components.securitySchemes`. */
 const SECURITY_SCHEMES = {
   token: { type: "http", scheme: "bearer", description: "A token from `kvnode token create`." },
   password: {

@@ -2,7 +2,7 @@
 
 import type { Session } from "../../api/session.ts";
 import { tokenOf } from "../access/caller.ts";
-import { namesTag } from "../request/entity-tags.ts";
+import { namesTag } from "../request/preconditions.ts";
 import { jsonOf, REVALIDATE } from "../response/answers.ts";
 import { type Route, rawRoute } from "../route.ts";
 import icon from "../ui/icon.svg" with { type: "text" };
@@ -75,14 +75,12 @@ export interface PagePart {
 export const SCRIPT_TYPE = "text/javascript; charset=utf-8";
 export const STYLE_TYPE = "text/css; charset=utf-8";
 
-/** The console's assets, by path. */
 export const CONSOLE_PARTS: Readonly<Record<string, PagePart>> = {
   "/ui/page.js": { text: () => pageScript("page"), type: SCRIPT_TYPE },
   "/ui/page.css": { text: () => CONSOLE_STYLES, type: STYLE_TYPE },
   "/ui/icon.svg": { text: () => icon, type: "image/svg+xml" },
 };
 
-/** The routes for the console's assets and its session. */
 export function ui(server: Omit<Session, "token">) {
   const session = rawRoute("GET /ui/session", undefined, (request) => {
     const token = tokenOf(request);
@@ -121,19 +119,32 @@ function wantsPage(accept: string): boolean {
   });
 }
 
-export const CONSOLE_DOCUMENT = `<!doctype html>
-<html lang="en">
+interface Page {
+  readonly title: string;
+  /** The base URL of the assets, and the name of the script and the style sheet there. */
+  readonly parts: string;
+  readonly name: string;
+  /** Attributes of the root element, for the script. */
+  readonly data?: string;
+}
+
+export function documentOf({ title, parts, name, data = "" }: Page): string {
+  return `<!doctype html>
+<html lang="en"${data}>
   <head>
     <meta charset="utf-8">
     <meta name="viewport" content="width=device-width, initial-scale=1">
     <meta name="color-scheme" content="light dark">
-    <title>kvnode</title>
-    <link rel="icon" href="/ui/icon.svg" type="image/svg+xml">
-    <link rel="stylesheet" href="/ui/page.css">
-    <script defer src="/ui/page.js"></script>
+    <title>${title}</title>
+    <link rel="icon" href="${parts}icon.svg" type="image/svg+xml">
+    <link rel="stylesheet" href="${parts}${name}.css">
+    <script defer src="${parts}${name}.js"></script>
   </head>
   <body>
     <noscript>This page requires JavaScript. The HTTP API is described at /swagger/json.</noscript>
   </body>
 </html>
 `;
+}
+
+export const CONSOLE_DOCUMENT = documentOf({ title: "kvnode", parts: "/ui/", name: "page" });

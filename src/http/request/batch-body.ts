@@ -1,12 +1,15 @@
 /** Parses the body of `POST /batch`, `{"if": […], "do": […]}`, into a transaction. */
 
+import { checkLoad } from "../../api/check-load.ts";
 import { checkKey } from "../../api/keys.ts";
-import type { Operation } from "../../api/operations.ts";
+import type { Load, Operation } from "../../api/operations.ts";
 import type { Condition, Transaction } from "../../api/transaction.ts";
+import { COLLECTION_TYPES, DESCRIPTORS, hasIds } from "../../base/collection-types.ts";
 import { elementTexts, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
+import { memberFromJson } from "../../entries/collections/member-json.ts";
+import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
 import { fromJson } from "../../entries/value.ts";
-import { checkValue, invalidRequest, onlyFields, parseFields } from "./body.ts";
-import { readLoad } from "./load-body.ts";
+import { checkValue, invalidField, onlyFields, parseFields } from "./body.ts";
 import { VERSION_FORM } from "./preconditions.ts";
 import { ttlOfJson } from "./ttl.ts";
 
@@ -36,9 +39,7 @@ export function readBatch(text: string, maxValueBytes: number): Omit<Transaction
     readOperation(item, `do[${at}]`, maxValueBytes),
   );
   if (operations.length === 0) {
-    throw invalidRequest('The batch is empty; list at least one operation in "do".', {
-      field: "do",
-    });
+    throw invalidField("do", 'The batch is empty; list at least one operation in "do".');
   }
   return { conditions, operations };
 }
@@ -48,12 +49,12 @@ function listOf(fields: Fields, name: string): Fields[] {
   if (text === undefined) return [];
   const value: unknown = JSON.parse(text);
   const isList = Array.isArray(value) && value.every((item) => isObject(item));
-  if (!isList) throw invalidRequest(`"${name}" must be a list of objects.`, { field: name });
+  if (!isList) throw invalidField(name, `"${name}" must be a list of objects.`);
   if (value.length > OPERATIONS_MAX) {
-    throw invalidRequest(
+    throw invalidField(
+      name,
       `A batch can have at most ${OPERATIONS_MAX} operations and as many conditions; split ` +
         "it into several.",
-      { field: name },
     );
   }
   return elementTexts(text).map((item) => memberTexts(item));
@@ -66,18 +67,16 @@ function isObject(value: unknown): boolean {
 function readCondition(fields: Fields, place: string): Condition {
   onlyFields(fields, ["key", "version", "versionIn", "versionNotIn", "exists", "value"]);
   if (fields.size < 2) {
-    throw invalidRequest(`${place} needs a key and one of version, exists and value.`, {
-      field: place,
-    });
+    throw invalidField(place, `${place} needs a key and one of version, exists and value.`);
   }
   const version = fields.get("version");
   const exists = fields.get("exists");
   const value = fields.get("value");
   if (version !== undefined && !/^"\d+\.\d+"$/.test(version)) {
-    throw invalidRequest(`${place}: version must be a string such as "1.42".`, { field: place });
+    throw invalidAt(place, 'version must be a string such as "1.42".');
   }
   if (exists !== undefined && exists !== "true" && exists !== "false") {
-    throw invalidRequest(`${place}: exists must be true or false.`, { field: place });
+    throw invalidAt(place, "exists must be true or false.");
   }
   // The order of the fields is part of a request's fingerprint; see `conditionsOf`.
   return {
@@ -96,18 +95,16 @@ function readVersions(fields: Fields, name: "versionIn" | "versionNotIn", place:
   const list: unknown = JSON.parse(text);
   const isVersion = (item: unknown) => typeof item === "string" && VERSION_FORM.test(item);
   if (Array.isArray(list) && list.every(isVersion)) return { [name]: list as string[] };
-  throw invalidRequest(`${place}: ${name} must be a list of versions, such as ["1.42", "1.43"].`, {
-    field: place,
-  });
+  throw invalidAt(place, `${name} must be a list of versions, such as ["1.42", "1.43"].`);
 }
 
 function readOperation(fields: Fields, place: string, maxValueBytes: number): Operation {
   const names = (Object.keys(OPERATIONS) as Name[]).filter((name) => fields.has(name));
   const [name] = names;
   if (name === undefined || names.length > 1) {
-    throw invalidRequest(
+    throw invalidField(
+      place,
       `${place} must have exactly one of ${Object.keys(OPERATIONS).join(", ")}, set to the key.`,
-      { field: place },
     );
   }
   onlyFields(fields, [name, ...OPERATIONS[name]]);
@@ -122,7 +119,7 @@ function readOperation(fields: Fields, place: string, maxValueBytes: number): Op
       return { do: "add", key, by: wholeNumber(fields.get("by") ?? "1", place), ...expiry };
     case "renew":
       if (ttlMs === undefined) {
-        throw invalidRequest(`${place} needs a ttl, or null for none.`, { field: place });
+        throw invalidField(place, `${place} needs a ttl, or null for none.`);
       }
       return { do: "renew", key, ttlMs };
     case "load":
@@ -136,19 +133,12 @@ function readPut(fields: Fields, place: string, maxValueBytes: number) {
   const value = fields.get("value");
   const base64 = fields.get("base64");
   if ((value === undefined) === (base64 === undefined)) {
-    throw invalidRequest(`${place} needs either value or base64, but not both.`, {
-      field: place,
-    });
+    throw invalidField(place, `${place} needs either value or base64, but not both.`);
   }
   if (base64 === undefined) return { value: checkValue(value as string, maxValueBytes) };
   const text: unknown = JSON.parse(base64);
   if (typeof text !== "string" || Buffer.from(text, "base64").toString("base64") !== text) {
-    throw invalidRequest(
-      `${place}: base64 must be a string of letters, digits, + and /, padded with =.`,
-      {
-        field: place,
-      },
-    );
+    throw invalidAt(place, "base64 must be a string of letters, digits, + and /, padded with =.");
   }
   return fromJson({ value: checkValue(base64, maxValueBytes), raw: true });
 }
@@ -157,16 +147,50 @@ function readPut(fields: Fields, place: string, maxValueBytes: number) {
 export function wholeNumber(text: string, place: string): number {
   const number = wholeNumberOf(text);
   if (number !== undefined) return number;
-  throw invalidRequest(`${place}: the increment must be a whole number below 2^53.`, {
-    field: place,
-  });
+  throw invalidAt(place, "the increment must be a whole number below 2^53.");
 }
 
 function keyOf(fields: Fields, name: string, place: string): string {
   const text = fields.get(name);
   const key: unknown = text === undefined ? undefined : JSON.parse(text);
   if (typeof key !== "string") {
-    throw invalidRequest(`${place}: the key must be a string.`, { field: place });
+    throw invalidAt(place, "the key must be a string.");
   }
   return checkKey(key);
+}
+
+/** `place` is where the problem is in the body, such as `do[3]`. */
+function invalidAt(place: string, problem: string) {
+  return invalidField(place, `${place}: ${problem}`);
+}
+
+interface LoadContext {
+  readonly key: string;
+  readonly ttlMs: Load["ttlMs"];
+  /** Where the operation is in the body, for error messages. */
+  readonly place: string;
+  readonly maxValueBytes: number;
+}
+
+/** Parses the `load` operation of a batch. */
+function readLoad(fields: ReadonlyMap<string, string>, context: LoadContext): Load {
+  const { key, ttlMs, place, maxValueBytes } = context;
+  const read = (name: string, absent: string): unknown => JSON.parse(fields.get(name) ?? absent);
+  const wrong = (what: string) => invalidAt(place, `${what}.`);
+  const type = COLLECTION_TYPES.find((name) => name === read("type", "null"));
+  if (type === undefined) throw wrong(`type must be one of ${COLLECTION_TYPES.join(", ")}`);
+  const [listed, replaces] = [read("members", "[]"), read("replace", "false")];
+  if (!Array.isArray(listed)) throw wrong("members must be a list");
+  if (typeof replaces !== "boolean") throw wrong("replace must be true or false");
+  const members = listed.map((json, at) => {
+    const member = memberFromJson(type, json);
+    if (member === undefined)
+      throw wrong(`members[${at}] must look like ${DESCRIPTORS[type].example}`);
+    return member;
+  });
+  const lastId = hasIds(type) ? idNameFromJson(read("lastId", "null")) : undefined;
+  if (fields.has("lastId") && lastId === undefined) {
+    throw wrong('lastId is only for a stream, and must be an ID such as "5-0"');
+  }
+  return checkLoad({ do: "load", key, type, members, replaces, lastId, ttlMs }, maxValueBytes);
 }

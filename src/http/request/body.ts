@@ -26,7 +26,6 @@ const PLAIN_STRING_BODY_MAX = 512;
 /** The start of form data: `name=value`, or a multipart boundary. */
 const FORM = /^(?:[\w.%+-]+=|--)/;
 
-/** The limits that apply to a body. */
 export interface BodyLimits {
   /** The maximum size of a value, in bytes of UTF-8 JSON text. */
   readonly maxValueBytes: number;
@@ -36,6 +35,10 @@ export interface BodyLimits {
 /** A 400 `invalid_request`; nothing was applied. */
 export function invalidRequest(message: string, details?: Record<string, unknown>): KvError {
   return refusal("invalid_request", message, details);
+}
+
+export function invalidField(field: string | undefined, message: string): KvError {
+  return invalidRequest(message, { field });
 }
 
 /**
@@ -166,7 +169,7 @@ function strictValue(text: string, takeTtl?: (text: string) => void): string {
   if (ttl !== undefined) takeTtl?.(ttl);
   const value = fields.get("value");
   if (value === undefined) {
-    throw invalidRequest('The field "value" is missing; send {"value": …}.', { field: "value" });
+    throw invalidField("value", 'The field "value" is missing; send {"value": …}.');
   }
   return value;
 }
@@ -177,7 +180,7 @@ export function checkValue(value: string, maxValueBytes: number): string {
   if (mayBeTooLarge && Buffer.byteLength(value) > maxValueBytes) throw valueTooLarge(maxValueBytes);
   const reason = findUnkeepable(value);
   if (reason !== undefined) {
-    throw invalidRequest(`The value can't be stored exactly: ${reason}.`, { field: "value" });
+    throw invalidField("value", `The value can't be stored exactly: ${reason}.`);
   }
   return value;
 }
@@ -214,9 +217,9 @@ export function parseObject(text: string): object {
 export function onlyFields(fields: { keys(): Iterable<string> }, allowed: readonly string[]): void {
   for (const field of fields.keys()) {
     if (!allowed.includes(field)) {
-      throw invalidRequest(
+      throw invalidField(
+        field.slice(0, 64),
         `The field ${JSON.stringify(field.slice(0, 64))} is unknown; known: ${allowed.join(", ")}.`,
-        { field: field.slice(0, 64) },
       );
     }
   }

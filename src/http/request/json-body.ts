@@ -1,14 +1,25 @@
 /** Validates a JSON body against its schema. The hot routes parse theirs by hand; see body.ts. */
-import { type TSchema, TypeRegistry } from "@sinclair/typebox";
+import { FormatRegistry, type TSchema, TypeRegistry } from "@sinclair/typebox";
 import { type TypeCheck, TypeCompiler } from "@sinclair/typebox/compiler";
 import type { ValueError } from "@sinclair/typebox/errors";
-import { FALLBACK, type Schema } from "../../api/schema.ts";
-import { invalidRequest, onlyFields, parseObject } from "./body.ts";
+import { FALLBACK, NOT_NULL, type Schema } from "../../api/schema.ts";
+import { invalidField, onlyFields, parseObject } from "./body.ts";
 
 TypeRegistry.Set<{ enum: unknown[] }>("Choice", (schema, value) => schema.enum.includes(value));
+TypeRegistry.Set<TSchema & { [NOT_NULL]: TSchema }>(
+  "Nullable",
+  (schema, value) => value === null || checkOf(schema[NOT_NULL]).Check(value),
+);
+FormatRegistry.Set("unicode", (text) => text.isWellFormed());
 
 /** Each is compiled on first use. */
 const checks = new Map<TSchema, TypeCheck<TSchema>>();
+
+function checkOf(schema: TSchema): TypeCheck<TSchema> {
+  const check = checks.get(schema) ?? TypeCompiler.Compile(schema);
+  checks.set(schema, check);
+  return check;
+}
 
 /** Parses a body that has a closed schema. Throws `invalid_request` with the invalid field. */
 export function parseBody<T>(text: string, schema: Schema<T>): T {
@@ -18,13 +29,12 @@ export function parseBody<T>(text: string, schema: Schema<T>): T {
 }
 
 export function checkBody<T>(body: object, schema: Schema<T>): T {
-  const check = checks.get(schema) ?? TypeCompiler.Compile<TSchema>(schema);
-  checks.set(schema, check);
+  const check = checkOf(schema);
   if (check.Check(body)) return body as T;
   const { path, schema: expected, value } = check.Errors(body).First() as ValueError;
   const field = path.split("/").findLast((part) => /^\D/.test(part));
   const what = `${/\/\d+$/.test(path) ? "An item of" : "The field"} "${field}"`;
-  throw invalidRequest(`${what} must be ${describe(expected)}, but is ${show(value)}.`, { field });
+  throw invalidField(field, `${what} must be ${describe(expected)}, but is ${show(value)}.`);
 }
 
 /** Drops unknown fields at every level, and treats null as absent, which gets the fallback. */
@@ -47,13 +57,15 @@ function describe(schema: TSchema): string {
     case "boolean":
       return "true or false";
     case "integer":
-      return `a whole number${maximum ? ` from ${minimum} to ${maximum}` : ""}`;
-    case "number":
-      return `a number${minimum === undefined ? "" : ` of at least ${minimum}`}`;
+    case "number": {
+      const least = minimum === undefined ? "" : ` of at least ${minimum}`;
+      const range = maximum === undefined ? least : ` from ${minimum} to ${maximum}`;
+      return `a ${type === "integer" ? "whole " : ""}number${range}`;
+    }
     case "array":
       return `a list${maxItems ? ` of at most ${maxItems} items` : ""}`;
     case "object":
-      return "a JSON object";
+      return "a JSON object as /swagger describes it";
     default:
       if (words) return `one of ${words.join(", ")}`;
       if (pattern) return `a string that matches ${pattern}`;

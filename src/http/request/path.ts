@@ -1,9 +1,8 @@
 /** Reads a request's path, and converts between keys and paths. */
 import { checkKey } from "../../api/keys.ts";
-import { invalidRequest } from "./body.ts";
+import { invalidField } from "./body.ts";
 import { decodeEscapes, queryOf } from "./query.ts";
 
-/** A request handler. */
 export type Fetch = (request: Request) => Response | Promise<Response>;
 
 /** Returns a URL's path as routers match it: not decoded, and without the query. */
@@ -25,9 +24,10 @@ export function keyOfPath(url: string, prefix: string): string {
   const raw = queryStart === -1 ? url.slice(keyStart) : url.slice(keyStart, queryStart);
   if (raw === "") return checkKey(queryOf(url, ["key"]).get("key") ?? "");
   if (queryStart !== -1 && queryOf(url, ["key"]).has("key")) {
-    throw invalidRequest("The key appears in both the path and the query; specify it only once.", {
-      field: "key",
-    });
+    throw invalidField(
+      "key",
+      "The key appears in both the path and the query; specify it only once.",
+    );
   }
   return checkKey(raw.includes("%") ? decodeEscapes(raw, "key") : raw);
 }
@@ -40,5 +40,5 @@ export function pathOfKey(prefix: string, key: string): string {
 
 /** Rejects a write to `/kv`. */
 export function failWithoutKey(): never {
-  throw invalidRequest("The key is missing; put it in the path: /kv/{key}.", { field: "key" });
+  throw invalidField("key", "The key is missing; put it in the path: /kv/{key}.");
 }

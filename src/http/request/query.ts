@@ -2,9 +2,10 @@
  * Decodes query parameters and percent-escapes strictly: invalid input is rejected, not replaced.
  */
 
+import { DELIMITERS_MAX } from "../../api/prefixes.ts";
 import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
-import { invalidRequest } from "./body.ts";
+import { invalidField } from "./body.ts";
 
 export type Query = ReadonlyMap<string, string>;
 
@@ -27,9 +28,9 @@ export function strictQuery(url: string, allowed: readonly string[], repeatable?
     if (allowed.includes(name)) return name !== repeatable;
     const known =
       allowed.length === 0 ? "this endpoint takes none" : `known: ${allowed.join(", ")}`;
-    throw invalidRequest(
+    throw invalidField(
+      name.slice(0, 64),
       `The query parameter ${JSON.stringify(name.slice(0, 64))} is unknown; ${known}.`,
-      { field: name.slice(0, 64) },
     );
   });
 }
@@ -39,12 +40,11 @@ function allValuesOf(url: string, name: string): string[] {
   return pairsOf(url, (other) => other === name).map(([, value]) => value);
 }
 
-/** Reads a parameter that is `true` or `false`. */
 export function flagOf(query: Query, name: string): boolean | undefined {
   const text = query.get(name);
   if (text === undefined) return undefined;
   if (text === "true" || text === "false") return text === "true";
-  throw invalidRequest(`The query parameter ${name} must be true or false.`, { field: name });
+  throw invalidField(name, `The query parameter ${name} must be true or false.`);
 }
 
 function pairsOf(url: string, isRead: (name: string) => boolean): [string, string][] {
@@ -65,9 +65,9 @@ function parametersOf(url: string, isRead: (name: string) => boolean): Query {
   const parameters = new Map<string, string>();
   for (const [name, value] of pairsOf(url, isRead)) {
     if ((parameters.get(name) ?? value) !== value) {
-      throw invalidRequest(
+      throw invalidField(
+        name,
         `The query parameter ${name} appears twice with different values; specify it only once.`,
-        { field: name },
       );
     }
     parameters.set(name, value);
@@ -86,37 +86,30 @@ export function decodeEscapes(text: string, field?: string): string {
     return decodeURIComponent(text);
   } catch {
     const isBroken = /%(?![\da-f]{2})/i.test(text);
-    throw invalidRequest(
+    throw invalidField(
+      field,
       isBroken
         ? "A % in a URL must be followed by two hex digits; write a literal % as %25."
         : "The URL's percent-escapes are not UTF-8; encode it as UTF-8.",
-      field === undefined ? undefined : { field },
     );
   }
 }
 
-/** Returns the database that the URL names, or 0. */
 export function databaseIn(url: string): number {
   const text = url.includes("?") ? queryOf(url, ["db"]).get("db") : undefined;
   const database = text === undefined ? 0 : parseDatabase(text);
   if (database !== undefined) return database;
-  throw invalidRequest(`The database must be a whole number from 0 to ${LAST_DATABASE}.`, {
-    field: "db",
-  });
+  throw invalidField("db", `The database must be a whole number from 0 to ${LAST_DATABASE}.`);
 }
 
 export const DEFAULT_LIMIT = 100;
 export const MAX_LIMIT = 1000;
-/** Each key is searched for every delimiter. */
-export const DELIMITERS_MAX = 8;
 
 export function readLimit(query: Query): number {
   const text = query.get("limit");
   const limit = text === undefined ? DEFAULT_LIMIT : (wholeNumberOf(text) ?? 0);
   if (limit >= 1 && limit <= MAX_LIMIT) return limit;
-  throw invalidRequest(`The limit must be a whole number from 1 to ${MAX_LIMIT}.`, {
-    field: "limit",
-  });
+  throw invalidField("limit", `The limit must be a whole number from 1 to ${MAX_LIMIT}.`);
 }
 
 /** Reads a parameter that is a whole number of at least 0. */
@@ -124,16 +117,17 @@ export function countOf(query: Query, field: string): number | undefined {
   const text = query.get(field);
   const count = text === undefined ? undefined : (wholeNumberOf(text) ?? -1);
   if (count === undefined || count >= 0) return count;
-  throw invalidRequest(`The parameter ${field} must be a whole number of at least 0.`, { field });
+  throw invalidField(field, `The parameter ${field} must be a whole number of at least 0.`);
 }
 
 /** Returns undefined if the parameter is absent. Empty delimiters are ignored. */
 export function readDelimiters(url: string): string[] | undefined {
   const given = allValuesOf(url, "delimiter");
   if (given.length > DELIMITERS_MAX) {
-    throw invalidRequest(`There are too many delimiters; specify at most ${DELIMITERS_MAX}.`, {
-      field: "delimiter",
-    });
+    throw invalidField(
+      "delimiter",
+      `There are too many delimiters; specify at most ${DELIMITERS_MAX}.`,
+    );
   }
   return given.length === 0 ? undefined : given.filter((delimiter) => delimiter !== "");
 }

@@ -2,7 +2,7 @@
 
 import { TTL_MS_MAX } from "../../api/transaction.ts";
 import { durationMs, readDuration } from "../../base/duration.ts";
-import { invalidRequest } from "./body.ts";
+import { invalidField } from "./body.ts";
 
 /** Parses a TTL from JSON text: `"30s"`, or null for none. */
 export function ttlOfJson(text: string): number | null {
@@ -18,13 +18,13 @@ export function ttlOf(text: string, name = "ttl"): number {
   if (read?.unit === undefined) throw invalidTtl(text, name);
   const ttlMs = durationMs(read.amount, read.unit);
   if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
-  throw invalidRequest(`The ${name} must be from 1ms to ten years (87600h).`, { field: name });
+  throw invalidField(name, `The ${name} must be from 1ms to ten years (87600h).`);
 }
 
 function invalidTtl(text: string, name = "ttl") {
-  return invalidRequest(
+  return invalidField(
+    name,
     `The ${name} ${text.slice(0, 32)} is not a duration; write a number with its unit, such ` +
       'as "30s".',
-    { field: name },
   );
 }

@@ -29,7 +29,6 @@ export function quote(text: string): string {
   return NEEDS_NO_ESCAPE.test(text) ? `"${text}"` : JSON.stringify(text);
 }
 
-/** Responds with JSON text. */
 export function jsonText(text: string, status = 200): Response {
   if (status === 200) return new Response(text, PLAIN);
   return new Response(text, { status, headers: PLAIN_HEADERS });
@@ -40,18 +39,15 @@ export function writtenText(text: string): Response {
   return new Response(text, WRITTEN);
 }
 
-/** Responds with JSON text and its entity tag. */
 export function taggedText(text: string, etag: string): Response {
   TAGGED_HEADERS.set("etag", etag);
   return new Response(text, TAGGED);
 }
 
-/** Responds with a value serialized as JSON. */
 export function jsonOf(value: unknown, status = 200): Response {
   return jsonText(JSON.stringify(value), status);
 }
 
-/** The read-only HTTP methods. */
 export const READS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 
 /**
@@ -92,7 +88,6 @@ export function errorFields(error: KvError): Record<string, unknown> {
   return { error: error.code, message: error.message, ...outcome, ...error.details };
 }
 
-/** Responds with an error in the native format. */
 export function errorAnswer(error: KvError): Response {
   const answer = jsonOf(errorFields(error), error.status);
   const allow = error.details.allow;

@@ -3,7 +3,6 @@ import { systemClock } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { NO_STORE } from "./answers.ts";
 
-/** The approximate length of one chunk. */
 const CHUNK_TEXT = 64 * 1024;
 
 const encoder = new TextEncoder();

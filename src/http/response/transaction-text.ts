@@ -1,7 +1,6 @@
 /** Formats transaction results as JSON text, keeping values exactly as they were sent. */
 
 import type { Result } from "../../api/operations.ts";
-import type { TransactionAnswer } from "../../api/transaction.ts";
 import { formatDuration } from "../../base/duration.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { isCollection, toJson, type Value } from "../../entries/value.ts";
@@ -34,11 +33,6 @@ export function ttlField({ ttlMs }: Pick<ReadEntry, "ttlMs">): string {
 /** Formats a version as JSON text, or `null` if there is none. */
 export function versionText(version: Version | null): string {
   return version === null ? "null" : `"${formatVersion(version)}"`;
-}
-
-/** The acknowledgement fields that end every write response. */
-export function confirmedFields({ acks, required }: TransactionAnswer, node: string): string {
-  return `"acks":${acks},"required":${required},"node":${node}`;
 }
 
 /** Formats the result of one operation. A put omits the value, since the client already has it. */

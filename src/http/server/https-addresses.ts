@@ -13,7 +13,6 @@ const DATA = new Set(["key", "keys", "value", "base64", "data"]);
 /** Statuses of errors that may contain node addresses. */
 const NAMING_STATUSES = new Set([403, 409, 500, 503, 504]);
 
-/** Wraps the handler of a TLS port. */
 export function showHttps(handle: Fetch): Fetch {
   return (request) => {
     const answer = handle(request);

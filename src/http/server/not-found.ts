@@ -17,7 +17,6 @@ export interface Elsewhere {
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** Creates the handler for requests that match no route. */
 export function createNoRoute(routes: readonly Route[], elsewhere: readonly Elsewhere[] = []) {
   return (path: string, method: string): Response => {
     const allow = allowedAt(routes, path);

@@ -16,6 +16,7 @@ import {
   OverviewContext,
   SessionContext,
   useDenial,
+  useFollowed,
   useRoute,
   useSession,
 } from "./shell/contexts.ts";
@@ -39,7 +40,8 @@ export function Console() {
   const { data: session, failure } = usePoll<Session>("/ui/session", Number.POSITIVE_INFINITY);
   const [paused, setPaused] = useState(false);
   const [rejected, setRejected] = useState(false);
-  const running = useIsVisible() && !paused && !rejected;
+  const isHidden = useFollowed(document, "visibilitychange", () => document.hidden);
+  const running = !isHidden && !paused && !rejected;
   const onUnauthenticated = useCallback(() => setRejected(true), []);
   const live = useMemo(() => ({ running, onUnauthenticated }), [running, onUnauthenticated]);
   if (session === undefined) {
@@ -101,16 +103,6 @@ function unresponsive({ kind, node }: Session): Finding {
   }[kind];
   const title = `${node} is not responding.`;
   return { tone: "bad", title, sentence: `${sentence} What you see here is out of date.` };
-}
-
-function useIsVisible(): boolean {
-  const [visible, setVisible] = useState(!document.hidden);
-  useEffect(() => {
-    const follow = () => setVisible(!document.hidden);
-    document.addEventListener("visibilitychange", follow);
-    return () => document.removeEventListener("visibilitychange", follow);
-  }, []);
-  return visible;
 }
 
 const VIEW_TITLES: Readonly<Record<ViewName, string>> = {

@@ -5,14 +5,13 @@
 import type { FoundEntry } from "../../api/service.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import type { KeyParts } from "../parts.ts";
-import { invalidRequest } from "../request/body.ts";
-import { namesTag } from "../request/entity-tags.ts";
+import { invalidField } from "../request/body.ts";
+import { namesTag } from "../request/preconditions.ts";
 import { ttlOf } from "../request/ttl.ts";
 
 /** Ten minutes. Proxies and clients rarely wait longer. */
 const WAIT_MS_MAX = 600_000;
 
-/** Whether the query asks for a blocking read. */
 export function isBlocking(query: ReadonlyMap<string, string>): boolean {
   return query.has("wait") || query.has("atleast");
 }
@@ -26,11 +25,9 @@ export async function blockingRead(
   const { service } = parts;
   const [atLeast, wait] = [query.get("atleast"), query.get("wait")];
   if (query.get("level") === "linearizable") {
-    throw invalidRequest(
+    throw invalidField(
+      "level",
       "Blocking reads are always local; remove level, or remove wait and atleast.",
-      {
-        field: "level",
-      },
     );
   }
   if (atLeast !== undefined) await service.holds(key, readVersion(atLeast));
@@ -43,18 +40,13 @@ export async function blockingRead(
 function readVersion(text: string): Version {
   const [, epoch, sequence] = /^"?(\d{1,10})\.(\d{1,16})"?$/.exec(text) ?? [];
   if (epoch !== undefined) return { epoch: Number(epoch), sequence: Number(sequence) };
-  throw invalidRequest("atleast must be a version returned by a write, such as 1.42.", {
-    field: "atleast",
-  });
+  throw invalidField("atleast", "atleast must be a version returned by a write, such as 1.42.");
 }
 
-/** Parses `wait` into milliseconds. */
 function readWait(text: string): number {
   const waitMs = ttlOf(text, "wait");
   if (waitMs <= WAIT_MS_MAX) return waitMs;
-  throw invalidRequest("The wait must be at most 10m; repeat the request to wait longer.", {
-    field: "wait",
-  });
+  throw invalidField("wait", "The wait must be at most 10m; repeat the request to wait longer.");
 }
 
 /**

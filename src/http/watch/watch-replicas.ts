@@ -10,7 +10,7 @@ import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { isCollection } from "../../entries/value.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidRequest, readBody } from "../request/body.ts";
+import { invalidField, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { NO_STORE } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
@@ -67,7 +67,7 @@ function readOptions(body: string): ReplicasWatchOptions {
 }
 
 function wrongAfter(what: string) {
-  return invalidRequest(`The field "after" must be ${what}.`, { field: "after" });
+  return invalidField("after", `The field "after" must be ${what}.`);
 }
 
 function eventText(event: ReplicaEvent, isBackup: boolean): string {

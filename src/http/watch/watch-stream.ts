@@ -2,7 +2,6 @@
 import { systemClock } from "../../base/clock.ts";
 import { SharedSlice } from "../../base/time-slice.ts";
 
-/** Any kind of watch. */
 interface Watching<Event> {
   /** Resolves with an empty array when the watch has ended. */
   next(): Promise<readonly Event[]>;

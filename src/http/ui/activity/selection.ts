@@ -4,7 +4,6 @@ import type { Session } from "../../../api/session.ts";
 import { viaNode } from "../net/requests.ts";
 
 export interface Selection {
-  /** The nodes that store keys. */
   readonly options: readonly { readonly name: string; readonly label: string }[];
   /** Undefined while no such node is known. */
   readonly node: string | undefined;

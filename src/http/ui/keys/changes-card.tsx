@@ -6,7 +6,7 @@ import { useLive } from "../shell/contexts.ts";
 import { type ChangeRow, type ChangesState, ROWS_MAX } from "./changes.ts";
 import { usePlace } from "./place.ts";
 import { useNow, useRedraw } from "./use-redraw.ts";
-import { timeLeft } from "./wording.ts";
+import { timeLeft } from "./values.ts";
 
 const HEADINGS = ["Time", "Key", "Value", "TTL", "Version"];
 

@@ -31,7 +31,12 @@ export function Editor(props: EditorProps) {
     // With a conflict, Enter in a field must not overwrite the other value.
     <Form class="keys-editor" onSubmit={() => conflict || submit()}>
       <div class={conflict?.theirs ? "keys-sides keys-both" : "keys-sides"}>
-        <EditorFields {...{ draft, asksForKey, onChange }} label={conflict ? "Yours" : "Value"} />
+        <EditorFields
+          draft={draft}
+          asksForKey={asksForKey}
+          onChange={onChange}
+          label={conflict ? "Yours" : "Value"}
+        />
         {conflict?.theirs && (
           <div class="keys-theirs">
             <p class="hint">Theirs, version {conflict.theirs.version}</p>
@@ -131,7 +136,6 @@ const CHECKED_MAX = 100_000;
 
 const VERBATIM = { autocomplete: "off", autocapitalize: "none", spellcheck: false } as const;
 
-/** The inputs of the editor. */
 function EditorFields({ draft, asksForKey, label, onChange }: FieldsProps) {
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {

@@ -9,8 +9,7 @@ import { useDenial, useSession } from "../shell/contexts.ts";
 import type { Entry } from "./entry.ts";
 import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
-import { sizeOf, typeNameOf } from "./values.ts";
-import { countdown } from "./wording.ts";
+import { countdown, sizeOf, typeNameOf } from "./values.ts";
 
 /** Sets the TTL, or removes it with null. Resolves to whether that succeeded. */
 type SetTtl = (ttl: string | null) => Promise<boolean>;

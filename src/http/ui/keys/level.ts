@@ -2,22 +2,14 @@
  * One open level of the tree. After a change it is listed again instead of patched: an event does
  * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
  */
-import type { CollectionType } from "../../../base/collection-types.ts";
+import type { KeyInfo, Usage as LevelUsage } from "../../../api/answers.ts";
 import type { Ask, Reply } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
 import { Refresher } from "./refresher.ts";
 import type { Collection } from "./values.ts";
 
-export interface Usage {
-  readonly keys: number;
-  readonly bytes: number;
-}
-
-export interface LevelUsage extends Usage {
-  /** Largest first. */
-  readonly prefixes: readonly (Usage & { readonly prefix: string })[];
-}
+export type Usage = Pick<LevelUsage, "keys" | "bytes">;
 
 export type Child =
   | { readonly kind: "prefix"; readonly path: string }
@@ -38,16 +30,8 @@ export interface LevelParts {
   readonly onChange: () => void;
 }
 
-interface Item {
-  readonly key: string;
-  readonly bytes: number;
-  readonly ttl?: string;
-  readonly type?: CollectionType;
-  readonly size?: number;
-}
-
 interface Page {
-  readonly items: readonly Item[];
+  readonly items: readonly KeyInfo[];
   readonly prefixes: readonly string[];
   readonly next: string | null;
 }

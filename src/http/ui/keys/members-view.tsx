@@ -17,7 +17,7 @@ import { fromBase64, toHex } from "./hex.ts";
 import { pathOfKey } from "./paths.ts";
 import { usePlace } from "./place.ts";
 import { Refresher } from "./refresher.ts";
-import { shorten } from "./wording.ts";
+import { shorten } from "./values.ts";
 
 const PAGE_MEMBERS = 50;
 

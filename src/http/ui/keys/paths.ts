@@ -10,7 +10,6 @@ export function pathOfKey(base: string, key: string, query = ""): string {
   return `${base}/kv/${encodeURIComponent(key)}${query && `?${query}`}`;
 }
 
-/** The query that selects a prefix. */
 export function prefixQuery(prefix: string): string {
   return `prefix=${encodeURIComponent(prefix)}`;
 }

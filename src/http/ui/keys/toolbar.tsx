@@ -13,7 +13,6 @@ import { usePlace } from "./place.ts";
 
 const TYPING_MS = 150;
 
-/** The nodes that store keys. */
 export function storingNodes(overview: Overview | undefined): Overview["nodes"] {
   return (overview?.nodes ?? []).filter(({ role }) => role !== "controller");
 }

@@ -11,7 +11,7 @@ import type { Usage } from "./level.ts";
 import { prefixQuery } from "./paths.ts";
 import { usePlace } from "./place.ts";
 import { Tree } from "./tree.tsx";
-import { shorten } from "./wording.ts";
+import { shorten } from "./values.ts";
 
 const ADD = "Add one with New key.";
 

@@ -10,7 +10,7 @@ import { navigate } from "../shell/contexts.ts";
 import type { Row } from "./key-tree.ts";
 import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
-import { timeLeft } from "./wording.ts";
+import { timeLeft } from "./values.ts";
 
 interface TreeProps {
   readonly rows: readonly Row[];
@@ -110,7 +110,6 @@ interface TreeRowProps {
 /** Deeper rows are not indented further, so that their names stay visible. */
 const INDENTS_MAX = 10;
 
-/** One line of the tree. */
 function TreeRow(props: TreeRowProps) {
   const { id, row, isCurrent, isSelected, onClick } = props;
   return (

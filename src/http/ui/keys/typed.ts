@@ -2,8 +2,7 @@
 import { count } from "../../../base/words.ts";
 import { fromHex, toHex } from "./hex.ts";
 import { compactJson, formatJson, whyNotJson } from "./json-format.ts";
-import { fromJson, type Plain, type Value } from "./values.ts";
-import { shorten } from "./wording.ts";
+import { fromJson, type Plain, shorten, type Value } from "./values.ts";
 
 /** What the user has typed, and how to interpret it. `auto` works like `kvnode put`. */
 export interface Typed {

@@ -8,7 +8,7 @@ import { confirmedText, type Read, readKey } from "./entry.ts";
 import { pathOfKey } from "./paths.ts";
 import { created, usePlace } from "./place.ts";
 import { Refresher } from "./refresher.ts";
-import { shorten } from "./wording.ts";
+import { shorten } from "./values.ts";
 
 const WAITING: Note = { tone: "busy", title: "Waiting for the response …", sentence: "" };
 

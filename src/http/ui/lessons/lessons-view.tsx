@@ -117,7 +117,9 @@ function Lesson({ lesson, all, onAnswer }: LessonProps) {
         <Answer note={all.note} />
       </Card>
       <Player
-        {...{ steps, playback, isComplete }}
+        steps={steps}
+        playback={playback}
+        isComplete={isComplete}
         placeholder={placeholderOf(run)}
         actions={run && <RunControls state={run.state} stop={all.stop} again={again} />}
       >

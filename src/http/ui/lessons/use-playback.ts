@@ -1,6 +1,8 @@
 /** Plays the steps of a run in order, however fast or slowly they arrive. */
+
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { LessonStep } from "../../../api/lessons.ts";
+import { useFollowed } from "../shell/contexts.ts";
 import { type Frame, frameAt, timelineOf } from "./timeline.ts";
 
 /** A hidden tab gets no animation frames, and must not skip ahead when it is shown again. */
@@ -72,11 +74,5 @@ export function usePlayback(steps: readonly LessonStep[], isComplete: boolean): 
 
 function useReducedMotion(): boolean {
   const query = useMemo(() => matchMedia("(prefers-reduced-motion: reduce)"), []);
-  const [matches, setMatches] = useState(query.matches);
-  useEffect(() => {
-    const follow = () => setMatches(query.matches);
-    query.addEventListener("change", follow);
-    return () => query.removeEventListener("change", follow);
-  }, [query]);
-  return matches;
+  return useFollowed(query, "change", () => query.matches);
 }

@@ -74,7 +74,6 @@ export interface StreamEvent {
   readonly data: string;
 }
 
-/** The callbacks for one event stream. */
 export interface StreamHandlers {
   readonly onEvent: (event: StreamEvent) => void;
   /** Reports that the stream is open, or that it broke and will resume at its last position. */

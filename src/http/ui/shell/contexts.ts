@@ -9,7 +9,6 @@ import type { Rate } from "./traffic.ts";
 
 export const SessionContext = createContext<Session | undefined>(undefined);
 
-/** The server and the user's token. */
 export function useSession(): Session {
   const session = useContext(SessionContext);
   if (session === undefined) throw new Error("A view was rendered outside the shell.");
@@ -59,15 +58,21 @@ export function useOverview(): OverviewState {
   return useContext(OverviewContext);
 }
 
+/** Returns what `read` returns, and redraws the component when the event says that it changed. */
+export function useFollowed<T>(target: EventTarget, event: string, read: () => T): T {
+  const [value, setValue] = useState(read);
+  useEffect(() => {
+    const follow = () => setValue(read);
+    target.addEventListener(event, follow);
+    follow();
+    return () => target.removeEventListener(event, follow);
+  }, [target, event]);
+  return value;
+}
+
 /** Follows the URL. `home` is the view for a URL that names none. */
 export function useRoute(home: ViewName): Route {
-  const [fragment, setFragment] = useState(location.hash);
-  useEffect(() => {
-    const follow = () => setFragment(location.hash);
-    addEventListener("hashchange", follow);
-    follow();
-    return () => removeEventListener("hashchange", follow);
-  }, []);
+  const fragment = useFollowed(window, "hashchange", () => location.hash);
   return useMemo(() => routeOf(fragment, home), [fragment, home]);
 }
 

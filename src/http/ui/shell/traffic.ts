@@ -1,7 +1,6 @@
 /** Turns the nodes' counters into throughput and latency over time. */
 import type { OverviewNode, Traffic } from "../../../api/overview.ts";
 
-/** How much history is kept. */
 const WINDOW_MS = 120_000;
 /** Readings that are closer together would give erratic rates. */
 const INTERVAL_MS_MIN = 500;

@@ -2,6 +2,7 @@
  * The space-time diagram. The client and each node have a lane, time runs downward, and each
  * message is an arrow. A lane is thick while its node is the leader and dashed while it is empty.
  */
+import type { Point } from "../picture/layout.ts";
 import { type Arrow, CLIENT, type NodeState, rowsOf, type StoryRun } from "./story.ts";
 
 /** In CSS pixels. In a lower row, labels would overlap. */
@@ -10,11 +11,6 @@ const MARGIN = 8;
 const HEAD = 7;
 /** Where in its row an arrow leaves and arrives, as a share of the row's height. */
 const [LEAVES, ARRIVES] = [0.3, 0.85];
-
-interface Point {
-  readonly x: number;
-  readonly y: number;
-}
 
 /** The point on a lane. A fraction of `row` lies within that row. */
 type At = (lane: number, row: number) => Point;
@@ -26,7 +22,6 @@ export function rowHeightFor(rows: number, height: number): number {
 
 interface DiagramProps {
   readonly run: StoryRun;
-  /** The state of each node at each step. */
   readonly states: readonly (readonly NodeState[])[];
   /** The current step. Later steps are not drawn. */
   readonly step: number;

@@ -59,7 +59,6 @@ export function parseHash(
   return atStep({ ...start, isCorrect }, Math.trunc(Number(step)) - 1 || 0);
 }
 
-/** The state of each node at each step. */
 export function statesOf({ steps }: StoryRun, nodes: number): NodeState[][] {
   const unknown: NodeState = { role: "follower", epoch: 0, blank: true, shows: {} };
   let current = Array.from({ length: nodes }, () => unknown);

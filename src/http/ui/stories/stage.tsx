@@ -35,13 +35,20 @@ export function Stage({ position }: { readonly position: Position }) {
           <strong>client</strong>
         </li>
         {states[step]?.map((node, slot) => (
-          <NodeCard key={slot} name={story.lanes?.[slot] ?? `node ${slot}`} {...{ node, keys }} />
+          <NodeCard
+            key={slot}
+            name={story.lanes?.[slot] ?? `node ${slot}`}
+            node={node}
+            keys={keys}
+          />
         ))}
       </ol>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it may need scrolling */}
       <section class="room" aria-label="Messages" tabIndex={0} ref={room}>
         <Diagram
-          {...{ run, states, step }}
+          run={run}
+          states={states}
+          step={step}
           slip={slipOf(position)}
           width={size.width}
           rowHeight={rowHeightFor(rowsOf(run.steps), size.height)}

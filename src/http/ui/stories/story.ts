@@ -44,7 +44,6 @@ export interface StoryRun {
   readonly broken: string | null;
 }
 
-/** The total number of rows in these steps. */
 export function rowsOf(steps: readonly Step[]): number {
   return steps.reduce((rows, { signs }) => rows + signs.length, 0);
 }

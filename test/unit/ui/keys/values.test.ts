@@ -12,8 +12,14 @@ import {
   takeValue,
   typedOf,
 } from "../../../../src/http/ui/keys/typed.ts";
-import { fromJson, type Plain, previewOf, valueIn } from "../../../../src/http/ui/keys/values.ts";
-import { countdown, timeLeft } from "../../../../src/http/ui/keys/wording.ts";
+import {
+  countdown,
+  fromJson,
+  type Plain,
+  previewOf,
+  timeLeft,
+  valueIn,
+} from "../../../../src/http/ui/keys/values.ts";
 
 const SEEDED = { seed: 1 };
 

@@ -4,17 +4,17 @@ import type { LabView } from "../../../../api/lab-view.ts";
 import type { Finding } from "../../../../api/overview.ts";
 import { count } from "../../../../base/words.ts";
 import { ask } from "../../net/browser.ts";
+import type { Reply } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";
-import { Button } from "../../parts/controls.tsx";
+import { Button, Field, Form } from "../../parts/controls.tsx";
 import { Card } from "../../parts/layout.tsx";
 import { Answer, Banner, failureNote, type Note } from "../../parts/note.tsx";
 import { Picture } from "../../picture/picture.tsx";
 import { navigate, useOverview } from "../../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../../shell/route.ts";
-import { boxOf, type LabState, toLabState, wiresOf } from "./lab-state.ts";
+import { boxOf, type LabState, toLabState, wiresOf, writableNodes } from "./lab-state.ts";
 import { LinksCard } from "./links-card.tsx";
 import { NodeControls } from "./node-controls.tsx";
-import { WriteCard } from "./write-card.tsx";
 
 /** Short enough to watch a write arrive over a slow link. */
 const POLL_MS = 500;
@@ -78,7 +78,13 @@ export function FaultsView({ parameters }: { readonly parameters: RouteParameter
         <Answer note={note} />
       </Card>
       <div class="stack">
-        <WriteCard {...{ state, refresh }} watched={key} onWatch={watch} onWriting={setWriting} />
+        <WriteCard
+          state={state}
+          refresh={refresh}
+          watched={key}
+          onWatch={watch}
+          onWriting={setWriting}
+        />
         <LinksCard state={state} watched={key} inject={inject} />
       </div>
     </div>
@@ -89,4 +95,78 @@ export function FaultsView({ parameters }: { readonly parameters: RouteParameter
 function headlineOf(headline: Finding, { links }: LabState): Finding {
   if (headline.tone !== "ok" || links.length === 0) return headline;
   return { ...headline, tone: "warn", title: `${count(links.length, "link")} cut or delayed.` };
+}
+
+interface WriteProps {
+  readonly state: LabState;
+  readonly watched: string;
+  onWatch(key: string): void;
+  onWriting(isWriting: boolean): void;
+  refresh(): Promise<void>;
+}
+
+const NO_LEADER: Note = {
+  tone: "refused",
+  title: "No node accepts writes.",
+  sentence: "Start a stopped node, or promote one.",
+};
+
+/** Writes a key at a node. It also selects the key whose value each node shows. */
+function WriteCard({ state, watched, onWatch, onWriting, refresh }: WriteProps) {
+  const [note, setNote] = useState<Note>();
+  const [chosen, setChosen] = useState<string>();
+  const writable = writableNodes(state);
+  const node = (writable.find(({ name }) => name === chosen) ?? state.leader ?? writable[0])?.name;
+  const write = async (value: string | undefined) => {
+    if (node === undefined) return setNote(NO_LEADER);
+    setNote({ tone: "busy", title: `Waiting for ${node} …`, sentence: "" });
+    onWriting(true);
+    const body = JSON.stringify({ node, key: watched, value });
+    setNote(noteOf(await ask({ method: "POST", path: "/lab/write", body }), state));
+    await refresh();
+    onWriting(false);
+  };
+  const target = writable.length > 1 && (
+    <label class="faults-choice">
+      Send to
+      <select value={node} onChange={({ currentTarget }) => setChosen(currentTarget.value)}>
+        {writable.map(({ name }) => (
+          <option key={name}>{name}</option>
+        ))}
+      </select>
+    </label>
+  );
+  return (
+    <Card title="Write a key" actions={target}>
+      <Form class="faults-write" onSubmit={({ value }) => write(value)}>
+        <Field label="Key">
+          <input
+            required
+            autocomplete="off"
+            value={watched}
+            onInput={({ currentTarget }) => onWatch(currentTarget.value)}
+          />
+        </Field>
+        <Field label="Value">
+          <input name="value" autocomplete="off" defaultValue="hello" />
+        </Field>
+        <Button look="strong">Write</Button>
+      </Form>
+      {note === undefined && (
+        <p class="hint faults-invitation">
+          Each node shows its own value of this key. Write it, then kill a node or cut a link, and
+          write another value.
+        </p>
+      )}
+      <Answer note={note} />
+    </Card>
+  );
+}
+
+function noteOf(reply: Reply, { partitioned }: LabState): Note {
+  if (!reply.ok) return failureNote(reply, { isWrite: true });
+  const { acks, required, version } = reply.body;
+  const others = count(Number(acks), partitioned ? "other replica" : "follower");
+  const sentence = `Version ${version}. Confirmed by ${others} (${required} required).`;
+  return { tone: "ok", title: `Written in ${Math.round(reply.ms)} ms.`, sentence };
 }

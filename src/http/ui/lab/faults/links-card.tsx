@@ -66,7 +66,9 @@ export function LinksCard(props: { state: LabState; watched: string; inject: Inj
           <tr key={from.name}>
             <th scope="row">{from.name}</th>
             {nodes.map((to) => (
-              <td key={to.name}>{to !== from && <Link {...{ state, from, to, toggle }} />}</td>
+              <td key={to.name}>
+                {to !== from && <Link state={state} from={from} to={to} toggle={toggle} />}
+              </td>
             ))}
           </tr>
         ))}

@@ -27,10 +27,8 @@ interface Run extends Conditions {
   readonly writes: number;
 }
 
-/** How many samples are kept. */
 export const SAMPLES_MAX = 240;
 
-/** Appends a sample, and drops the oldest if there are too many. */
 export function addSample(samples: readonly Sample[], sample: Sample): readonly Sample[] {
   return [...samples, sample].slice(-SAMPLES_MAX);
 }

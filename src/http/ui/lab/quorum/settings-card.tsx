@@ -31,7 +31,8 @@ export function SettingsCard({ status, config, note, children, onChange }: Setti
     <Button
       key={label}
       needs="admin"
-      {...{ pressed, disabled }}
+      pressed={pressed}
+      disabled={disabled}
       onClick={() => pressed || onChange(change)}
     >
       {label}

@@ -7,12 +7,12 @@ import { requestTo } from "../../base/http-connection.ts";
 import { HttpPool } from "../../base/http-pool.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { valueIn } from "../../entries/value.ts";
-import { PAGE_PARAMETERS } from "../kv/members.ts";
-import { isRaw, notRaw, rawAnswer } from "../kv/raw.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOfKey } from "../request/path.ts";
 import { databaseIn, queryOf } from "../request/query.ts";
 import { NO_STORE } from "../response/answers.ts";
+import { PAGE_PARAMETERS } from "./members.ts";
+import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 
 /** Wait longer than the leader's own timeout, because its error is more informative than ours. */
 const MARGIN_MS = 500;

@@ -1,5 +1,5 @@
 /**
- * Parses a directory path. A shell expands `~` and `$HOME` and strips quotes and comments, but an
+ * Parses paths and secrets. A shell expands `~` and `$HOME` and strips quotes and comments, but an
  * env file, a systemd unit or a Compose file does not. Without these checks, the data would end up
  * in a new directory with an unintended name.
  */
@@ -57,7 +57,7 @@ export function parseDirectory(text: string, env: Environment): string {
 }
 
 /** Removes enclosing quotes, and a comment after them, which can't be part of the name. */
-export function unquote(text: string): string {
+function unquote(text: string): string {
   const quoted = /^((["'])[^"']*\2)\s+#/.exec(text)?.[1];
   return trimAll(withoutQuotes(quoted ?? text));
 }
@@ -87,4 +87,24 @@ function isDirectory(path: string): boolean {
     // The name is too long, or part of the path is a file.
     return false;
   }
+}
+
+/** Parses one secret, or two separated by a comma. An empty one admits nodes without a secret. */
+export function parseSecrets(text: string): readonly string[] {
+  const secrets = withoutQuotes(trimAll(text)).split(",").map(trimAll);
+  const isText = !secrets.some((secret) => /[\p{Cc}\ufffd]/u.test(secret));
+  if (secrets.length <= 2 && isText && secrets.some((secret) => secret !== "")) return secrets;
+  throw new NotAllowed(
+    "expected one line of UTF-8 with a secret, or two secrets separated by a comma",
+  );
+}
+
+/** Returns the absolute path. Whether the file is usable is checked when it is read. */
+export function parseFile(text: string, env: Environment): string {
+  const path = expand(unquote(text), env);
+  // Detects file contents: PEM, base64-encoded PEM, a token, or a line of the tokens file.
+  if (path === "" || /\p{Cc}|-----BEGIN|^LS0tLS1CRUdJT|^kvn_[\w-]{43}$| sha256:/u.test(path)) {
+    throw new NotAllowed("expected the path of a file, not its contents");
+  }
+  return resolve(path);
 }

@@ -5,14 +5,14 @@
 
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
-import { PUT_BODY } from "../kv/kv-docs.ts";
+import { createProxy } from "../forwarding/proxy.ts";
 import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
 import { DATABASE_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
 import { leaderAt, noLeader } from "../overview/directories.ts";
 import type { HttpParts } from "../parts.ts";
 import { keyOfPath } from "../request/path.ts";
 import { rawRoute } from "../route.ts";
-import { createProxy } from "./proxy.ts";
+import { PUT_BODY } from "./kv-docs.ts";
 
 const PREFIX = "/via/leader/";
 const ROUTE = `${PREFIX}kv/*`;
