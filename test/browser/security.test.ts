@@ -115,6 +115,14 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
     await says(page, "/kv/{key}");
   });
 
+  test("/swagger sends the example of a write unchanged", async () => {
+    const page = await open(leader, "write");
+    await page.goto(`${leader.url}/swagger#put-/kv/-key-`);
+    const answer = page.waitForResponse((response) => response.request().method() === "PUT");
+    await page.getByRole("button", { name: "TRY" }).click();
+    expect((await answer).status()).toBe(200);
+  });
+
   test("a revoked token is not reported as an unresponsive node", async () => {
     // Playwright answers the password dialog once, and then cancels it.
     const httpCredentials = { username: "me", password: credentials.tokens.write };
