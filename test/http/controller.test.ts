@@ -280,6 +280,7 @@ describe("a heartbeat", () => {
     ["a report without a partition", { ...GOOD, copies: [{ copy: 1 }] }, '"partition"'],
     ["settings out of range", { ...GOOD, settings: { partitions: 0 } }, '"partitions"'],
     ["an instance that is a list", { ...GOOD, instance: [1] }, '"instance"'],
+    ["a deeply nested id", `{"id":${"[".repeat(100_000)}${"]".repeat(100_000)}}`, '"id"'],
     ["a non-boolean stopping", { ...GOOD, stopping: "perhaps" }, '"stopping"'],
   ];
   for (const [what, body, sentence] of RUBBISH) {

@@ -74,8 +74,10 @@ function describe(schema: TSchema): string {
   }
 }
 
-/** Formats a received value for an error message. */
+/** Formats a received value. A list or an object may be nested too deeply to be printed. */
 export function show(value: unknown): string {
+  if (Array.isArray(value)) return `a list of length ${value.length}`;
+  if (typeof value === "object" && value !== null) return "an object";
   const text = JSON.stringify(value) ?? "missing";
   return text.length > 64 ? `${text.slice(0, 64)}…` : text;
 }
