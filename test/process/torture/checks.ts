@@ -1,24 +1,11 @@
 /** Checks the guarantees after a round, once all nodes are running again. */
+
 import { checkLinearizable } from "../../../src/lab/linearizability/check.ts";
 import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import { waitUntil } from "../../support/wait-until.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger, StoredValue } from "./ledger.ts";
-import type { Member, Members } from "./members.ts";
 import type { RestartableNode } from "./restartable-node.ts";
-
-const LIST_LIMIT = 1_000;
-
-export interface Case {
-  readonly members: Members;
-  readonly leader: Member;
-  /** Covers all rounds of this group. */
-  readonly ledger: Ledger;
-  /** The complete history of this round; all clients have stopped. */
-  readonly history: readonly Operation[];
-  /** Every key in the history. */
-  readonly keys: readonly string[];
-  readonly tally: Counts;
-}
 
 /** The data on one node. */
 export interface NodeData {
@@ -29,25 +16,23 @@ export interface NodeData {
   readonly keys: readonly string[];
 }
 
-/** Returns a message for each violation. */
-export async function check(round: Case): Promise<readonly string[]> {
-  const { members, ledger, history, tally, leader, keys } = round;
-  // With ballast, a listing has megabytes. Sent together, they would use up each other's timeout.
-  const listings: Map<string, StoredValue>[] = [];
-  for (const member of members.all) listings.push(await listOf(member));
-  const [first = new Map<string, StoredValue>()] = listings;
-  const different = listings.flatMap((listing, number) => {
-    return differences(first, listing, `node0 and node${number}`);
-  });
-  const nodeData = members.all.map(({ id: node }, number) => {
-    return { node, listing: listings[number] ?? new Map(), keys: ledger.keys };
-  });
-  const last = await finalReads(keys, () => leader);
-  return [
-    ...different,
-    ...checkNodeData(nodeData, ledger, tally),
-    ...checkHistory([...history, ...last], ledger, tally),
-  ];
+/** Waits until these nodes return the same digest at this path. Returns the violations. */
+export function checkConvergence(
+  nodes: readonly RestartableNode[],
+  path: string,
+  timeoutMs: number,
+): Promise<readonly string[]> {
+  const equal = async () => {
+    const digests = await Promise.all(
+      nodes.map(async (one) => (await one.ask("GET", path)).text()),
+    );
+    if (new Set(digests).size === 1) return true;
+    throw new Error(digests.join(", "));
+  };
+  return waitUntil(equal, { what: `the replicas to converge on ${path}`, timeoutMs }).then(
+    () => [],
+    (error: Error) => [error.message],
+  );
 }
 
 /** Checks that the history is linearizable and that no read returned a refused write. */
@@ -89,64 +74,39 @@ export function checkNodeData(
   return [...violations.values()];
 }
 
-/** Lists a node's keys with local reads. */
-async function listOf(member: Member): Promise<Map<string, StoredValue>> {
-  const found = new Map<string, StoredValue>();
-  let after = "";
-  for (;;) {
-    const query = `limit=${LIST_LIMIT}${after === "" ? "" : `&after=${encodeURIComponent(after)}`}`;
-    const answer = await member.ask("GET", `/kv?${query}`);
-    const { items, next } = (await answer.json()) as {
-      items: { key: string; value: unknown; version: string }[];
-      next: string | null;
-    };
-    for (const { key, value, version } of items) {
-      found.set(key, { value: JSON.stringify(value), version });
-    }
-    if (next === null) return found;
-    after = next;
+/** Compares replicas of the same data key by key, and reports those that differ from the first. */
+export function checkEqual([first, ...others]: readonly NodeData[]): string[] {
+  if (first === undefined) return [];
+  return others.flatMap(({ node, listing }) => {
+    const keys = new Set([...first.listing.keys(), ...listing.keys()]);
+    const different = [...keys].filter(
+      (key) => !Bun.deepEquals(first.listing.get(key), listing.get(key)),
+    );
+    if (different.length === 0) return [];
+    return `${first.node} and ${node} differ in ${different.length} keys, such as ${different[0]}`;
+  });
+}
+
+/** Reads a key linearizably, as an operation of an extra client. Throws if the read fails. */
+export async function readAt(
+  node: RestartableNode,
+  key: string,
+  timeoutMs?: number,
+): Promise<Operation> {
+  const invokedAtMs = performance.now();
+  const path = `/kv/${encodeURIComponent(key)}?level=linearizable`;
+  const answer = await node.ask("GET", path, undefined, timeoutMs);
+  const { value } = (await answer.json()) as { value?: unknown };
+  if (answer.status !== 200 && answer.status !== 404) {
+    throw new Error(`a linearizable read of ${key} on ${node.id} returned ${answer.status}`);
   }
-}
-
-/** Reports the keys that differ between two nodes. */
-export function differences(
-  one: ReadonlyMap<string, StoredValue>,
-  other: ReadonlyMap<string, StoredValue>,
-  who: string,
-): string[] {
-  const keys = [...new Set([...one.keys(), ...other.keys()])];
-  const different = keys.filter(
-    (key) =>
-      one.get(key)?.value !== other.get(key)?.value ||
-      one.get(key)?.version !== other.get(key)?.version,
-  );
-  if (different.length === 0) return [];
-  return [`${who} differ in ${different.length} keys, such as ${different[0]}`];
-}
-
-/** Reads every key linearizably and returns the reads as the operations of an extra client. */
-export function finalReads(
-  keys: readonly string[],
-  at: (key: string) => RestartableNode,
-): Promise<Operation[]> {
-  return Promise.all(
-    keys.map(async (key): Promise<Operation> => {
-      const invokedAtMs = performance.now();
-      const node = at(key);
-      const answer = await node.ask("GET", `/kv/${encodeURIComponent(key)}?level=linearizable`);
-      const { value } = (await answer.json()) as { value?: unknown };
-      if (answer.status !== 200 && answer.status !== 404) {
-        throw new Error(`a linearizable read of ${key} on ${node.id} returned ${answer.status}`);
-      }
-      return {
-        client: -1,
-        key,
-        kind: "read",
-        value: answer.status === 200 ? JSON.stringify(value) : undefined,
-        invokedAtMs,
-        returnedAtMs: performance.now(),
-        outcome: "ok",
-      };
-    }),
-  );
+  return {
+    client: -1,
+    key,
+    kind: "read",
+    value: answer.status === 200 ? JSON.stringify(value) : undefined,
+    invokedAtMs,
+    returnedAtMs: performance.now(),
+    outcome: "ok",
+  };
 }

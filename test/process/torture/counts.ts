@@ -10,6 +10,8 @@ export class Counts {
   unansweredReads = 0;
   fullDisks = 0;
   refusedByFullDisks = 0;
+  splits = 0;
+  disturbances = 0;
   lost = 0;
   visibleRefused = 0;
   /** How many times a lock was held. */
@@ -29,14 +31,23 @@ export class Counts {
     else this.indeterminate += 1;
   }
 
-  /** Returns the lines of the summary. */
-  describe(): readonly string[] {
+  /** Returns the lines of the summary. `network` says which kind of faults the run had. */
+  describe(network: boolean): readonly string[] {
     return [
       `writes and deletes: ${this.acknowledged} acknowledged, ${this.refused} refused, ` +
         `${this.indeterminate} indeterminate`,
       `linearizable reads: ${this.reads} succeeded, ${this.unansweredReads} failed`,
       `locks: held ${this.held} times; increments: ${this.increments} applied, ` +
         `${this.settled} resolved with /settle`,
+      ...(network ? this.describeNetworkFaults() : this.describeFaults()),
     ];
+  }
+
+  protected describeFaults(): readonly string[] {
+    return [];
+  }
+
+  protected describeNetworkFaults(): readonly string[] {
+    return [`network splits: ${this.splits}; link disturbances: ${this.disturbances}`];
   }
 }

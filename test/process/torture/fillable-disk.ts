@@ -15,10 +15,17 @@ export class FillableDisk {
     this.#filler = join(disk.path, FILLER);
   }
 
-  /** Mounts a disk, or returns the reason why this machine does not allow it. */
-  static mount(): FillableDisk | string {
+  static mount(): FillableDisk | undefined {
     const disk = mountSmallDisk(DISK_KIB);
-    return typeof disk === "string" ? disk : new FillableDisk(disk);
+    return typeof disk === "string" ? undefined : new FillableDisk(disk);
+  }
+
+  /** Whether this machine can mount one. If not, it tells `onSkipped` why. */
+  static isPossible(onSkipped: (what: string) => void): boolean {
+    const probe = mountSmallDisk(DISK_KIB);
+    if (typeof probe !== "string") probe.unmount();
+    else onSkipped(`full disks: cannot mount a small file system (${probe})`);
+    return typeof probe !== "string";
   }
 
   /** The data directory for the node. */

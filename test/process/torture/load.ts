@@ -1,8 +1,7 @@
 /** The clients of one round. Every response is recorded in the ledger and the statistics. */
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import type { Operation } from "../../../src/lab/linearizability/history.ts";
-import type { Answered } from "../../linearizability/recorder.ts";
-import { startRecording } from "../../linearizability/recorder.ts";
+import { type Answered, startRecording } from "../../linearizability/recorder.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import type { Counts } from "./counts.ts";
 import type { Ledger } from "./ledger.ts";
@@ -106,6 +105,16 @@ export class Load {
       this.#written.add(key);
     }
   }
+}
+
+/** Whether the node served the request. */
+export function isServed({ status }: Answered): boolean {
+  return status === 200 || status === 404;
+}
+
+/** The pause between a client's operations limits the load. It is longer after a failure. */
+export function pauseAfter(answered: Answered): Promise<void> {
+  return Bun.sleep(isServed(answered) ? 4 : 25);
 }
 
 /** Sleeps for a random time of up to `msMax`, to vary the timing of the next step. */

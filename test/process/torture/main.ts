@@ -1,4 +1,5 @@
 /** `npm run torture` kills real nodes under load. See `--help` for details. */
+
 import { Presets, SingleBar } from "cli-progress";
 import { endProcesses } from "../../support/kvnode-process.ts";
 import { isIsolated, runIsolated, whyNoNamespaces } from "./network/namespaces.ts";
@@ -6,7 +7,8 @@ import { tortureNetwork } from "./network/torture.ts";
 import { readOptions, type TortureOptions, UsageError } from "./options.ts";
 import { tortureClusterNetwork } from "./partitioned/network/torture.ts";
 import { torturePartitioned } from "./partitioned/torture.ts";
-import { torture, type Verdict } from "./torture.ts";
+import type { Verdict } from "./run.ts";
+import { torture } from "./torture.ts";
 
 const EXIT_FOUND = 1;
 const EXIT_USAGE = 2;
@@ -31,12 +33,16 @@ async function main(): Promise<number> {
   const stop = new AbortController();
   process.once("SIGINT", () => stop.abort());
   process.once("SIGTERM", () => stop.abort());
-  const events = { round: progress.show, skipped: (what: string) => note(`SKIPPED ${what}`) };
-  const verdict = await tortureFor(options)(options, events, stop.signal);
+  const verdict = await tortureFor(options)({
+    ...options,
+    stop: stop.signal,
+    onRound: progress.show,
+    onSkipped: (what) => note(`SKIPPED ${what}`),
+  });
   progress.stop();
   await endProcesses();
   print(describe(verdict, options, (performance.now() - startedAtMs) / 1000));
-  if (verdict.violations.length > 0) return EXIT_FOUND;
+  if (verdict.failure !== undefined) return EXIT_FOUND;
   return verdict.tally.rounds < options.rounds ? EXIT_INTERRUPTED : 0;
 }
 
@@ -57,7 +63,7 @@ function createProgress(rounds: number) {
     };
     return { show, stop: () => {} };
   }
-  const format = " {bar} {value}/{total} rounds | {eta_formatted} | {story}";
+  const format = " {bar} {value}/{total} rounds | {eta_formatted} | {description}";
   const bar = new SingleBar({ format, hideCursor: true, barsize: 20 }, Presets.shades_classic);
   bar.start(rounds, 0, { description: "starting" });
   return {
@@ -67,20 +73,21 @@ function createProgress(rounds: number) {
 }
 
 function describe(verdict: Verdict, options: TortureOptions, seconds: number): string {
-  const { tally, violations, description, kept } = verdict;
+  const { tally, failure } = verdict;
+  const violations = failure?.violations ?? [];
   const found =
-    violations.length === 0
+    failure === undefined
       ? []
       : [
-          `FAILED in round ${tally.rounds + 1} (${description}):`,
+          `FAILED in round ${tally.rounds + 1} (${failure.description}):`,
           ...violations.map((message) => `  ${message}`),
-          `  The data directories, logs and client history are kept in ${kept}`,
+          `  The data directories, logs and client history are kept in ${failure.kept}`,
         ];
   const last =
     `${tally.rounds} of ${options.rounds} rounds in ${seconds.toFixed(0)} s: ${tally.lost} ` +
     `acknowledged writes lost, ${tally.visibleRefused} refused writes visible, ` +
     `${violations.length} violations (--seed ${options.seed})`;
-  return [...tally.describe(), ...found, last].join("\n");
+  return [...tally.describe(options.network), ...found, last].join("\n");
 }
 
 function print(text: string): void {

@@ -89,7 +89,7 @@ export class Members {
 
   constructor(options: MembersOptions) {
     const { directory, durable, writeQuorum = WRITE_QUORUM } = options;
-    const places = options.places ?? freePorts(MEMBERS).map(placeAt);
+    const places = options.places ?? freePorts(MEMBERS).map(onLoopback);
     this.logs = new NodeLogs(directory);
     this.durable = durable;
     this.writeQuorum = writeQuorum;
@@ -139,13 +139,15 @@ export class Members {
     const listening = () => Promise.all(others.map((each) => each.ask("GET", "/health")));
     await waitUntil(listening, { what: "the followers to listen", timeoutMs: START_MS_MAX });
     first?.start();
-    await waitUntil(
-      async () => {
-        const answers = await Promise.all(this.all.map((each) => each.ask("GET", "/ready")));
-        return answers.every(({ ok }) => ok);
-      },
-      { what: "the group to be ready", timeoutMs: START_MS_MAX },
-    );
+    const ready = () => this.checkReady().then(() => true);
+    await waitUntil(ready, { what: "the group to be ready", timeoutMs: START_MS_MAX });
+  }
+
+  /** Throws with the responses of the members that are not ready. */
+  async checkReady(): Promise<void> {
+    const answers = await Promise.all(this.all.map((each) => each.ask("GET", "/ready")));
+    const reasons = await Promise.all(answers.filter(({ ok }) => !ok).map((each) => each.text()));
+    if (reasons.length > 0) throw new Error(reasons.join(", "));
   }
 
   /** Returns the reachable leader with the highest epoch, if there is one. */
@@ -176,7 +178,6 @@ function count(counts: { elections: number; deposed: number }, output: string): 
   counts.deposed += output.split('"leader.deposed"').length - 1;
 }
 
-/** Places a node on a local port. */
-function placeAt(port: number): Place {
+export function onLoopback(port: number): Place {
   return { env: { HOST: "127.0.0.1", PORT: String(port) }, host: `127.0.0.1:${port}` };
 }

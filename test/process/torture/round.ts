@@ -1,380 +1,90 @@
 /**
- * One round. While clients write and read, a node is killed and an additional fault is injected.
- * Then all nodes are restarted and the result is checked.
+ * One round, on a group or a cluster. While clients write and read, faults are injected. Then the
+ * nodes recover, the clients stop, and the result is checked.
  */
-import { type Random, randomBelow } from "../../../src/base/random.ts";
+import type { Random } from "../../../src/base/random.ts";
 import type { Operation } from "../../../src/lab/linearizability/history.ts";
-import { waitUntil } from "../../support/wait-until.ts";
-import { writeBallast } from "./ballast.ts";
-import { checkRound } from "./check-round.ts";
-import type { FillableDisk } from "./fillable-disk.ts";
-import { LeaderSearch } from "./leader-search.ts";
+import type { Counts } from "./counts.ts";
 import type { Ledger } from "./ledger.ts";
-import { Load, randomSleep } from "./load.ts";
-import { MemberChange } from "./member-change.ts";
-import { type Member, type Members, WRITE_QUORUM } from "./members.ts";
-import { Operator } from "./operator.ts";
-import type { FollowerEnd, LeaderEnd, RoundPlan } from "./plan.ts";
+import { Load, type LoadOptions } from "./load.ts";
+import type { NodeLogs } from "./node-logs.ts";
 import { Programs } from "./programs.ts";
-import type { Tally } from "./tally.ts";
 
-/** How soon a group must recover once all its nodes are running again. */
-const RECOVERY_MS_MAX = 20_000;
-const PROGRESS_MS_MAX = 10_000;
-/** In memory mode, how long to wait before promoting a node after the leader lost its data. */
-const LEADERLESS_MS_MAX = 3_000;
-const DEATHS_IN_CATCH_UP = 3;
-const NOTICE_MS_MAX = 1_500;
-
-export interface Fixture {
-  readonly members: Members;
-  /** The member whose disk can be filled, if there is one. */
-  readonly fillable: { readonly member: Member; readonly disk: FillableDisk } | undefined;
+/** The state that lasts as long as the group or cluster. */
+export interface BaseFixture {
   readonly ledger: Ledger;
-  readonly tally: Tally;
+  readonly tally: Counts;
   readonly random: Random;
 }
 
-export interface RoundResult {
-  /** A message for each violation. */
-  readonly violations: readonly string[];
-  readonly history: readonly Operation[];
+export interface RoundOptions extends Pick<LoadOptions, "label" | "route" | "keys" | "timeoutMs"> {
+  /** The nodes that the lock and counter workloads connect to. */
+  readonly urls: readonly string[];
+  readonly logs: NodeLogs;
+  /** How long the clients may make no progress when they should. */
+  readonly progressMsMax: number;
 }
 
-export class Round {
-  readonly #fixture: Fixture;
-  readonly #plan: RoundPlan;
-  readonly #label: string;
-  readonly #load: Load;
+export abstract class Round {
+  protected readonly load: Load;
+  /** A message for each violation so far. */
+  protected readonly violations: string[] = [];
+  /** Reads in addition to those of the clients. */
+  protected readonly reads: Operation[] = [];
+  readonly #options: RoundOptions;
   readonly #programs: Programs;
-  readonly #operator: Operator;
-  /** The node that must be leader at the end, if that is known. */
-  #expected: Member | undefined;
-  /** The member that is removed and added again in this round, if any. */
-  #changing: Member | undefined;
-  /** Reverts the additional fault. */
-  #undo: () => Promise<void> | void = () => {};
 
-  constructor(fixture: Fixture, plan: RoundPlan, label: string) {
-    const { members, ledger, tally, random } = fixture;
-    this.#fixture = fixture;
-    this.#plan = plan;
-    this.#label = label;
-    this.#operator = new Operator(members, random, tally);
-    const route = new LeaderSearch(members.urls, random);
-    this.#load = new Load({ label, route, random, ledger, tally });
-    this.#programs = new Programs({ label, urls: members.urls, random, ledger, tally });
+  /** Starts the clients. */
+  constructor({ ledger, tally, random }: BaseFixture, options: RoundOptions) {
+    this.#options = options;
+    this.load = new Load({ ...options, random, ledger, tally });
+    this.#programs = new Programs({ ...options, random, ledger, tally });
   }
 
-  async run(): Promise<RoundResult> {
-    const { members } = this.#fixture;
-    const violations: string[] = [];
-    let leader: Member | undefined;
-    try {
-      await this.#load.progress(30, PROGRESS_MS_MAX);
-      await this.#extraFault(await this.#leader());
-      if (this.#changing === undefined) await randomSleep(this.#fixture.random, 150);
-      await this.#kill(await this.#leader());
-      await this.#undo();
-      leader = await this.#recover();
-      await this.#load.progress(30, PROGRESS_MS_MAX);
-    } catch (error) {
-      violations.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
-    }
-    const [history] = await Promise.all([this.#load.stop(), this.#programs.stop()]);
-    violations.push(...this.#load.faults, ...members.logs.faults.splice(0));
-    if (leader !== undefined) {
-      try {
+  async run(): Promise<{ violations: readonly string[]; history: readonly Operation[] }> {
+    const { load, violations } = this;
+    const hasRecovered = await this.#attempt("no progress", () => this.play());
+    const [operations] = await Promise.all([load.stop(), this.#programs.stop()]);
+    const history = [...operations, ...this.reads];
+    violations.push(...load.faults, ...this.#options.logs.faults.splice(0));
+    if (hasRecovered) {
+      await this.#attempt("could not check the result", async () => {
         violations.push(...(await this.#programs.check()));
-        const { ledger, tally } = this.#fixture;
-        const { keys } = this.#load;
-        const expected = this.#expected;
-        violations.push(
-          ...(await checkRound({ members, leader, expected, ledger, tally, history, keys })),
-        );
-      } catch (error) {
-        violations.push(
-          `could not check the result: ${error instanceof Error ? error.message : String(error)}`,
-        );
-      }
+        violations.push(...(await this.check(history)));
+      });
     }
     return { violations, history };
   }
 
-  #leader(): Promise<Member> {
-    return waitUntil(() => this.#fixture.members.leader(), {
-      what: "a leader",
-      timeoutMs: RECOVERY_MS_MAX,
-    });
+  /** Injects the faults, and ends those that a restart does not end. */
+  protected abstract inject(): Promise<void>;
+
+  /** Waits until all nodes are working again. */
+  protected abstract recover(): Promise<void>;
+
+  /** Checks the nodes' data after all clients have stopped. Returns the violations. */
+  protected abstract check(history: readonly Operation[]): Promise<readonly string[]>;
+
+  protected async play(): Promise<void> {
+    await this.progress();
+    await this.inject();
+    await this.recover();
+    this.#options.logs.mayExit = undefined;
+    await this.progress();
   }
 
-  #followers(leader: Member): Member[] {
-    return this.#fixture.members.awake.filter((member) => member !== leader);
+  protected progress(operations = 30): Promise<void> {
+    return this.load.progress(operations, this.#options.progressMsMax);
   }
 
-  /** The node whose disk is full in this round. */
-  get #full(): Member | undefined {
-    return this.#plan.extraFault === "a disk is full" ? this.#fixture.fillable?.member : undefined;
-  }
-
-  #anyOf(members: readonly Member[]): Member {
-    return members[randomBelow(this.#fixture.random, members.length)] as Member;
-  }
-
-  async #extraFault(leader: Member): Promise<void> {
-    const { members, fillable, random, tally } = this.#fixture;
-    this.#expected = leader;
-    switch (this.#plan.extraFault) {
-      case "nothing":
-        return;
-      case "a follower is paused": {
-        const stopped = this.#anyOf(this.#followers(leader));
-        stopped.pause();
-        this.#undo = () => stopped.resume();
-        return;
-      }
-      case "the leader is paused and replaced":
-        await this.#replaceStopped(leader);
-        return;
-      case "the quorum changes": {
-        // In memory mode, the quorum must cover the number of nodes that can be lost at once.
-        const least = members.durable ? 1 : 2;
-        const change = this.#operator.setQuorum(leader, least + randomBelow(random, 6 - least));
-        this.#undo = async () => {
-          if (await change) tally.quorumChanges += 1;
-        };
-        return;
-      }
-      case "a member is being removed":
-      case "a member is being added":
-        await this.#changeMembers(leader);
-        return;
-      case "a disk is full":
-        if (fillable === undefined) return;
-        members.logs.mayExit = fillable.member.id;
-        fillable.disk.fill();
-        tally.fullDisks += 1;
-        this.#undo = () => fillable.disk.free();
-        if (await reportsStorageFailure(fillable.member)) tally.noticedFullDisks += 1;
-        return;
+  /** Returns false, and records a violation, if `act` throws. */
+  async #attempt(failure: string, act: () => Promise<void>): Promise<boolean> {
+    try {
+      await act();
+      return true;
+    } catch (error) {
+      this.violations.push(`${failure}: ${error instanceof Error ? error.message : error}`);
+      return false;
     }
   }
-
-  /** Starts a change that the kill interrupts. The group is back to six members afterwards. */
-  async #changeMembers(leader: Member): Promise<void> {
-    const { members, random, tally } = this.#fixture;
-    const adds = this.#plan.extraFault === "a member is being added";
-    // That plan needs one leader throughout.
-    const mayLead = this.#plan.end !== "crashes again during catch-up";
-    const member = mayLead && random.next() < 0.5 ? leader : this.#anyOf(this.#followers(leader));
-    const change = new MemberChange(members, member, this.#operator);
-    this.#changing = member;
-    if (adds) await change.remove();
-    await change.request();
-    this.#undo = async () => {
-      if (!adds) await change.remove();
-      await change.add();
-      this.#expected = undefined;
-      tally.replacedMembers += 1;
-    };
-    await randomSleep(random, 30);
-  }
-
-  /** Pauses the leader, promotes another node, and waits for the old leader to step down. */
-  async #replaceStopped(leader: Member): Promise<void> {
-    leader.pause();
-    const promoted = await this.#operator.promote([leader]);
-    // Clients move to the new leader. The old one finds queued requests when it resumes.
-    if (promoted !== undefined) await this.#load.progress(20, PROGRESS_MS_MAX);
-    await randomSleep(this.#fixture.random, 600);
-    leader.resume();
-    this.#expected = promoted;
-    if (promoted === undefined) return;
-    await waitUntil(
-      async () => {
-        const status = await leader.status();
-        return status?.role === "follower" && status.leader === promoted.url;
-      },
-      {
-        what: `the former leader ${leader.id} to follow ${promoted.id}`,
-        timeoutMs: PROGRESS_MS_MAX,
-      },
-    );
-  }
-
-  async #kill(leader: Member): Promise<void> {
-    const { tally } = this.#fixture;
-    if (this.#plan.victim === "leader") {
-      tally.leaderKills += 1;
-      await this.#killLeader(leader, this.#plan.end);
-    } else {
-      tally.followerKills += 1;
-      await this.#killFollower(leader, this.#plan.end);
-    }
-  }
-
-  async #killLeader(leader: Member, end: LeaderEnd): Promise<void> {
-    const { members, random, tally } = this.#fixture;
-    // A node with neither stored data nor ROLE=leader restarts as a follower.
-    this.#expected = members.durable || leader.number === 0 ? leader : undefined;
-    switch (end) {
-      case "returns":
-        await leader.kill();
-        await randomSleep(random, 400);
-        leader.start();
-        return;
-      case "is replaced":
-        await leader.kill();
-        await this.#replace(leader);
-        await randomSleep(random, 400);
-        leader.start();
-        return;
-      case "races a promotion":
-        await leader.kill();
-        leader.start();
-        await randomSleep(random, 1_500);
-        await this.#replace(leader);
-        this.#expected = undefined;
-        return;
-      case "crashes with a follower": {
-        const other = this.#anyOf(this.#followers(leader));
-        await Promise.all([leader.kill(), other.kill()]);
-        tally.followerKills += 1;
-        await randomSleep(random, 400);
-        members.start();
-        return;
-      }
-      case "crashes with all followers":
-        await Promise.all(members.all.map((member) => member.kill()));
-        tally.followerKills += members.all.length - 1;
-        for (const member of shuffled(random, members.all)) {
-          member.start();
-          await randomSleep(random, 80);
-        }
-        return;
-      case "loses its disk":
-        await leader.kill();
-        // The node with ROLE=leader becomes leader using the other replicas. Any other node
-        // follows.
-        if (leader.number !== 0 || random.next() < 0.5) {
-          if ((await this.#replace(leader)) === undefined) return;
-        }
-        leader.loseDisk();
-        leader.start();
-        return;
-    }
-  }
-
-  async #killFollower(leader: Member, end: FollowerEnd): Promise<void> {
-    const { members, random, tally } = this.#fixture;
-    // A node cannot catch up with a full disk, or while it is not a member.
-    const unfit = end === "crashes again during catch-up" ? [this.#full, this.#changing] : [];
-    const victim = this.#anyOf(this.#followers(leader).filter((each) => !unfit.includes(each)));
-    switch (end) {
-      case "returns":
-        await victim.kill();
-        await randomSleep(random, 400);
-        victim.start();
-        return;
-      case "crashes again during catch-up":
-        await victim.kill();
-        await this.#dieInCatchUp(leader, victim);
-        victim.start();
-        return;
-      case "crashes with another follower": {
-        const other = this.#anyOf(this.#followers(leader).filter((each) => each !== victim));
-        await Promise.all([victim.kill(), other.kill()]);
-        tally.followerKills += 1;
-        await randomSleep(random, 400);
-        members.start();
-        return;
-      }
-      case "loses its disk":
-        await victim.kill();
-        victim.loseDisk();
-        await randomSleep(random, 400);
-        victim.start();
-        return;
-      case "misses a promotion":
-        await victim.kill();
-        await this.#replace(leader);
-        victim.start();
-        return;
-    }
-  }
-
-  /** Promotes another node. */
-  async #replace(leader: Member): Promise<Member | undefined> {
-    const promoted = await this.#operator.promote([leader, this.#full]);
-    this.#expected = promoted ?? this.#expected;
-    return promoted;
-  }
-
-  async #dieInCatchUp(leader: Member, victim: Member): Promise<void> {
-    const { ledger, tally, random } = this.#fixture;
-    await writeBallast(leader, ledger, this.#label);
-    for (let death = 0; death < DEATHS_IN_CATCH_UP; death++) {
-      victim.start();
-      await waitUntil(async () => (await leader.follower(victim.url))?.connected, {
-        what: `${victim.id} to connect to its leader`,
-        timeoutMs: PROGRESS_MS_MAX,
-        intervalMs: 1,
-      });
-      await randomSleep(random, 20);
-      const synced = (await leader.follower(victim.url))?.synced;
-      await victim.kill();
-      tally.followerKills += 1;
-      if (synced !== false) return;
-      tally.deathsInCatchUp += 1;
-    }
-  }
-
-  /** Restarts all nodes, waits until they are ready, and returns the leader. */
-  async #recover(): Promise<Member> {
-    const { members } = this.#fixture;
-    const startedAtMs = performance.now();
-    let last = "";
-    const leader = await waitUntil(
-      async () => {
-        members.start();
-        const leading = await members.leader();
-        if (leading === undefined) {
-          last = "there is no leader";
-          const late = performance.now() - startedAtMs > LEADERLESS_MS_MAX;
-          if (late && !members.durable && this.#expected === undefined) await this.#replaceLost();
-          return undefined;
-        }
-        last = `${leading.id} is leader, but the write quorum is not ${WRITE_QUORUM}`;
-        if (!(await this.#operator.setQuorum(leading, WRITE_QUORUM))) return undefined;
-        const answers = await Promise.all(members.all.map((each) => each.ask("GET", "/ready")));
-        const texts = await Promise.all(answers.map((answer) => answer.text()));
-        last = texts.filter((_, index) => answers[index]?.ok !== true).join(", ");
-        return answers.every(({ ok }) => ok) ? leading : undefined;
-      },
-      { what: "all nodes to be ready again", timeoutMs: RECOVERY_MS_MAX },
-    ).catch((error: Error) => {
-      throw new Error(`${error.message} (${last})`);
-    });
-    members.logs.mayExit = undefined;
-    return leader;
-  }
-
-  async #replaceLost(): Promise<void> {
-    this.#expected = await this.#operator.promote();
-  }
-}
-
-/** Whether /ready soon reports the full disk. It may not, if the commit log still has room. */
-async function reportsStorageFailure(member: Member): Promise<boolean> {
-  const asked = async () =>
-    (await (await member.ask("GET", "/ready")).text()).includes('"storage_failed"');
-  const options = { what: "the full disk to be detected", timeoutMs: NOTICE_MS_MAX };
-  return await waitUntil(asked, options).catch(() => false);
-}
-
-function shuffled<Item>(random: Random, items: readonly Item[]): Item[] {
-  return items
-    .map((item) => ({ item, place: random.next() }))
-    .sort((one, other) => one.place - other.place)
-    .map(({ item }) => item);
 }

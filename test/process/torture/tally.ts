@@ -13,16 +13,25 @@ export class Tally extends Counts {
   quorumChanges = 0;
   replacedMembers = 0;
 
-  override describe(): readonly string[] {
+  protected override describeFaults(): readonly string[] {
     return [
-      ...super.describe(),
       `kill -9: ${this.leaderKills} leaders, ${this.followerKills} followers, ` +
         `${this.deathsInCatchUp} of them during catch-up`,
-      `elections: ${this.elections}; promotions: ${this.promotions} succeeded, ` +
-        `${this.refusedPromotions} refused; leaders deposed: ${this.deposed}`,
+      this.#describeElections(),
       `full disks: ${this.fullDisks}, reported by /ready: ${this.noticedFullDisks}, ` +
         `storage_failed responses: ${this.refusedByFullDisks}; quorum changes: ` +
         `${this.quorumChanges}; members removed and added again: ${this.replacedMembers}`,
     ];
+  }
+
+  protected override describeNetworkFaults(): readonly string[] {
+    return [...super.describeNetworkFaults(), this.#describeElections()];
+  }
+
+  #describeElections(): string {
+    return (
+      `elections: ${this.elections}; promotions: ${this.promotions} succeeded, ` +
+      `${this.refusedPromotions} refused; leaders deposed: ${this.deposed}`
+    );
   }
 }

@@ -1,11 +1,14 @@
 /** A short run of `npm run torture`, and a check that it detects violations. */
+
 import { expect, test } from "bun:test";
 import { createSeededRandom } from "../../../src/base/random.ts";
 import { SEED } from "../../support/seed.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
+import { killScenario } from "./kill-round.ts";
 import { readOptions, UsageError } from "./options.ts";
 import { describePlan, drawPlans, type RoundPlan } from "./plan.ts";
 import { Tally } from "./tally.ts";
+import { drawSettings } from "./torture.ts";
 import { TorturedGroup } from "./tortured-group.ts";
 
 const newDirectory = temporaryDirectories();
@@ -24,12 +27,13 @@ async function runRounds(durable: boolean, plans: readonly RoundPlan[]) {
   const tally = new Tally();
   const random = createSeededRandom(SEED);
   const directory = newDirectory();
-  const group = new TorturedGroup({ directory, durable, random, tally, disk: undefined });
+  const env = drawSettings(random);
+  const group = new TorturedGroup({ directory, durable, random, tally, disk: undefined, env });
   const found: string[] = [];
   try {
     await group.start();
     for (const plan of plans) {
-      const violations = await group.round(plan);
+      const violations = await group.round(killScenario(plan));
       found.push(...violations.map((message) => `${describePlan(plan)}: ${message}`));
     }
   } finally {

@@ -1,13 +1,9 @@
 /** Sends each client request to a random worker, including dead ones. */
+
 import { type Random, randomBelow } from "../../../../src/base/random.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
-import type { Route } from "../load.ts";
+import { pauseAfter, type Route } from "../load.ts";
 import type { RestartableNode } from "../restartable-node.ts";
-
-/** The pause between a client's operations, which limits the load. */
-const PAUSE_MS = 4;
-/** The pause after a failed request. */
-const PAUSE_MS_AFTER_FAILURE = 25;
 
 export interface AnyWorkerOptions {
   readonly random: Random;
@@ -52,7 +48,6 @@ export class AnyWorker implements Route {
     const asked = this.#asked.get(client) as RestartableNode;
     this.#asked.delete(client);
     this.#options.answered(answered, asked);
-    const useful = answered.status === 200 || answered.status === 404;
-    await Bun.sleep(useful ? PAUSE_MS : PAUSE_MS_AFTER_FAILURE);
+    await pauseAfter(answered);
   }
 }

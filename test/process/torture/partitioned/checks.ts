@@ -1,9 +1,17 @@
 /** Checks the guarantees after a round, once all replicas are placed. */
+
 import { partitionOf } from "../../../../src/api/placement.ts";
 import type { PartitionView } from "../../../../src/api/status.ts";
 import type { Operation } from "../../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
-import { checkHistory, checkNodeData, differences, finalReads, type NodeData } from "../checks.ts";
+import {
+  checkConvergence,
+  checkEqual,
+  checkHistory,
+  checkNodeData,
+  type NodeData,
+  readAt,
+} from "../checks.ts";
 import type { StoredValue } from "../ledger.ts";
 import type { RestartableNode } from "../restartable-node.ts";
 import type { ClusterStatus } from "./cluster-nodes.ts";
@@ -24,15 +32,19 @@ export async function check({ fixture, history, keys }: Case): Promise<readonly 
   const status = await nodes.status();
   if (status === undefined) throw new Error("the controller does not respond");
   const violations = checkGenerations(fixture, status);
-  for (const view of status.partitions) violations.push(...(await checkConvergence(fixture, view)));
+  for (const view of status.partitions) {
+    const path = `/digest?partition=${view.partition}`;
+    violations.push(...(await checkConvergence(replicasOf(fixture, view), path, PROGRESS_MS_MAX)));
+  }
   const placed = [...fixture.present];
   violations.push(
     ...(await Promise.all(placed.map((worker) => checkReplicas(worker, status)))).flat(),
   );
   violations.push(...(await checkDumps(fixture, status)));
   // Any worker can serve a read, so use them in turn.
-  let next = 0;
-  const last = await finalReads(keys, () => placed[next++ % placed.length] as RestartableNode);
+  const last = await Promise.all(
+    keys.map((key, index) => readAt(placed[index % placed.length] as RestartableNode, key)),
+  );
   violations.push(...checkHistory([...history, ...last], ledger, tally));
   return violations;
 }
@@ -56,26 +68,8 @@ function checkGenerations(
   return violations;
 }
 
-/** All members of a partition must have the same data. */
-async function checkConvergence(
-  { nodes }: Fixture,
-  view: PartitionView,
-): Promise<readonly string[]> {
-  const { partition } = view;
-  const members = membersOf(view).flatMap((id) => nodes.worker(id) ?? []);
-  let last = "";
-  const equal = async () => {
-    const path = `/digest?partition=${partition}`;
-    const answers = await Promise.all(members.map((member) => member.ask("GET", path)));
-    const digests = await Promise.all(answers.map((answer) => answer.text()));
-    last = digests.join(", ");
-    return new Set(digests).size === 1;
-  };
-  const what = `the replicas of partition ${partition} to converge`;
-  return waitUntil(equal, { what, timeoutMs: PROGRESS_MS_MAX }).then(
-    () => [],
-    (error: Error) => [`${error.message} (${last})`],
-  );
+function replicasOf({ nodes }: Fixture, view: PartitionView): readonly RestartableNode[] {
+  return membersOf(view).flatMap((id) => nodes.worker(id) ?? []);
 }
 
 /** A worker must hold exactly its assigned replicas and report no data loss. */
@@ -109,27 +103,18 @@ async function checkReplicas(
 /** Compares every replica of every partition, key by key. */
 async function checkDumps(fixture: Fixture, { partitions }: ClusterStatus): Promise<string[]> {
   const { nodes, ledger, tally } = fixture;
-  const keys = new Map<number, string[]>();
-  for (const key of ledger.keys) {
-    const partition = partitionOf(key, nodes.settings.partitions);
-    keys.set(partition, [...(keys.get(partition) ?? []), key]);
-  }
+  const keys = Map.groupBy(ledger.keys, (key) => partitionOf(key, nodes.settings.partitions));
   const violations: string[] = [];
   const nodeData: NodeData[] = [];
   for (const view of partitions) {
     const { partition } = view;
-    const members = membersOf(view).flatMap((id) => nodes.worker(id) ?? []);
     const own = await Promise.all(
-      members.map(async (member): Promise<NodeData> => {
+      replicasOf(fixture, view).map(async (member): Promise<NodeData> => {
         const listing = await dumpOf(member, partition);
         return { node: member.id, listing, keys: keys.get(partition) ?? [] };
       }),
     );
-    const [first] = own;
-    for (const other of first === undefined ? [] : own) {
-      const who = `partition ${partition} on ${first?.node} and ${other.node}`;
-      violations.push(...differences(first?.listing ?? new Map(), other.listing, who));
-    }
+    violations.push(...checkEqual(own).map((message) => `partition ${partition}: ${message}`));
     nodeData.push(...own);
   }
   return [...violations, ...checkNodeData(nodeData, ledger, tally)];

@@ -2,11 +2,12 @@
  * The nodes of a cluster under test: a controller, its workers, and an extra worker that joins and
  * leaves.
  */
+
 import { join } from "node:path";
 import type { ControllerStatus } from "../../../../src/api/status.ts";
 import { freePorts } from "../../../support/free-port.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
-import type { Place } from "../members.ts";
+import { onLoopback, type Place } from "../members.ts";
 import { NodeLogs } from "../node-logs.ts";
 import { RestartableNode } from "../restartable-node.ts";
 import { Gate } from "./gate.ts";
@@ -208,8 +209,4 @@ function etcdAt(place: Place, directory: string, logs: NodeLogs): RestartableNod
     ],
     ended: (...end) => logs.ended(...end),
   });
-}
-
-function onLoopback(port: number): Place {
-  return { env: { HOST: "127.0.0.1", PORT: String(port) }, host: `127.0.0.1:${port}` };
 }

@@ -1,20 +1,22 @@
 /**
  * The faults for a cluster. Each function injects its fault and returns a function that ends it.
  */
+
+import { shuffled } from "../../../simulation/draw.ts";
 import type { RestartableNode } from "../restartable-node.ts";
+import type { Scenario } from "../tortured.ts";
 import { describePlan, type Fault, isHarmless, type RoundPlan } from "./plan.ts";
-import type { End, Injection, Schedule } from "./round.ts";
-import type { RoundContext } from "./round-context.ts";
+import { clusterScenario, type End, type Injection } from "./round.ts";
+import type { Fixture, RoundContext } from "./round-context.ts";
 
 const STOPPED_MS = 3_000;
 const HEARTBEAT_TIMEOUT_MS = 1_000;
 /** Long enough for the controller to detect a failure. */
 const DETECTION_MS = 2_000;
 
-/** Returns the schedule that carries out this plan. */
-export function scheduleOf(plan: RoundPlan): Schedule {
+export function scenarioOf(plan: RoundPlan): Scenario<Fixture> {
   const faults = plan.map((fault) => FAULTS[fault]);
-  return { description: describePlan(plan), harmless: isHarmless(plan), faults };
+  return clusterScenario({ description: describePlan(plan), harmless: isHarmless(plan), faults });
 }
 
 const FAULTS: Record<Fault, Injection> = {
@@ -34,7 +36,7 @@ const FAULTS: Record<Fault, Injection> = {
       return () => victim.start();
     }
     await context.writeAllKeys();
-    await context.untilLeads(victim, true);
+    await context.untilLeadsNothing(victim);
     return async () => {
       // The fault is over. The worker gets its partitions back through planned changes.
       await context.expectNoFailures();
@@ -241,11 +243,7 @@ async function startInAnyOrder(
   context: RoundContext,
   workers: readonly RestartableNode[],
 ): Promise<void> {
-  const { random } = context.fixture;
-  const order = [...workers, context.nodes.controller]
-    .map((node) => ({ node, place: random.next() }))
-    .sort((one, other) => one.place - other.place);
-  for (const { node } of order) {
+  for (const node of shuffled(context.fixture.random, [...workers, context.nodes.controller])) {
     node.start();
     await context.moment(300);
   }

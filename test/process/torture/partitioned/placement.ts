@@ -1,7 +1,10 @@
 /** Checks the placement of replicas, independently of the controller's own plan. */
+
 import { partitionSeed, scoreOf, workerSeed } from "../../../../src/api/placement.ts";
 import type { PartitionView } from "../../../../src/api/status.ts";
-import type { ClusterStatus } from "./cluster-nodes.ts";
+import { waitUntil } from "../../../support/wait-until.ts";
+import type { RestartableNode } from "../restartable-node.ts";
+import type { ClusterNodes, ClusterStatus } from "./cluster-nodes.ts";
 
 /** Returns the IDs of the workers that should hold this partition, highest score first. */
 export function idealOf(
@@ -46,4 +49,20 @@ export function misplaced(
     if (primary !== ideal[0]) return `${where}; its primary is ${primary} and not ${ideal[0]}`;
   }
   return moving.length === 0 ? undefined : "partitions are still moving";
+}
+
+/** Waits until exactly these workers are up, and all replicas are placed on them. */
+export function untilPlaced(
+  nodes: ClusterNodes,
+  workers: Iterable<RestartableNode>,
+  timeoutMs: number,
+): Promise<ClusterStatus> {
+  const expected = { ...nodes.settings, up: Array.from(workers, ({ id }) => id) };
+  const placed = async () => {
+    const status = await nodes.status();
+    const problem = status ? misplaced(status, expected) : "the controller does not respond";
+    if (problem !== undefined) throw new Error(problem);
+    return status;
+  };
+  return waitUntil(placed, { what: "all replicas to be placed", timeoutMs, intervalMs: 50 });
 }

@@ -1,15 +1,16 @@
 /** The state and helpers that the faults of a round use. */
-import { type Random, randomBelow } from "../../../../src/base/random.ts";
+
+import { randomBelow } from "../../../../src/base/random.ts";
 import type { Operation } from "../../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
+import { readAt } from "../checks.ts";
 import type { FillableDisk } from "../fillable-disk.ts";
-import type { Ledger } from "../ledger.ts";
 import { type Load, randomSleep } from "../load.ts";
 import type { RestartableNode } from "../restartable-node.ts";
+import type { BaseFixture } from "../round.ts";
 import type { Acknowledgers } from "./acknowledgers.ts";
 import type { AnyWorker } from "./any-worker.ts";
 import type { ClusterNodes, ClusterStatus } from "./cluster-nodes.ts";
-import { misplaced } from "./placement.ts";
 import type { PlannedChanges } from "./planned-changes.ts";
 import type { ClusterTally } from "./tally.ts";
 
@@ -20,15 +21,12 @@ export const PROGRESS_MS_MAX = 15_000;
 const LEAVE_MS_MAX = 9_000;
 const REQUEST_MS_MAX = 10_000;
 
-/** The state that lasts as long as the cluster. */
-export interface Fixture {
+export interface Fixture extends BaseFixture {
   readonly nodes: ClusterNodes;
   /** The worker whose disk can be filled, if there is one. */
   readonly fillable: { readonly worker: RestartableNode; readonly disk: FillableDisk } | undefined;
-  readonly ledger: Ledger;
   readonly acknowledgers: Acknowledgers;
   readonly tally: ClusterTally;
-  readonly random: Random;
   /** The workers that must be running at the end of each round. The fifth joins and leaves. */
   readonly present: Set<RestartableNode>;
   /** The highest generation that the controller has reported, by partition. */
@@ -41,25 +39,25 @@ export class RoundContext {
   readonly load: Load;
   readonly route: AnyWorker;
   readonly planned: PlannedChanges;
-  /** Violations other than those found by the clients. */
-  readonly faults: string[] = [];
-  /** Reads in addition to those of the clients. */
-  readonly reads: Operation[] = [];
+  /** See Round. */
+  readonly violations: string[];
+  readonly reads: Operation[];
   /** The round has only one fault, so it is known which operations must keep working. */
   readonly alone: boolean;
   readonly #victims = new Set<RestartableNode>();
 
-  constructor(options: {
-    readonly fixture: Fixture;
-    readonly load: Load;
-    readonly route: AnyWorker;
-    readonly planned: PlannedChanges;
-    readonly alone: boolean;
-  }) {
+  constructor(
+    options: Pick<
+      RoundContext,
+      "fixture" | "load" | "route" | "planned" | "violations" | "reads" | "alone"
+    >,
+  ) {
     this.fixture = options.fixture;
     this.load = options.load;
     this.route = options.route;
     this.planned = options.planned;
+    this.violations = options.violations;
+    this.reads = options.reads;
     this.alone = options.alone;
   }
 
@@ -124,11 +122,9 @@ export class RoundContext {
     );
   }
 
-  /** Waits until this worker leads no partition or, if `nothing` is false, at least one. */
-  untilLeads(worker: RestartableNode, nothing: boolean): Promise<ClusterStatus> {
-    const what = nothing ? `${worker.id} to lead no partitions` : `${worker.id} to lead again`;
-    return this.until(what, ({ partitions }) => {
-      return partitions.some(({ primary }) => primary === worker.id) !== nothing;
+  untilLeadsNothing(worker: RestartableNode): Promise<ClusterStatus> {
+    return this.until(`${worker.id} to lead no partitions`, ({ partitions }) => {
+      return partitions.every(({ primary }) => primary !== worker.id);
     });
   }
 
@@ -177,41 +173,18 @@ export class RoundContext {
   async stop(node: RestartableNode): Promise<void> {
     const stopped = node.stop().then(() => true);
     if (await Promise.race([stopped, Bun.sleep(LEAVE_MS_MAX)])) return;
-    this.faults.push(`${node.id} did not exit within ${LEAVE_MS_MAX} ms of SIGTERM`);
+    this.violations.push(`${node.id} did not exit within ${LEAVE_MS_MAX} ms of SIGTERM`);
     await node.kill();
   }
 
   /** Reads every key linearizably through this worker, as the operations of an extra client. */
   async ask(worker: RestartableNode): Promise<void> {
-    const read = async (key: string) => {
-      const invokedAtMs = performance.now();
-      try {
-        const path = `/kv/${key}?level=linearizable`;
-        const answer = await worker.ask("GET", path, undefined, REQUEST_MS_MAX);
-        const { value } = (await answer.json()) as { value?: unknown };
-        if (answer.status !== 200 && answer.status !== 404) return;
-        const read = answer.status === 200 ? JSON.stringify(value) : undefined;
-        const times = { invokedAtMs, returnedAtMs: performance.now() };
-        this.reads.push({ client: -2, key, kind: "read", value: read, ...times, outcome: "ok" });
-      } catch {
-        // The worker was killed in the meantime or did not respond.
-      }
-    };
+    const read = (key: string) =>
+      readAt(worker, key, REQUEST_MS_MAX).then(
+        (operation) => this.reads.push(operation),
+        // The worker was killed in the meantime, or could not serve the read.
+        () => {},
+      );
     await Promise.all(this.load.keys.map(read));
-  }
-
-  /** Waits until the expected workers are up and all replicas are placed. */
-  async placed(): Promise<ClusterStatus> {
-    const { nodes, present } = this.fixture;
-    const { replicas, partitions } = nodes.settings;
-    const up = [...present].map(({ id }) => id);
-    let last: string | undefined = "the controller does not respond";
-    const placed = (status: ClusterStatus) => {
-      last = misplaced(status, { up, replicas, partitions });
-      return last === undefined;
-    };
-    return this.until("all replicas to be placed", placed).catch((error: Error) => {
-      throw new Error(`${error.message} (${last})`);
-    });
   }
 }

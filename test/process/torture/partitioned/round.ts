@@ -1,15 +1,14 @@
-/**
- * One round. While clients write and read through random workers, faults are injected. Then all
- * nodes are restarted and the result is checked.
- */
+/** A round on a cluster, whose clients use random workers. */
+
 import type { Operation } from "../../../../src/lab/linearizability/history.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
-import { Load } from "../load.ts";
-import { Programs } from "../programs.ts";
+import { Round } from "../round.ts";
+import type { Scenario } from "../tortured.ts";
 import { AnyWorker } from "./any-worker.ts";
 import { check } from "./checks.ts";
+import { untilPlaced } from "./placement.ts";
 import { PlannedChanges } from "./planned-changes.ts";
-import { type Fixture, PROGRESS_MS_MAX, RoundContext } from "./round-context.ts";
+import { type Fixture, PROGRESS_MS_MAX, RECOVERY_MS_MAX, RoundContext } from "./round-context.ts";
 
 const KEYS = 24;
 /**
@@ -23,7 +22,6 @@ export type End = () => Promise<void> | void;
 /** Injects a fault. */
 export type Injection = (context: RoundContext) => Promise<End>;
 
-/** What happens in a round. */
 export interface Schedule {
   readonly description: string;
   /** No request may fail. */
@@ -32,80 +30,61 @@ export interface Schedule {
   readonly faults: readonly Injection[];
 }
 
-export interface RoundResult {
-  /** A message for each violation. */
-  readonly violations: readonly string[];
-  readonly history: readonly Operation[];
+export function clusterScenario(schedule: Schedule): Scenario<Fixture> {
+  return {
+    description: schedule.description,
+    begin: (fixture, label) => new ClusterRound(fixture, schedule, label),
+  };
 }
 
-export class Round {
-  readonly #fixture: Fixture;
+class ClusterRound extends Round {
   readonly #schedule: Schedule;
   readonly #context: RoundContext;
-  readonly #programs: Programs;
 
   constructor(fixture: Fixture, schedule: Schedule, label: string) {
-    const { nodes, ledger, tally, random, acknowledgers, present } = fixture;
-    this.#fixture = fixture;
-    this.#schedule = schedule;
+    const { nodes, tally, random, acknowledgers, present } = fixture;
     const planned = new PlannedChanges(nodes, tally);
     const route = new AnyWorker({
       random,
       workers: () => [...present],
       answered: (answered, asked) => {
         planned.note(answered, asked);
-        const fault = acknowledgers.note(answered);
-        if (fault !== undefined) this.#context.faults.push(fault);
+        const violation = acknowledgers.note(answered);
+        if (violation !== undefined) violations.push(violation);
       },
     });
-    const bounds = { keys: KEYS, timeoutMs: CLIENT_MS_MAX };
-    const load = new Load({ label, route, random, ledger, tally, ...bounds });
-    const urls = nodes.regular.map(({ url }) => url);
-    this.#programs = new Programs({ label, urls, random, ledger, tally });
+    super(fixture, {
+      label,
+      route,
+      keys: KEYS,
+      timeoutMs: CLIENT_MS_MAX,
+      urls: nodes.regular.map(({ url }) => url),
+      logs: nodes.logs,
+      progressMsMax: PROGRESS_MS_MAX,
+    });
+    const { load, violations, reads } = this;
     const alone = schedule.faults.length === 1;
-    this.#context = new RoundContext({ fixture, load, route, planned, alone });
+    this.#schedule = schedule;
+    this.#context = new RoundContext({ fixture, load, route, planned, violations, reads, alone });
   }
 
-  async run(): Promise<RoundResult> {
-    const { load, planned, faults, reads } = this.#context;
-    const { nodes } = this.#fixture;
-    const violations: string[] = [];
-    let over = false;
-    try {
-      await load.progress(30, PROGRESS_MS_MAX);
-      if (this.#schedule.harmless) await this.#context.expectNoFailures();
-      const ends = [];
-      for (const inject of this.#schedule.faults) {
-        ends.push(await inject(this.#context));
-        await this.#context.moment(150);
-      }
-      for (const end of ends.reverse()) await end();
-      await this.#recover();
-      await load.progress(30, PROGRESS_MS_MAX);
-      violations.push(...(await planned.end()));
-      over = true;
-    } catch (error) {
-      violations.push(`no progress: ${error instanceof Error ? error.message : String(error)}`);
-    }
-    const [operations] = await Promise.all([load.stop(), this.#programs.stop()]);
-    const history = [...operations, ...reads];
-    violations.push(...load.faults, ...faults, ...nodes.logs.faults.splice(0));
-    if (!over) return { violations, history };
-    try {
-      violations.push(...(await this.#programs.check()));
-      const { keys } = load;
-      violations.push(...(await check({ fixture: this.#fixture, history, keys })));
-    } catch (error) {
-      violations.push(
-        `could not check the result: ${error instanceof Error ? error.message : String(error)}`,
-      );
-    }
-    return { violations, history };
+  protected override async play(): Promise<void> {
+    await super.play();
+    this.violations.push(...(await this.#context.planned.end()));
   }
 
-  /** Restarts the nodes that should be running and waits until all replicas are placed. */
-  async #recover(): Promise<void> {
-    const { nodes, present } = this.#fixture;
+  protected async inject(): Promise<void> {
+    if (this.#schedule.harmless) await this.#context.expectNoFailures();
+    const ends = [];
+    for (const inject of this.#schedule.faults) {
+      ends.push(await inject(this.#context));
+      await this.#context.moment(150);
+    }
+    for (const end of ends.reverse()) await end();
+  }
+
+  protected async recover(): Promise<void> {
+    const { nodes, present } = this.#context.fixture;
     // Nothing else restarts a node that exited because of a full disk.
     await waitUntil(
       () => {
@@ -114,7 +93,10 @@ export class Round {
       },
       { what: "all nodes to be running", timeoutMs: PROGRESS_MS_MAX },
     );
-    await this.#context.placed();
-    nodes.logs.mayExit = undefined;
+    await untilPlaced(nodes, present, RECOVERY_MS_MAX);
+  }
+
+  protected check(history: readonly Operation[]): Promise<readonly string[]> {
+    return check({ fixture: this.#context.fixture, history, keys: this.load.keys });
   }
 }

@@ -25,11 +25,11 @@ export class ClusterTally extends Counts {
   /** Rounds in which requests failed, but the machine was too busy for that to be conclusive. */
   disturbedRounds = 0;
 
-  override describe(): readonly string[] {
-    return [...super.describe(), ...this.describeFaults()];
+  protected override describeNetworkFaults(): readonly string[] {
+    return super.describeNetworkFaults().map((line) => `${line}; generations: ${this.generations}`);
   }
 
-  protected describeFaults(): readonly string[] {
+  protected override describeFaults(): readonly string[] {
     return [
       `kill -9: ${this.workerKills} workers (primaries of ${this.primaryKills} partitions), ` +
         `${this.controllerKills} controllers; power cuts: ${this.powerCuts}`,

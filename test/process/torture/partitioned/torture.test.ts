@@ -6,7 +6,7 @@ import { SEED } from "../../../support/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { Acknowledgers } from "./acknowledgers.ts";
 import type { ClusterStatus } from "./cluster-nodes.ts";
-import { scheduleOf } from "./faults.ts";
+import { scenarioOf } from "./faults.ts";
 import { idealOf, misplaced } from "./placement.ts";
 import { DISRUPTIVE, drawPlans, HARMLESS, isHarmless, type RoundPlan } from "./plan.ts";
 import { ClusterTally } from "./tally.ts";
@@ -36,7 +36,7 @@ async function runRounds(
     await cluster.start();
     for (const [index, plan] of plans.entries()) {
       if (index === plans.length - 1) await between(cluster);
-      found.push(...(await cluster.round(scheduleOf(plan))));
+      found.push(...(await cluster.round(scenarioOf(plan))));
     }
   } finally {
     await cluster.end(true);

@@ -1,6 +1,7 @@
 /** Injects network faults into a cluster, and checks what must keep working while they last. */
+
 import { randomBelow } from "../../../../../src/base/random.ts";
-import { cutBetween, lossAmong } from "../../network/link-faults.ts";
+import { cutBetween, flap, lossAmong } from "../../network/link-faults.ts";
 import type { Loss } from "../../network/plan.ts";
 import type { VirtualNetwork } from "../../network/virtual-network.ts";
 import type { RestartableNode } from "../../restartable-node.ts";
@@ -10,8 +11,6 @@ import type { Cut, Disturbance } from "./plan.ts";
 
 /** Long enough for the controller to detect a failure, and for nodes to drop a silent link. */
 const DETECTION_MS = 4_000;
-/** How many times links break in a round with an intermittent fault. */
-const BREAKS = 5;
 /** TCP's backoff prolongs each break, so a long one can outlast HEARTBEAT_TIMEOUT. */
 const BREAK_MS_MAX = 1_600;
 
@@ -37,6 +36,7 @@ export class ClusterNetworkFaults {
     const { nodes, route } = context;
     const { aside, from, available } = await this.#sidesOf(cut);
     const workers = nodes.regular.filter((worker) => aside.includes(worker));
+    context.fixture.tally.splits += 1;
     this.#cutOff(aside, loss, from);
     // Clients still use both sides, so a replaced primary has the chance to acknowledge a write.
     await context.moment(DETECTION_MS);
@@ -63,9 +63,12 @@ export class ClusterNetworkFaults {
       ? await nodes.leadingController()
       : context.victim();
     const running = this.#numbersOf(nodes.all.filter(({ awake }) => awake));
+    const timing = { random: fixture.random, breakMsMax: BREAK_MS_MAX };
+    fixture.tally.disturbances += 1;
     switch (disturbance) {
       case "connections are reset":
-        await this.#repeat(
+        await flap(
+          timing,
           () => network.reject(running[randomBelow(fixture.random, running.length)] as number),
           () => network.acceptAll(),
         );
@@ -77,7 +80,8 @@ export class ClusterNetworkFaults {
         break;
       case "a worker flaps":
       case "the controller flaps":
-        await this.#repeat(
+        await flap(
+          timing,
           () => this.#cutOff([target], "all packets are dropped"),
           () => network.set([]),
         );
@@ -130,14 +134,5 @@ export class ClusterNetworkFaults {
 
   #numbersOf(nodes: readonly RestartableNode[]): readonly number[] {
     return nodes.map((node) => this.#context.nodes.all.indexOf(node));
-  }
-
-  async #repeat(breakIt: () => void, restore: () => void): Promise<void> {
-    for (let time = 0; time < BREAKS; time++) {
-      breakIt();
-      await this.#context.moment(BREAK_MS_MAX);
-      restore();
-      await this.#context.moment(BREAK_MS_MAX / 2);
-    }
   }
 }
