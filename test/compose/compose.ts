@@ -2,17 +2,19 @@
  * Tests docker-compose.yml as a user runs it, with real ports and signals. Only `npm run
  * test:compose` runs it, and it is skipped without Docker.
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { waitUntil } from "../support/wait-until.ts";
-import { compose, composeOrSkip, inspect, refuseOthersContainers, run } from "./docker.ts";
 
-const MINUTES = 60_000;
+import { describe, expect, test } from "bun:test";
+import { waitUntil } from "../support/wait-until.ts";
+import { inspect, MINUTES, put, putAll, run, untilHealthy, useStack } from "./docker.ts";
+
 const NODES = ["leader", "follower1", "follower2", "follower3", "follower4", "follower5"];
 const LEADER = urlOf("leader");
 
-const STACK = { file: "docker-compose.yml", project: "kvnode-compose-test" };
-
-const program = await composeOrSkip();
+const onCluster = await useStack({
+  file: "docker-compose.yml",
+  project: "kvnode-compose-test",
+  namesContainers: true,
+});
 
 function urlOf(node: string): string {
   return `http://127.0.0.1:${5000 + NODES.indexOf(node)}`;
@@ -22,59 +24,29 @@ function containerOf(node: string): string {
   return `kvstore_${node}`;
 }
 
-function onCluster(...args: string[]): Promise<string> {
-  return compose(program, STACK, ...args);
-}
-
-function put(key: string, value: unknown): Promise<Response> {
-  return fetch(`${LEADER}/kv/${key}`, {
-    method: "PUT",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({ value }),
-  });
-}
-
-async function putAll(prefix: string, count: number): Promise<void> {
-  const statuses = await Promise.all(
-    Array.from(
-      { length: count },
-      async (_, index) => (await put(`${prefix}${index}`, index)).status,
-    ),
-  );
-  expect(new Set(statuses)).toEqual(new Set([200]));
-}
-
 async function digestOf(node: string): Promise<string> {
   return (await fetch(`${urlOf(node)}/digest`)).text();
 }
 
-/** True once every node is ready. The leader is checked last. */
-async function everybodyIsReady(): Promise<boolean> {
-  const answers = await Promise.all(NODES.map((node) => fetch(`${urlOf(node)}/ready`)));
-  return answers.every((answer) => answer.ok);
+function untilReady(): Promise<boolean> {
+  const isReady = async () => {
+    const answers = await Promise.all(NODES.map((node) => fetch(`${urlOf(node)}/ready`)));
+    return answers.every((answer) => answer.ok);
+  };
+  return waitUntil(isReady, { what: "six ready nodes", timeoutMs: 30_000 });
+}
+
+function untilEqual(): Promise<boolean> {
+  const equal = async () => new Set(await Promise.all(NODES.map(digestOf))).size === 1;
+  return waitUntil(equal, { what: "six equal digests", timeoutMs: 30_000 });
 }
 
 describe("six containers of one image", () => {
-  beforeAll(async () => {
-    await refuseOthersContainers();
-    await onCluster("build");
-    await onCluster("up", "--detach");
-  }, 15 * MINUTES);
-
-  afterAll(async () => {
-    await onCluster("down", "--volumes", "--remove-orphans", "--timeout", "5");
-  }, 2 * MINUTES);
-
   test(
     "become healthy and ready",
     async () => {
-      await waitUntil(everybodyIsReady, { what: "six ready nodes", timeoutMs: 30_000 });
-      for (const node of NODES) {
-        await waitUntil(
-          async () => (await inspect(containerOf(node), ".State.Health.Status")) === "healthy",
-          { what: `${node} to be healthy`, timeoutMs: 30_000 },
-        );
-      }
+      await untilReady();
+      await untilHealthy(NODES.map(containerOf));
     },
     MINUTES,
   );
@@ -90,19 +62,18 @@ describe("six containers of one image", () => {
   });
 
   test("acknowledge a write by at least three followers", async () => {
-    const answer = await put("first", { hello: "world" });
+    const answer = await put(LEADER, "first", { hello: "world" });
     expect(answer.status).toBe(200);
-    const body = (await answer.json()) as { acks: number; required: number };
-    expect(body.required).toBe(3);
-    expect(body.acks).toBeGreaterThanOrEqual(3);
-    await putAll("all-", 50);
+    expect(answer.body.required).toBe(3);
+    expect(answer.body.acks).toBeGreaterThanOrEqual(3);
+    await putAll([LEADER], "all-", 50);
   });
 
   test(
     "keep accepting writes with two followers stopped",
     async () => {
       await onCluster("stop", "follower4", "follower5");
-      await putAll("two-stopped-", 50);
+      await putAll([LEADER], "two-stopped-", 50);
     },
     MINUTES,
   );
@@ -112,9 +83,9 @@ describe("six containers of one image", () => {
     async () => {
       await onCluster("stop", "follower3");
       const before = await digestOf("leader");
-      const answer = await put("third-stopped", 1);
+      const answer = await put(LEADER, "third-stopped", 1);
       expect(answer.status).toBe(503);
-      expect(await answer.json()).toMatchObject({
+      expect(answer.body).toMatchObject({
         error: "not_enough_replicas",
         outcome: "refused",
         connected: 2,
@@ -131,11 +102,10 @@ describe("six containers of one image", () => {
     async () => {
       // Start them in reverse order, so that Docker gives them each other's addresses.
       for (const node of ["follower5", "follower4", "follower3"]) await onCluster("start", node);
-      const equal = async () => new Set(await Promise.all(NODES.map(digestOf))).size === 1;
-      await waitUntil(equal, { what: "six equal digests", timeoutMs: 30_000 });
+      await untilEqual();
       expect(JSON.parse(await digestOf("follower5"))).toMatchObject({ keys: 101 });
-      await putAll("back-", 50);
-      await waitUntil(equal, { what: "six equal digests", timeoutMs: 30_000 });
+      await putAll([LEADER], "back-", 50);
+      await untilEqual();
     },
     MINUTES,
   );
@@ -156,11 +126,10 @@ describe("six containers of one image", () => {
       const { keys } = JSON.parse(await digestOf("leader")) as { keys: number };
       await onCluster("kill");
       await onCluster("start");
-      await waitUntil(everybodyIsReady, { what: "six ready nodes", timeoutMs: 30_000 });
-      const equal = async () => new Set(await Promise.all(NODES.map(digestOf))).size === 1;
-      await waitUntil(equal, { what: "six equal digests", timeoutMs: 30_000 });
+      await untilReady();
+      await untilEqual();
       expect(JSON.parse(await digestOf("follower5"))).toMatchObject({ keys });
-      await putAll("again-", 10);
+      await putAll([LEADER], "again-", 10);
     },
     MINUTES,
   );

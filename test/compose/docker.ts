@@ -1,13 +1,11 @@
 /** Runs Docker and whichever version of Compose is installed. */
+import { afterAll, beforeAll, expect } from "bun:test";
+import { call } from "../support/call.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+export const MINUTES = 60_000;
 
 const ROOT = `${import.meta.dir}/../..`;
-
-/** One of this folder's Compose files. */
-export interface Stack {
-  readonly file: string;
-  /** Separates the test from a stack that the user runs from the same folder. */
-  readonly project: string;
-}
 
 /** Runs a command to completion. Throws with its output if it fails. */
 export async function run(...command: string[]): Promise<string> {
@@ -38,15 +36,6 @@ async function findCompose(): Promise<readonly string[] | undefined> {
   return undefined;
 }
 
-/** Runs a Compose command on a test's own project. */
-export function compose(
-  program: readonly string[],
-  { file, project }: Stack,
-  ...args: string[]
-): Promise<string> {
-  return run(...program, "-f", file, "-p", project, ...args);
-}
-
 /** Returns the Compose command, or exits the test run if there is none. */
 export async function composeOrSkip(): Promise<readonly string[]> {
   const program = await findCompose();
@@ -55,8 +44,31 @@ export async function composeOrSkip(): Promise<readonly string[]> {
   process.exit(0);
 }
 
+/**
+ * Starts a Compose file before this file's tests, and removes it afterward. Returns a function that
+ * runs Compose commands on it. Exits the test run if there is no Docker.
+ */
+export async function useStack(stack: {
+  readonly file: string;
+  /** Separates the test from a stack that the user runs from the same folder. */
+  readonly project: string;
+  /** Whether its containers have fixed names, which start with `kvstore_`. */
+  readonly namesContainers: boolean;
+}): Promise<(...args: string[]) => Promise<string>> {
+  const program = await composeOrSkip();
+  const compose = (...args: string[]) =>
+    run(...program, "-f", stack.file, "-p", stack.project, ...args);
+  beforeAll(async () => {
+    if (stack.namesContainers) await refuseOthersContainers();
+    await compose("build");
+    await compose("up", "--detach");
+  }, 15 * MINUTES);
+  afterAll(() => compose("down", "--volumes", "--remove-orphans", "--timeout", "5"), 2 * MINUTES);
+  return compose;
+}
+
 /** The containers of a stack that is already running would be mistaken for the test's. */
-export async function refuseOthersContainers(): Promise<void> {
+async function refuseOthersContainers(): Promise<void> {
   const others = await run("docker", "ps", "--all", "--quiet", "--filter", "name=^kvstore_");
   if (others === "") return;
   throw new Error("the containers kvstore_… already exist: run `docker compose down` first");
@@ -65,4 +77,36 @@ export async function refuseOthersContainers(): Promise<void> {
 /** One field of a container, as a Go template names it: `.State.ExitCode`. */
 export function inspect(container: string, field: string): Promise<string> {
   return run("docker", "inspect", "--format", `{{${field}}}`, container);
+}
+
+export async function untilHealthy(containers: readonly string[]): Promise<void> {
+  for (const container of containers) {
+    const isHealthy = async () => (await inspect(container, ".State.Health.Status")) === "healthy";
+    const what = `${await inspect(container, ".Name")} to be healthy`;
+    await waitUntil(isHealthy, { what, timeoutMs: 30_000 });
+  }
+}
+
+export async function expectExitCodeZero(containers: readonly string[]): Promise<void> {
+  for (const container of containers) {
+    expect(await inspect(container, ".State.ExitCode"), await inspect(container, ".Name")).toBe(
+      "0",
+    );
+  }
+}
+
+export function put(url: string, key: string, value: unknown) {
+  return call("PUT", `${url}/kv/${key}`, { value }, { "content-type": "application/json" });
+}
+
+/** Writes `count` keys at once, rotating through these nodes. Every write must succeed. */
+export async function putAll(
+  urls: readonly string[],
+  prefix: string,
+  count: number,
+): Promise<void> {
+  const statuses = Array.from({ length: count }, async (_, index) => {
+    return (await put(urls[index % urls.length] ?? "", `${prefix}${index}`, index)).status;
+  });
+  expect(new Set(await Promise.all(statuses))).toEqual(new Set([200]));
 }

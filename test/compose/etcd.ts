@@ -2,15 +2,14 @@
  * Tests deploy/compose/etcd.yml as a user runs it, with real ports and signals. Only `npm run
  * test:compose` runs it, and it is skipped without Docker.
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+
+import { describe, expect, test } from "bun:test";
 import type { ControllerStatus } from "../../src/api/status.ts";
 import { call } from "../support/call.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { writeEveryPartition } from "../support/write-every-partition.ts";
-import { compose, composeOrSkip, inspect } from "./docker.ts";
+import { expectExitCodeZero, MINUTES, untilHealthy, useStack } from "./docker.ts";
 
-const MINUTES = 60_000;
-const STACK = { file: "deploy/compose/etcd.yml", project: "kvnode-etcd-test" };
 const ETCD = ["etcd1", "etcd2", "etcd3"];
 const CONTROLLERS = ["controller1", "controller2"];
 const WORKERS = ["worker1", "worker2", "worker3", "worker4"];
@@ -18,11 +17,11 @@ const PARTITIONS = 64;
 /** How soon every partition must accept writes after a controller and a worker have failed. */
 const FAILOVER_MS_MAX = 20_000;
 
-const program = await composeOrSkip();
-
-function onCluster(...args: string[]): Promise<string> {
-  return compose(program, STACK, ...args);
-}
+const onCluster = await useStack({
+  file: "deploy/compose/etcd.yml",
+  project: "kvnode-etcd-test",
+  namesContainers: false,
+});
 
 function urlOf(node: string): string {
   return `http://127.0.0.1:${CONTROLLERS.includes(node) ? 810 : 800}${node.at(-1)}`;
@@ -58,27 +57,13 @@ async function expectStored(worker: string, keys: readonly string[], value: stri
 }
 
 describe("etcd, two controllers and four workers as containers", () => {
-  beforeAll(async () => {
-    await onCluster("build");
-    await onCluster("up", "--detach");
-  }, 15 * MINUTES);
-
-  afterAll(async () => {
-    await onCluster("down", "--volumes", "--remove-orphans", "--timeout", "5");
-  }, 2 * MINUTES);
-
   test(
     "become healthy, and both controllers name the same leader",
     async () => {
       const [one, other] = await Promise.all(CONTROLLERS.map((each) => untilSettled(each)));
       expect(CONTROLLERS).toContain(one?.election?.leader?.id ?? "");
       expect(other?.election?.leader).toEqual(one?.election?.leader);
-      for (const container of await containersOf([...ETCD, ...CONTROLLERS, ...WORKERS])) {
-        await waitUntil(
-          async () => (await inspect(container, ".State.Health.Status")) === "healthy",
-          { what: `${await inspect(container, ".Name")} to be healthy`, timeoutMs: 30_000 },
-        );
-      }
+      await untilHealthy(await containersOf([...ETCD, ...CONTROLLERS, ...WORKERS]));
     },
     3 * MINUTES,
   );
@@ -120,9 +105,7 @@ describe("etcd, two controllers and four workers as containers", () => {
       const keys = await write("before down");
       const { mapVersion } = await untilSettled("controller1");
       await onCluster("stop");
-      for (const container of await containersOf([...CONTROLLERS, ...WORKERS])) {
-        expect(await inspect(container, ".State.ExitCode")).toBe("0");
-      }
+      await expectExitCodeZero(await containersOf([...CONTROLLERS, ...WORKERS]));
       await onCluster("down");
       await onCluster("up", "--detach");
       expect((await untilSettled("controller2")).mapVersion).toBeGreaterThanOrEqual(mapVersion);

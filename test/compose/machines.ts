@@ -3,13 +3,13 @@
  * shared Docker network resolves their names. Only `npm run test:compose` runs it, and it is
  * skipped without Docker.
  */
+
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { composeOrSkip, run } from "./docker.ts";
+import { composeOrSkip, MINUTES, run } from "./docker.ts";
 
-const MINUTES = 60_000;
 const NETWORK = "kvnode-machines-test";
 const MACHINES = ["db1", "db2", "db3"];
 

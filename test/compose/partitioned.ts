@@ -2,47 +2,28 @@
  * Tests docker-compose.partitioned.yml as a user runs it, with real ports and signals. Only `npm
  * run test:compose` runs it, and it is skipped without Docker.
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+
+import { describe, expect, test } from "bun:test";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { compose, composeOrSkip, inspect, refuseOthersContainers } from "./docker.ts";
+import { expectExitCodeZero, MINUTES, put, putAll, untilHealthy, useStack } from "./docker.ts";
 
-const MINUTES = 60_000;
-const STACK = { file: "docker-compose.partitioned.yml", project: "kvnode-partitioned-test" };
 const CONTROLLER = "http://127.0.0.1:8000";
 const WORKERS = ["worker1", "worker2", "worker3", "worker4"];
+const CONTAINERS = ["controller", ...WORKERS].map((node) => `kvstore_${node}`);
 
-const program = await composeOrSkip();
-
-function onCluster(...args: string[]): Promise<string> {
-  return compose(program, STACK, ...args);
-}
+const onCluster = await useStack({
+  file: "docker-compose.partitioned.yml",
+  project: "kvnode-partitioned-test",
+  namesContainers: true,
+});
 
 function urlOf(worker: string): string {
   return `http://127.0.0.1:${8001 + WORKERS.indexOf(worker)}`;
 }
 
-function put(worker: string, key: string, value: unknown): Promise<Response> {
-  return fetch(`${urlOf(worker)}/kv/${key}`, {
-    method: "PUT",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({ value }),
-  });
-}
-
 async function valueAt(worker: string, key: string): Promise<unknown> {
   return ((await (await fetch(`${urlOf(worker)}/kv/${key}`)).json()) as { value: unknown }).value;
-}
-
-/** Writes `count` keys, rotating through the workers. */
-async function putAll(prefix: string, count: number, workers: readonly string[]): Promise<void> {
-  const statuses = await Promise.all(
-    Array.from({ length: count }, async (_, index) => {
-      const worker = workers[index % workers.length] ?? "worker1";
-      return (await put(worker, `${prefix}${index}`, index)).status;
-    }),
-  );
-  expect(new Set(statuses)).toEqual(new Set([200]));
 }
 
 /** Writes sequentially through these workers until the returned function is called. */
@@ -52,7 +33,7 @@ function writeOn(prefix: string, workers: readonly string[]): () => Promise<numb
   const ended = (async () => {
     for (let index = 0; going; index++) {
       const worker = workers[index % workers.length] ?? "worker1";
-      statuses.push((await put(worker, `${prefix}${index % 50}`, index)).status);
+      statuses.push((await put(urlOf(worker), `${prefix}${index % 50}`, index)).status);
       await Bun.sleep(5);
     }
   })();
@@ -81,36 +62,16 @@ async function everyPartitionIsOk(): Promise<boolean> {
   return partitions.length > 0 && partitions.every(({ state }) => state === "ok");
 }
 
-/** Treats a controller that does not respond yet as false. */
-function holds(condition: () => Promise<boolean>): () => Promise<boolean> {
-  return () => condition().catch(() => false);
-}
-
 async function allIsWell(what: string): Promise<void> {
-  await waitUntil(holds(everyPartitionIsOk), { what, timeoutMs: MINUTES });
+  await waitUntil(everyPartitionIsOk, { what, timeoutMs: MINUTES });
 }
 
 describe("a controller and four workers as containers", () => {
-  beforeAll(async () => {
-    await refuseOthersContainers();
-    await onCluster("build");
-    await onCluster("up", "--detach");
-  }, 15 * MINUTES);
-
-  afterAll(async () => {
-    await onCluster("down", "--volumes", "--remove-orphans", "--timeout", "5");
-  }, 2 * MINUTES);
-
   test(
     "become healthy, with all partitions assigned",
     async () => {
       await allIsWell("64 partitions that are ok");
-      for (const node of ["controller", ...WORKERS]) {
-        await waitUntil(
-          async () => (await inspect(`kvstore_${node}`, ".State.Health.Status")) === "healthy",
-          { what: `${node} to be healthy`, timeoutMs: 30_000 },
-        );
-      }
+      await untilHealthy(CONTAINERS);
       expect(await (await fetch(`${CONTROLLER}/health`)).json()).toMatchObject({
         status: "controller up",
         workers_count: 4,
@@ -132,11 +93,11 @@ describe("a controller and four workers as containers", () => {
   });
 
   test("serve a write from every worker and through the controller", async () => {
-    expect((await put("worker1", "demo-key", "demo-value")).status).toBe(200);
+    expect((await put(urlOf("worker1"), "demo-key", "demo-value")).status).toBe(200);
     for (const worker of WORKERS) expect(await valueAt(worker, "demo-key")).toBe("demo-value");
     const via = await fetch(`${CONTROLLER}/via/worker3/kv/demo-key`);
     expect(await via.json()).toMatchObject({ value: "demo-value" });
-    await putAll("all-", 100, WORKERS);
+    await putAll(WORKERS.map(urlOf), "all-", 100);
   });
 
   test(
@@ -158,7 +119,7 @@ describe("a controller and four workers as containers", () => {
       const others = WORKERS.filter((worker) => worker !== "worker2");
       const stopWriting = writeOn("meanwhile-", others);
       await onCluster("stop", "worker2");
-      await putAll("stopped-", 30, others);
+      await putAll(others.map(urlOf), "stopped-", 30);
       await waitUntil(async () => (await stateOf("worker2")) === "down", {
         what: "worker2 to be down",
         timeoutMs: 30_000,
@@ -166,7 +127,7 @@ describe("a controller and four workers as containers", () => {
       await allIsWell("three replicas of every partition without worker2");
       expect(new Set(await stopWriting())).toEqual(new Set([200]));
       expect(await valueAt("worker1", "demo-key")).toBe("demo-value");
-      await putAll("without-", 30, others);
+      await putAll(others.map(urlOf), "without-", 30);
     },
     3 * MINUTES,
   );
@@ -177,11 +138,11 @@ describe("a controller and four workers as containers", () => {
       const stopWriting = writeOn("meanwhile-", ["worker1", "worker3", "worker4"]);
       await onCluster("start", "worker2");
       await waitUntil(
-        holds(async () => {
+        async () => {
           const { workers } = await status();
           const back = workers.find(({ id }) => id === "worker2");
           return back?.status === "up" && back.partitions > 0 && (await everyPartitionIsOk());
-        }),
+        },
         { what: "worker2 to have its share again", timeoutMs: 2 * MINUTES },
       );
       expect(new Set(await stopWriting())).toEqual(new Set([200]));
@@ -209,12 +170,7 @@ describe("a controller and four workers as containers", () => {
     "exit with code 0 on SIGTERM, including the controller",
     async () => {
       await onCluster("stop");
-      for (const node of ["controller", ...WORKERS]) {
-        expect({ node, code: await inspect(`kvstore_${node}`, ".State.ExitCode") }).toEqual({
-          node,
-          code: "0",
-        });
-      }
+      await expectExitCodeZero(CONTAINERS);
     },
     MINUTES,
   );
