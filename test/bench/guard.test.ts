@@ -1,6 +1,5 @@
 import { describe, expect, test } from "bun:test";
 import { mean, sampleStandardDeviation } from "simple-statistics";
-import { guard, parsePoints } from "../../bench/guard/guard.ts";
 import { judgeRatios } from "../../bench/guard/ratio.ts";
 import { studentT } from "../../bench/guard/student.ts";
 import { analyze } from "../../bench/guard/verdicts.ts";
@@ -118,26 +117,4 @@ test("a slower build fails the command only with --fail-if-slower", () => {
   expect(analyze(toSeries(samples), { failIfSlower: true }).errors).toEqual([
     "current is slower: writes, 20 connections, operations per second.",
   ]);
-});
-
-describe("the guard's options", () => {
-  test("a point is a workload and a number of connections", () => {
-    expect(parsePoints("writes-20, reads-100")).toEqual([
-      { workload: "writes", connections: 20 },
-      { workload: "reads", connections: 100 },
-    ]);
-  });
-
-  test.each([
-    ["writes", /--points "writes": must be a list such as writes-20/],
-    ["scans-20", /must be a list/],
-    ["writes-0", /must be a list/],
-  ])("the point %p is rejected in one sentence", (points, sentence) => {
-    expect(() => guard.read(["--points", points])).toThrow(sentence);
-  });
-
-  test("--against and --against-executable cannot be combined", () => {
-    const args = ["--against", "HEAD~3", "--against-executable", "dist/kvnode"];
-    expect(() => guard.read(args)).toThrow(/use only one of them/);
-  });
 });

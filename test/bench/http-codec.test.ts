@@ -1,13 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { HttpCodec } from "../../bench/load/protocols/http-codec.ts";
 
-interface Parsed {
-  status: number;
-  body: string;
-  last: boolean;
-}
-
-function parse(pieces: readonly string[]): Parsed[] {
+function parse(pieces: readonly string[]) {
   const codec = new HttpCodec({ keepBodies: true });
   return pieces
     .flatMap((piece) => codec.feed(Buffer.from(piece, "latin1")) ?? [])
@@ -21,46 +15,19 @@ const CHUNKED =
 const EMPTY = "HTTP/1.1 204 No Content\r\nServer: x\r\n\r\n";
 const CLOSING = "HTTP/1.1 503 Busy\r\nConnection: Close\r\nContent-Length: 0\r\n\r\n";
 
-const table: { name: string; bytes: string; expected: Parsed[] }[] = [
-  {
-    name: "a content-length",
-    bytes: PLAIN,
-    expected: [{ status: 200, body: "hello", last: false }],
-  },
-  {
-    name: "chunks with an extension and a trailer",
-    bytes: CHUNKED,
-    expected: [{ status: 201, body: "abc0123456789", last: false }],
-  },
-  { name: "no body at all", bytes: EMPTY, expected: [{ status: 204, body: "", last: false }] },
-  {
-    name: "a response that closes the connection",
-    bytes: CLOSING,
-    expected: [{ status: 503, body: "", last: true }],
-  },
-  {
-    name: "an interim response before the final one",
-    bytes: `HTTP/1.1 100 Continue\r\n\r\n${PLAIN}`,
-    expected: [{ status: 200, body: "hello", last: false }],
-  },
-];
-
 describe("the driver's parser", () => {
-  for (const { name, bytes, expected } of table) {
-    test(`reads ${name} from one read`, () => {
-      expect(parse([bytes])).toEqual(expected);
-    });
-
-    test(`reads ${name} split at any position`, () => {
-      for (let at = 1; at < bytes.length; at++) {
-        expect(parse([bytes.slice(0, at), bytes.slice(at)])).toEqual(expected);
-      }
-    });
-
-    test(`reads ${name} byte by byte`, () => {
-      expect(parse([...bytes])).toEqual(expected);
-    });
-  }
+  test.each([
+    ["a content-length", PLAIN, 200, "hello"],
+    ["chunks with an extension and a trailer", CHUNKED, 201, "abc0123456789"],
+    ["no body at all", EMPTY, 204, ""],
+    ["a response that closes the connection", CLOSING, 503, ""],
+    ["an interim response first", `HTTP/1.1 100 Continue\r\n\r\n${PLAIN}`, 200, "hello"],
+  ])("reads %s whole, split at any position, and byte by byte", (_, bytes, status, body) => {
+    const halves = [...bytes].map((_, at) => [bytes.slice(0, at), bytes.slice(at)].filter(Boolean));
+    for (const pieces of [...halves, [...bytes]]) {
+      expect(parse(pieces)).toEqual([{ status, body, last: bytes === CLOSING }]);
+    }
+  });
 
   test("reads one response after another", () => {
     const statuses = parse([PLAIN, CHUNKED, EMPTY, CLOSING]).map(({ status }) => status);

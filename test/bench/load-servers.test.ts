@@ -12,7 +12,6 @@ import { keyOf, valueFor } from "../../bench/load/workload.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { serveFixedAnswers } from "./fixed-answers.ts";
 
 const hostname = "127.0.0.1";
 const directory = temporaryDirectories();
@@ -178,6 +177,14 @@ describe.skipIf(!hasEtcd)(`etcd${missing("etcd", hasEtcd)}`, () => {
   const clear = (port: number) =>
     post(port, "deleterange", { key: btoa("\0"), range_end: btoa("\0") });
 });
+
+/** A Redis stand-in that replies immediately to every GET, and to every SET with its WAIT. */
+function serveFixedAnswers(): Bun.TCPSocketListener<undefined> {
+  const data = (socket: Bun.Socket, chunk: Buffer) => {
+    socket.write(chunk.includes("GET") ? "$1\r\nx\r\n" : "+OK\r\n:3\r\n");
+  };
+  return Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data } });
+}
 
 describe("the driver's process", () => {
   test("runs several loads, reports progress, and stops", async () => {

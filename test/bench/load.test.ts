@@ -36,6 +36,12 @@ function listen(data: (socket: Socket<undefined>, chunk: Buffer) => void): numbe
 
 const get = (index: number) => toRequest({ method: "GET", path: `/${index}`, host: hostname });
 
+type Options = Parameters<typeof runClosedLoop>[0];
+
+function load(port: number, options: Partial<Options> & Pick<Options, "clients" | "requests">) {
+  return runClosedLoop({ hostname, port, request: get, ...options });
+}
+
 /** Responds after `waitMs`, with the time that it actually waited as the body. */
 async function answerAfter(waitMs: number): Promise<Response> {
   const startedAt = performance.now();
@@ -49,14 +55,7 @@ describe("the closed loop", () => {
   test("measures the latency of each request to a server with known delays", async () => {
     const port = serve((path) => answerAfter(WAITS_MS[Number(path.slice(1)) % 5] ?? 0));
     const startedAt = performance.now();
-    const record = await runClosedLoop({
-      hostname,
-      port,
-      clients: 4,
-      requests: 100,
-      request: get,
-      keepBodies: true,
-    });
+    const record = await load(port, { clients: 4, requests: 100, keepBodies: true });
 
     const elapsedMs = performance.now() - startedAt;
 
@@ -91,9 +90,7 @@ describe("the closed loop", () => {
       return response;
     });
     const perClient = new Map<number, number>();
-    const record = await runClosedLoop({
-      hostname,
-      port,
+    const record = await load(port, {
       clients: 7,
       requests: 70,
       request: (index, client) => {
@@ -109,14 +106,7 @@ describe("the closed loop", () => {
   test("receives responses that span several reads", async () => {
     const large = "x".repeat(3_000_000);
     const port = serve(() => new Response(large));
-    const record = await runClosedLoop({
-      hostname,
-      port,
-      clients: 2,
-      requests: 4,
-      request: get,
-      keepBodies: true,
-    });
+    const record = await load(port, { clients: 2, requests: 4, keepBodies: true });
     expect(record.bodies.map((body) => body.length)).toEqual([3e6, 3e6, 3e6, 3e6]);
   });
 
@@ -128,9 +118,7 @@ describe("the closed loop", () => {
     });
     running.push(server);
     const json = JSON.stringify("x".repeat(9_000_000));
-    const record = await runClosedLoop({
-      hostname,
-      port: server.port ?? 0,
+    const record = await load(server.port ?? 0, {
       clients: 2,
       requests: 4,
       request: () => toRequest({ method: "PUT", path: "/", host: hostname, json }),
@@ -145,14 +133,7 @@ describe("the closed loop", () => {
       if (path === "/30") stop.abort();
       return answerAfter(1);
     });
-    const record = await runClosedLoop({
-      hostname,
-      port,
-      clients: 3,
-      requests: 100_000,
-      request: get,
-      signal: stop.signal,
-    });
+    const record = await load(port, { clients: 3, requests: 100_000, signal: stop.signal });
     expect(record.requests).toBeGreaterThan(30);
     expect(record.requests).toBeLessThan(40);
     expect(countStatus(record, 200)).toBe(record.requests);
@@ -167,7 +148,7 @@ describe("a server that fails", () => {
       if (answers % 5 === 0) socket.end();
       else socket.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
     });
-    const record = await runClosedLoop({ hostname, port, clients: 3, requests: 100, request: get });
+    const record = await load(port, { clients: 3, requests: 100 });
     expect(record.failures).toEqual({ ...NO_FAILURES, lost: 20 });
     expect(countStatus(record, 200)).toBe(80);
     expect(countStatus(record, 0)).toBe(20);
@@ -177,15 +158,14 @@ describe("a server that fails", () => {
     const port = listen((socket) => {
       socket.end("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok");
     });
-    const record = await runClosedLoop({ hostname, port, clients: 2, requests: 20, request: get });
+    const record = await load(port, { clients: 2, requests: 20 });
     expect(countStatus(record, 200)).toBe(20);
   });
 
   test("times out only the slow request", async () => {
     const timeoutMs = 300;
     const port = serve((path) => answerAfter(path === "/7" ? 10_000 : 1));
-    const options = { hostname, port, clients: 2, requests: 20, request: get, timeoutMs };
-    const record = await runClosedLoop(options);
+    const record = await load(port, { clients: 2, requests: 20, timeoutMs });
     expect(record.failures).toEqual({ ...NO_FAILURES, timeout: 1 });
     expect(record.status[7]).toBe(0);
     expect(record.latencyMs[7]).toBeGreaterThanOrEqual(timeoutMs);
@@ -195,13 +175,13 @@ describe("a server that fails", () => {
   test("fails every request and ends if no server is listening", async () => {
     const port = listen(() => {});
     for (const server of running.splice(0)) server.stop(true);
-    const record = await runClosedLoop({ hostname, port, clients: 3, requests: 9, request: get });
+    const record = await load(port, { clients: 3, requests: 9 });
     expect(record.failures).toEqual({ ...NO_FAILURES, connect: 9 });
   });
 
   test("counts an invalid response as lost", async () => {
     const port = listen((socket) => socket.write("this is no HTTP\r\n\r\n"));
-    const record = await runClosedLoop({ hostname, port, clients: 2, requests: 6, request: get });
+    const record = await load(port, { clients: 2, requests: 6 });
     expect(record.failures.lost).toBe(6);
   });
 });
@@ -218,8 +198,7 @@ describe("a load on a node that is not the leader", () => {
       redirected += 1;
       return refused(urlOf(leader));
     });
-    const requests = { clients: 3, requests: 60, request: get, keepBodies: true };
-    const record = await runClosedLoop({ hostname, port, ...requests });
+    const record = await load(port, { clients: 3, requests: 60, keepBodies: true });
     expect(countStatus(record, 200)).toBe(60);
     expect([...record.bodies].sort()).toEqual(
       Array.from({ length: 60 }, (_, index) => `/${index}`).sort(),
@@ -231,14 +210,14 @@ describe("a load on a node that is not the leader", () => {
 
   test("is rejected if following is disabled or the leader is unknown", async () => {
     const leader = serve(() => new Response("ok"));
-    const common = { hostname, clients: 2, requests: 10, request: get };
+    const common = { clients: 2, requests: 10 };
     const bodies = [refused(null), refused("nowhere"), refused(urlOf(leader), "unsafe")];
     for (const answer of bodies) {
       const port = serve(() => answer.clone() as Response);
-      expect(countStatus(await runClosedLoop({ ...common, port }), 403)).toBe(10);
+      expect(countStatus(await load(port, common), 403)).toBe(10);
     }
     const port = serve(() => refused(urlOf(leader)));
-    const record = await runClosedLoop({ ...common, port, followLeader: false });
+    const record = await load(port, { ...common, followLeader: false });
     expect(countStatus(record, 403)).toBe(10);
   });
 
@@ -254,7 +233,7 @@ describe("a load on a node that is not the leader", () => {
       );
     }
     const [port = 0] = ports;
-    const record = await runClosedLoop({ hostname, port, clients: 1, requests: 1, request: get });
+    const record = await load(port, { clients: 1, requests: 1 });
     expect(countStatus(record, 403)).toBe(1);
     expect(started).toBe(6);
   });
@@ -265,9 +244,7 @@ describe("a load on a node that is not the leader", () => {
     let leader = first.url.origin;
     const port = serve(() => refused(leader));
     let completed = 0;
-    const record = await runClosedLoop({
-      hostname,
-      port,
+    const record = await load(port, {
       clients: 1,
       requests: 200,
       keepBodies: true,

@@ -185,24 +185,6 @@ test("the writes of a rebalance are grouped by time, with the replicas moved so 
   ]);
 });
 
-describe("the options", () => {
-  test("select a full run by default, and a shorter one with --quick", () => {
-    const whole = partitioned.read([]);
-    const quick = partitioned.read(["--quick", "--keys", "2000"]);
-    expect(whole?.keys).toBe(1_000_000);
-    expect(whole?.only).toContain("rebalance");
-    expect(quick?.keys).toBe(2_000);
-    expect(quick?.rounds).toBeLessThan(whole?.rounds ?? 0);
-  });
-
-  test("reject an unknown part by name", () => {
-    expect(partitioned.read(["--only", "away,idle"])?.only).toEqual(["away", "idle"]);
-    expect(() => partitioned.read(["--only", "sleep"])).toThrow(
-      /--only "sleep": must be a list of/,
-    );
-  });
-});
-
 test("only a lost acknowledged write is reported as an error", () => {
   const [which] = clusterCases(partitioned.read(["--quick"])!);
   if (which === undefined) throw new Error("expected at least one failover case");

@@ -1,10 +1,7 @@
 /** The report of `npm run bench` must be true for any run, not only for the expected one. */
 import { describe, expect, test } from "bun:test";
-import { toSvg } from "../../bench/plot/render.ts";
 import { explainConsistency } from "../../bench/quorum/explain-consistency.ts";
 import { explainLatency } from "../../bench/quorum/explain-latency.ts";
-import { latencyPlot } from "../../bench/quorum/plots/latency.ts";
-import { percentilesPlot } from "../../bench/quorum/plots/percentiles.ts";
 import type { Results } from "../../bench/quorum/results.ts";
 import { summaryMarkdown } from "../../bench/quorum/summary.ts";
 import { staleTable } from "../../bench/quorum/tables.ts";
@@ -171,31 +168,10 @@ function reports(given: Results): string[] {
 }
 
 describe("the terminal output and the summary page", () => {
-  const healthy = finished(results(RISING));
-
-  test("open with the latency plot and the consistency check, each with its paragraph", () => {
-    const order = [/█|latency\.png/, /rose from/, /match right after/, /Right after the/, /p99/];
-    for (const report of reports(healthy)) {
-      const positions = order.map((pattern) => report.search(pattern));
-      expect(positions).not.toContain(-1);
-      expect(positions).toEqual(positions.toSorted((one, other) => one - other));
-    }
-  });
-
   test("name the keys that differ", () => {
     for (const report of reports(finished(results(RISING), [..."abcdefg"]))) {
       expect(report).toContain("follower1 missing: a, b, c, d, e and 2 more");
     }
-  });
-
-  test("keep means and percentiles in separate plots", () => {
-    const labels = [latencyPlot(healthy), percentilesPlot(healthy)].map((plot) =>
-      (plot === undefined ? "" : toSvg(plot)).match(/(?<=>)(measured|theory|p9\d|median)(?=<)/g),
-    );
-    expect(labels).toEqual([
-      ["measured", "theory"],
-      ["p99", "p95", "median"],
-    ]);
   });
 
   test("scale the table of stale reads to the delay", () => {

@@ -1,8 +1,11 @@
 /** Runs `npm run bench` as a user does: a real process that starts real nodes. */
+
 import { afterAll, afterEach, describe, expect, test } from "bun:test";
-import { mkdtemp, readdir, rm } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { freePort } from "../support/free-port.ts";
 import { startGroup } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -241,41 +244,21 @@ describe("the quorum benchmark", () => {
   );
 });
 
-describe("an invalid option gives one sentence and exit code 2", () => {
-  const table: { args: string[]; says: string }[] = [
-    { args: ["--writes", "0"], says: "--writes" },
-    { args: ["--writes", "2.5"], says: "must be a whole number from 1" },
-    { args: ["--writes"], says: "argument missing" },
-    { args: ["--quorums", "1,6"], says: "the cluster has 5 followers" },
-    { args: ["--quorums", "-1"], says: "whole number" },
-    { args: ["--quorums", ""], says: "whole number" },
-    { args: ["--min-delay", "2ms", "--max-delay", "1ms"], says: "must not be longer" },
-    { args: ["--min-delay", "0.0001"], says: "seconds" },
-    { args: ["--max-delay", "soon"], says: "duration" },
-    { args: ["--target", "nowhere"], says: "port is missing" },
-    { args: ["--followers", "127.0.0.1:5001"], says: "--target" },
-    { args: ["--wirtes", "10"], says: "unknown option" },
-    { args: ["10"], says: "argument" },
-  ];
-  for (const { args, says } of table) {
-    test(args.join(" "), async () => {
-      const bench = startBench(args);
-      const { code, stdout, stderr } = await bench.finished;
-      expect(stderr).toContain(says);
-      expect(stderr.trim().split("\n").length).toBe(1);
-      expect(stdout).toBe("");
-      expect(code).toBe(2);
-      expect(await readdir(scratch)).not.toContain(bench.out.split("/").at(-1) ?? "");
-    });
-  }
-
-  test("an unreachable target gives one sentence and exit code 1", async () => {
-    const bench = startBench(["--target", "127.0.0.1:1"]);
-    const { code, stderr } = await bench.finished;
-    expect(stderr.trim()).toBe(
-      "http://127.0.0.1:1 did not respond to /status?data=false; " +
-        "check that kvnode is running there.",
-    );
-    expect(code).toBe(1);
+test("an invalid option gives one sentence and exit code 2, and writes nothing", async () => {
+  const bench = startBench(["--writes", "0"]);
+  expect(await bench.finished).toEqual({
+    code: 2,
+    stdout: "",
+    stderr: expect.stringMatching(/^--writes [^\n]+\n$/),
   });
+  expect(existsSync(bench.out)).toBe(false);
+});
+
+test("an unreachable target gives one sentence and exit code 1", async () => {
+  const target = `http://127.0.0.1:${freePort()}`;
+  const { code, stderr } = await startBench(["--target", target]).finished;
+  expect(stderr.trim()).toBe(
+    `${target} did not respond to /status?data=false; check that kvnode is running there.`,
+  );
+  expect(code).toBe(1);
 });

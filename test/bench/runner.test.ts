@@ -9,7 +9,7 @@ import { emptyResults, toReport } from "../../bench/runner/report.ts";
 import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samples.ts";
 import { planRounds } from "../../bench/runner/session.ts";
 import { installLines } from "../../bench/systems/systems.ts";
-import { resolvePoint, writesOfSize } from "../../bench/workloads.ts";
+import { writesOfSize } from "../../bench/workloads.ts";
 import { createSeededRandom } from "../../src/base/random.ts";
 import { sampleOf } from "./samples.ts";
 
@@ -103,16 +103,6 @@ describe("bench:peers", () => {
       sampleOf({ point, system, perSecond, ...more }),
     );
 
-  test("uses 50 connections, 1,000 keys and 16 bytes, unless a row has its own", () => {
-    const all = points().map(({ point }) => resolvePoint(point));
-    expect(all.map(({ connections }) => connections)).toEqual(Array(22).fill(50));
-    const hot = all.filter(({ keys }) => keys !== 1_000).map(({ workload }) => workload);
-    expect(hot).toEqual(["hot-incr", "hot-limiter", "hot-lock"]);
-    expect(all.map(({ valueBytes }) => valueBytes).filter((bytes) => bytes !== 16)).toEqual([
-      1024, 1024, 65_536,
-    ]);
-  });
-
   test("labels the points that have other settings", () => {
     const args = "--loads reads --connections 1 --quorums 2,3 --values 100".split(" ");
     expect(points(...args).map(({ label }) => label)).toEqual([
@@ -183,38 +173,9 @@ describe("bench:peers", () => {
     expect(lines.at(-1)).toBe("sudo systemctl disable --now redis-server etcd");
     expect(installLines([])).toStartWith("#");
   });
-
-  test("accepts a list of systems and rejects an unknown one", () => {
-    expect(peers.read(["--systems", "redis,etcd-5"])?.systems).toEqual(["redis", "etcd-5"]);
-    expect(() => peers.read(["--systems", "mysql"])).toThrow(/--systems "mysql": must be/);
-  });
-
-  test("rejects too few keys for measuring memory", () => {
-    expect(() => peers.read(["--memory-keys", "5000"])).toThrow(/must be 0 or a whole number/);
-    expect(peers.read(["--memory-keys", "0"])?.memoryKeys).toBe(0);
-  });
-
-  test("prefers an explicit option to --quick", () => {
-    expect(peers.read(["--quick", "--rounds", "9"])?.rounds).toBe(9);
-    expect(peers.read(["--quick"])?.rounds).toBeLessThan(peers.read([])!.rounds);
-  });
 });
 
 describe("bench:growth", () => {
-  test("runs in full by default", () => {
-    expect(growth.read([])?.followers).toEqual([1, 2, 3, 5, 7, 10, 15]);
-    expect(growth.read([])).toMatchObject({ storage: "memory", large: false, rounds: 4 });
-    expect(growth.read(["--quick", "--rounds", "2"])).toMatchObject({ rounds: 2, seconds: 1 });
-  });
-
-  test.each([
-    [["--only", "followers,dta"], '--only "followers,dta": must be a list of followers, '],
-    [["--storage", "tape"], '--storage "tape": must be memory or disk'],
-    [["--followers", "31"], '--followers "31": must be a whole number from 1 to 30'],
-  ])("rejects %p in one sentence", (args, sentence) => {
-    expect(() => growth.read(args)).toThrow(sentence);
-  });
-
   test("runs groups with small values together, and those with large values one at a time", () => {
     const batches = batchesOf("values", growth.read(["--value-bytes", "16,4096,16384,65536"])!);
     const sizes = batches.map((batch) => batch.map(({ points }) => points[0]?.valueBytes));

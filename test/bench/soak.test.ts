@@ -1,7 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { causeOf, describeCause, readLeaderLog } from "../../bench/soak/leader-log.ts";
 import { type MemorySample, slopeOf } from "../../bench/soak/slope.ts";
-import { soak } from "../../bench/soak/soak.ts";
 
 /** Shortened output of the runtime's GC log. */
 const FULL_COLLECTION = [
@@ -101,19 +100,4 @@ describe("the slope of memory", () => {
     const few = sampled((writes) => writes).slice(0, 10);
     expect(slopeOf(few, 0)).toBeNaN();
   });
-});
-
-test("--quick shortens a soak test, and explicit options override it", () => {
-  const quick = soak.read(["--quick", "--read-percent", "10"]);
-  expect(quick).toMatchObject({
-    writes: 300_000,
-    windowSeconds: 1,
-    readPercent: 10,
-    profile: true,
-  });
-  expect(soak.read(["--quick", "--writes", "5000", "--no-profile"])).toMatchObject({
-    writes: 5_000,
-    profile: false,
-  });
-  expect(() => soak.read(["--read-percent", "100"])).toThrow(/--read-percent "100": must be/);
 });

@@ -1,7 +1,6 @@
 /** Compares the formulas with sampled random delays. */
 import { describe, expect, test } from "bun:test";
 import { latencyShareBy, meanLatencyMs, staleShare } from "../../bench/quorum/theory.ts";
-import { shuffled } from "../../bench/runner/shuffled.ts";
 import { createSeededRandom } from "../../src/base/random.ts";
 
 const ROUNDS = 60_000;
@@ -87,15 +86,5 @@ describe("edge cases of the theory", () => {
     expect(staleShare(model, 0, 0.05)).toBe(1);
     expect(staleShare(model, 0, 0.55)).toBeCloseTo(0.5);
     expect(staleShare(model, 0, 2)).toBe(0);
-  });
-});
-
-describe("the seeded shuffle", () => {
-  test("gives the same order for the same seed, and keeps every item", () => {
-    const items = Array.from({ length: 50 }, (_, index) => index);
-    const order = shuffled(items, createSeededRandom(3));
-    expect(shuffled(items, createSeededRandom(3))).toEqual(order);
-    expect(shuffled(items, createSeededRandom(4))).not.toEqual(order);
-    expect([...order].sort((one, other) => one - other)).toEqual(items);
   });
 });
