@@ -26,8 +26,8 @@ describe("POST /admin/promote", () => {
 
   test.each([
     [{ forced: true }, 'The field "forced" is unknown'],
-    [{ force: "yes" }, "force must be true or false"],
-    [{ force: 1 }, "force must be true or false"],
+    [{ force: "yes" }, '"force" must be true or false'],
+    [{ force: 1 }, '"force" must be true or false'],
     ["[]", "The body must be a JSON object"],
     ["{", "The body is not JSON"],
   ])("rejects the body %p and changes nothing", async (body, sentence) => {
@@ -64,7 +64,7 @@ describe("PATCH /config with force", () => {
   test.each([
     [{ force: true }, "The body contains no setting"],
     [{ force: true, minDelay: "1ms" }, "force is only valid together with writeQuorum"],
-    [{ force: "true", writeQuorum: 0 }, "force must be true or false"],
+    [{ force: "true", writeQuorum: 0 }, '"force" must be true or false'],
   ])("rejects %p and changes nothing", async (body, sentence) => {
     const before = (await call("GET", `${group.leader.url}/config`)).body;
     const { status, body: answer } = await patch(body);
