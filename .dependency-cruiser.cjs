@@ -309,8 +309,8 @@ module.exports = {
       name: "the-client-stands-alone",
       comment: "src/client runs in users' programs and must not import other folders or libraries",
       from: { path: inside("client") },
-      // That file imports nothing, and is bundled with the client.
-      to: [inside("client"), "^src/base/databases\\.ts$"],
+      // These files import nothing, and are bundled with the client.
+      to: [inside("client"), "^src/base/(databases|never-sent)\\.ts$"],
       // Response types.
       toTypes: [inside("api", "base")],
     }),

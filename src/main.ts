@@ -7,10 +7,11 @@ import { EXIT } from "./base/exit-code.ts";
 import { countingLogger } from "./base/log.ts";
 import { createLogger, writeLine } from "./base/log-output.ts";
 import { withHttps } from "./base/loopback.ts";
-import { runProgram } from "./cli/program.ts";
+import { type ProgramParts, runProgram } from "./cli/program.ts";
 import { isSettingOfDetail, type ReadSettings } from "./config/read-settings.ts";
 import { labPage } from "./http/pages/lab-page.ts";
-import { labCommands } from "./lab/commands.ts";
+import { addCluster } from "./lab/cluster.ts";
+import { addProve } from "./lab/prove.ts";
 import { serveController } from "./serving/controller.ts";
 import { serveGroupNode } from "./serving/group-node.ts";
 import { warmUp } from "./serving/warm-up/warm-up.ts";
@@ -48,5 +49,9 @@ function crash(error: unknown): never {
 
 process.on("uncaughtException", crash);
 process.on("unhandledRejection", crash);
-const lab = labCommands({ storedMembers, labPage });
-process.exitCode = await runProgram({ serve, lab }, process.argv.slice(2));
+const parts: ProgramParts = {
+  serve,
+  addCluster: (program) => addCluster(program, { storedMembers, labPage }),
+  addProve,
+};
+process.exitCode = await runProgram(parts, process.argv.slice(2));

@@ -28,7 +28,7 @@ Exit codes:
 export class CommandError extends Error {
   readonly exitCode: ExitCode;
 
-  constructor(message: string, exitCode: ExitCode) {
+  constructor(message: string, exitCode: ExitCode = EXIT.no) {
     super(message);
     this.name = "CommandError";
     this.exitCode = exitCode;

@@ -24,3 +24,8 @@ function catchesHangup(): boolean {
     return false;
   }
 }
+
+/** The exit code that a shell reports for a process ended by this signal. */
+export function codeOfSignal(signal: NodeJS.Signals): number {
+  return 128 + constants.signals[signal];
+}

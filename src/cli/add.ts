@@ -3,18 +3,18 @@
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { NotAllowed } from "../config/setting.ts";
-import { confirmation, sendWrite } from "./at-leader.ts";
-import { addClientOptions, asOption, type ClientOptions } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
-import { type NodeRequest, pathOfKey } from "./node-client.ts";
+import { addKeyOptions, asOption, type ClientOptions } from "./client-options.ts";
+import { keyPath } from "./nodes/node-client.ts";
 import { printLine, showKey, showTtl } from "./output.ts";
 import {
+  confirmation,
   headersOf,
   idempotencyKeyOption,
+  sendWrite,
   ttlOption,
   ttlText,
   type WriteOptions,
-} from "./write-options.ts";
+} from "./writes.ts";
 
 export function addAdd(program: Command): void {
   const command = program
@@ -29,8 +29,7 @@ export function addAdd(program: Command): void {
     .addOption(ttlOption("set a new TTL for the key"))
     .addOption(idempotencyKeyOption())
     .action(add);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode add visits",
     "kvnode add stock/apples -3",
     "kvnode add tries/7 --ttl 10m",
@@ -46,13 +45,13 @@ function parseSummand(text: string): number {
 async function add(key: string, by: number, options: ClientOptions & WriteOptions): Promise<void> {
   // If the response is lost, a retry would add twice. The key lets the user settle the request.
   const { idempotencyKey = randomUUID(), ttl } = options;
-  const request: NodeRequest = {
-    method: "PATCH",
-    path: pathOfKey(key),
-    body: JSON.stringify({ add: by, ...(ttl === undefined ? {} : { ttl: ttlText(ttl) }) }),
-    headers: headersOf({ idempotencyKey }),
-  };
-  const reply = await sendWrite(options, request, key);
+  const body = { add: by, ttl: ttlText(ttl) };
+  const headers = headersOf({ idempotencyKey });
+  const reply = await sendWrite(
+    options,
+    { method: "PATCH", path: keyPath(key), body, headers },
+    key,
+  );
   if (options.json) return;
   const { value, version, ttl: left } = reply.body;
   const expiry = typeof left === "string" ? `, ${showTtl(left)} left` : "";

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import type { CommanderError } from "commander";
 import { UsageError } from "../base/exit-code.ts";
 import { quoteGiven } from "../config/setting.ts";
-import { CALLED } from "./self-command.ts";
+import { CALLED } from "./process.ts";
 
 /** Throws CommandError if an argument is not valid UTF-8: it would address a different key. */
 export function refuseLostBytes(args: readonly string[]): void {

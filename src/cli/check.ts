@@ -1,40 +1,31 @@
 /** `kvnode check`: verifies that all nodes hold the same keys, values and versions. */
+
 import { type Command, Option } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { type Group, type Member, nameOf } from "../diagnosis/group.ts";
-import { addClientOptions, type ClientOptions, clientOf, parseWait } from "./client-options.ts";
-import { countDifferences, type Differences } from "./compare-dumps.ts";
+import { leaderAmong, type Member, nameOf } from "../diagnosis/group.ts";
+import { checkCluster } from "./check/check-cluster.ts";
 import {
   areEqual,
+  countDifferences,
+  type Differences,
   fetchDigest,
   findDifferences,
   printDifferences,
   type Replica,
   showCounts,
-} from "./compare-replicas.ts";
-import { findGroup } from "./group.ts";
-import { type NodeClient, pollUntil } from "./node-client.ts";
+} from "./check/compare.ts";
+import { addClientOptions, type ClientOptions, clientOf, parseWait } from "./client-options.ts";
+import { findGroup, findPartitioned } from "./nodes/discovery.ts";
+import type { NodeClient } from "./nodes/node-client.ts";
+import { pollUntil } from "./nodes/retry.ts";
 import { colors, count, printJson, printLine, printTable } from "./output.ts";
-import { checkCluster } from "./partitioned/check-cluster.ts";
-import { findPartitioned } from "./partitioned/cluster-status.ts";
 
 interface CheckOptions extends ClientOptions {
   readonly wait: number;
 }
 
 /** A node of the group, with the digest of its data. */
-interface Digested extends Replica {
-  readonly node: string;
-  readonly address: string;
-  /**
-   * The node with the highest rank is the reference: the leader, or else the most up-to-date node.
-   */
-  readonly rank: number;
-  /** See Member. */
-  readonly isHostUnknown: boolean;
-  /** The node is empty: it has no data and no member list. */
-  readonly blank: boolean;
-}
+type Digested = Member & Replica & { readonly node: string };
 
 /** The differences of each node, except the reference and unreachable nodes. */
 type AllDifferences = ReadonlyMap<Digested, Differences>;
@@ -87,7 +78,7 @@ async function checkGroup(client: NodeClient, options: CheckOptions): Promise<vo
     const shown = nodes.map((node) => toJson(node, differences.get(node)));
     printJson({ equal: equal && silent.length === 0, nodes: shown });
   } else printComparison(nodes, differences);
-  if (!equal) throw new CommandError("The nodes differ.", EXIT.no);
+  if (!equal) throw new CommandError("The nodes differ.");
   if (silent.length > 0) {
     const names = silent.map(({ node, address }) => `${node} (${address})`).join(", ");
     const advice = silent.every(({ isHostUnknown }) => isHostUnknown)
@@ -105,44 +96,39 @@ async function checkGroup(client: NodeClient, options: CheckOptions): Promise<vo
 }
 
 async function fetchDigests(client: NodeClient): Promise<readonly Digested[]> {
-  const group = await findGroup(client);
-  return Promise.all(group.members.map((member) => digestOf(member, group, client)));
+  const { members } = await findGroup(client);
+  const digested = members.map(async ({ problem: _, ...member }) => {
+    const node = nameOf(member);
+    return { ...member, node, ...(await fetchDigest(node, client.at(member.url))) };
+  });
+  return Promise.all(digested);
 }
 
 /** Whether waiting longer is pointless. A host name that does not resolve will not start to. */
 function hasConverged(nodes: readonly Digested[]): boolean {
   const all = nodes.every(({ digest, isHostUnknown }) => digest !== undefined || isHostUnknown);
-  return all && areEqual(nodes) && !nodes.every(({ blank }) => blank);
+  return all && areEqual(nodes) && !nodes.every(({ status }) => status?.blank);
 }
 
-async function digestOf(member: Member, group: Group, entryNode: NodeClient): Promise<Digested> {
-  const { address, url, status, isHostUnknown } = member;
-  const node = nameOf(member);
-  const rank = member === group.leader ? Number.POSITIVE_INFINITY : (status?.watermark ?? 0);
-  const blank = status?.blank === true;
-  return {
-    node,
-    address,
-    rank,
-    isHostUnknown,
-    blank,
-    ...(await fetchDigest(node, entryNode.at(url))),
-  };
-}
-
+/** The reference is the leader, or else the most up-to-date node. */
 async function compareAll(nodes: readonly Digested[]): Promise<AllDifferences> {
+  const leader = leaderAmong(nodes);
+  const rankOf = (node: Digested) => (node === leader ? Infinity : (node.status?.watermark ?? 0));
   const [reference, ...others] = nodes
     .filter(({ digest }) => digest !== undefined)
-    .sort((a, b) => b.rank - a.rank);
+    .sort((a, b) => rankOf(b) - rankOf(a));
   return reference === undefined ? new Map() : findDifferences(reference, others);
 }
 
 function printComparison(nodes: readonly Digested[], differences: AllDifferences): void {
   const headings = ["NODE", "ADDRESS", "KEYS", "MISSING", "EXTRA", "STALE", "DIGEST"];
-  printTable(
-    headings,
-    nodes.map((node) => rowOf(node, differences.get(node))),
-  );
+  const rows = nodes.map((one) => {
+    const { node, address, keys, digest } = one;
+    if (digest === undefined) return [node, address, colors.red("unreachable")];
+    const counts = showCounts([differences.get(one) ?? []].flat());
+    return [node, address, String(keys), ...counts, digest.slice(0, 12)];
+  });
+  printTable(headings, rows);
   for (const one of nodes) {
     const found = differences.get(one);
     if (found === undefined) continue;
@@ -156,28 +142,18 @@ function printComparison(nodes: readonly Digested[], differences: AllDifferences
   }
 }
 
-function rowOf(
-  { node, address, keys, digest }: Digested,
-  found: Differences | undefined,
-): string[] {
-  if (digest === undefined) return [node, address, colors.red("unreachable"), "", "", "", ""];
-  const counts = showCounts(found === undefined ? [] : [found]);
-  return [node, address, String(keys), ...counts, digest.slice(0, 12)];
-}
-
-function toJson(
-  { node, address, keys, digest, problem }: Digested,
-  differences: Differences | undefined,
-): unknown {
+function toJson(digested: Digested, differences: Differences | undefined): unknown {
+  const { node, address, keys = null, digest = null, problem } = digested;
+  const { missing = [], extra = [], stale = [] } = differences ?? {};
   return {
     node,
     address,
-    reachable: digest !== undefined,
-    keys: keys ?? null,
-    digest: digest ?? null,
-    missing: differences?.missing ?? [],
-    extra: differences?.extra ?? [],
-    stale: differences?.stale ?? [],
-    ...(problem === undefined ? {} : { problem }),
+    reachable: digest !== null,
+    keys,
+    digest,
+    missing,
+    extra,
+    stale,
+    problem,
   };
 }

@@ -3,15 +3,16 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { EXIT_HELP, UsageError } from "../base/exit-code.ts";
+import { whyNoAddress } from "../config/address.ts";
 import { cleanValue, suspiciousCharacterHint } from "../config/clean-value.ts";
-import { NotAllowed, parseTimeout, parseWhole } from "../config/setting.ts";
-import type { TlsFlags } from "../diagnosis/advised-commands.ts";
+import { NotAllowed, parseTimeout, parseWhole, quoteGiven } from "../config/setting.ts";
+import type { TlsFlags } from "../diagnosis/note.ts";
 import { addTlsOptions, readTls, readToken } from "./access/credentials.ts";
-import { ClientTransport, useTransport } from "./access/transport.ts";
-import type { ChoiceOptions } from "./choose-node.ts";
-import { NodeClient } from "./node-client.ts";
-import { NodeListClient } from "./node-list-client.ts";
-import { DEFAULT_NODE, parseNodes, refuseEndpointUrl } from "./node-url.ts";
+import { addDatabaseOption } from "./database.ts";
+import type { ChoiceOptions } from "./nodes/choose-node.ts";
+import { NodeClient } from "./nodes/node-client.ts";
+import { isDenial } from "./nodes/replies.ts";
+import { ClientTransport, useTransport } from "./nodes/transport.ts";
 
 export interface ClientOptions extends TlsFlags {
   /** At least one URL. Use `clientOf`, which chooses among them. */
@@ -31,6 +32,11 @@ export function addClientOptions(
 ): Command {
   addNodeOptions(command, timeoutMs, defaultNode).option("--json", "print the result as JSON");
   return addExamples(command, examples);
+}
+
+/** Like `addClientOptions`, with --db, for a command on keys. */
+export function addKeyOptions(command: Command, examples: readonly string[], timeoutMs?: number) {
+  addClientOptions(addDatabaseOption(command), examples, timeoutMs);
 }
 
 /** Adds --node, --timeout and the TLS options. */
@@ -55,10 +61,8 @@ export function addExamples(command: Command, examples: readonly string[]): Comm
   return command.addHelpText("after", exampleHelp(examples) + EXIT_HELP);
 }
 
-/** Returns a client for --node and --timeout. */
 export function clientOf({ node, timeout }: ClientOptions, choice?: ChoiceOptions): NodeClient {
-  if (node.length > 1) return new NodeListClient(node, timeout, choice);
-  return new NodeClient(node[0] ?? DEFAULT_NODE, timeout);
+  return new NodeClient(node, timeout, choice);
 }
 
 /**
@@ -115,7 +119,52 @@ export function asOption<T>(parse: (text: string) => T): (typed: string) => T {
   };
 }
 
-/** Formats the Examples section of the help. */
 export function exampleHelp(examples: readonly string[]): string {
   return `\nExamples:\n${examples.map((example) => `  ${example}`).join("\n")}\n`;
+}
+
+export const DEFAULT_NODE = "http://127.0.0.1:5000";
+
+/** Accepts `host:port`, `http://host:port/`, `https://proxy/path`, or the port of a local node. */
+export function parseNode(typed: string): string {
+  const text = typed.replace(/^:?(\d{1,5})$/, "127.0.0.1:$1");
+  const [, scheme = "http", authority = "", path = "", rest = ""] =
+    /^(?:([a-z][a-z0-9+.-]*):\/\/)?([^/?#]*)([^?#]*)(.*)$/is.exec(text) ?? [];
+  const protocol = scheme.toLowerCase().replace("https", "http");
+  const reason = whyNoAddress(protocol, authority, rest);
+  const url = /\s/.test(text) ? null : URL.parse(`${scheme}://${authority}${path}`);
+  if (reason !== "" || url === null) {
+    throw new NotAllowed(`expected a node's URL, such as ${DEFAULT_NODE}${reason}`);
+  }
+  return (url.origin + url.pathname).replace(/\/+$/, "");
+}
+
+/** Parses a comma-separated list of what `parseNode` accepts. */
+export function parseNodes(typed: string): readonly string[] {
+  const parts = typed.split(",").map((part) => part.trim());
+  const given = parts.filter((part) => part !== "");
+  if (given.length < 2) return [parseNode(given[0] ?? typed)];
+  return given.map((part, index) => {
+    try {
+      return parseNode(part);
+    } catch (error) {
+      if (!(error instanceof NotAllowed)) throw error;
+      // The position identifies the address without repeating a password in it.
+      throw new NotAllowed(`in address ${index + 1}: ${error.message}`);
+    }
+  });
+}
+
+/**
+ * Checks a URL with a path before the command runs. The path may belong to a proxy, but more often
+ * it was copied from an endpoint (`/kv`), and the command would then use the wrong keys.
+ */
+export async function refuseEndpointUrl(node: string, timeoutMs: number): Promise<void> {
+  const path = new URL(node).pathname;
+  if (path === "/") return;
+  const client = new NodeClient(node, timeoutMs);
+  const status = await client.request({ path: "/status?data=false" });
+  const { body } = isDenial(status) ? await client.request({ path: "/health" }) : status;
+  if (typeof body.role === "string") return;
+  throw new UsageError(`${node} is not a node's base URL: remove ${quoteGiven(path)}.`);
 }

@@ -1,22 +1,35 @@
 /** `kvnode delete`: removes one key, or all keys with a prefix. */
 
+import { createInterface } from "node:readline";
 import type { Command } from "commander";
-import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
-import { confirmation, sendWrite } from "./at-leader.ts";
-import { addClientOptions } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
-import { type DeletePrefixOptions, deletePrefix } from "./delete-prefix.ts";
-import { type NodeRequest, pathOfKey, type Reply } from "./node-client.ts";
-import { printLine, showKey } from "./output.ts";
+import { CommandError, UsageError } from "../base/exit-code.ts";
+import { count, size } from "../base/words.ts";
+import type { Answer, NodeRequest, Reply } from "../client/exchange.ts";
+import { pathWith } from "../client/keys.ts";
+import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
+import { selectedDatabase } from "./database.ts";
+import { isIndeterminate } from "./nodes/errors.ts";
+import { keyPath, type NodeClient } from "./nodes/node-client.ts";
+import { requestAtLeader } from "./nodes/reach.ts";
+import { errorOfReply } from "./nodes/replies.ts";
+import { Progress, printable, printJson, printLine, showKey } from "./output.ts";
+import { readUsage } from "./usage.ts";
 import {
+  confirmation,
   hasWriteOptions,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
+  sendWrite,
   type WriteOptions,
-} from "./write-options.ts";
+} from "./writes.ts";
 
-interface DeleteOptions extends DeletePrefixOptions, WriteOptions {}
+interface DeleteOptions extends ClientOptions, WriteOptions {
+  readonly prefix?: string;
+  readonly all?: boolean;
+  readonly yes?: boolean;
+  readonly dryRun?: boolean;
+}
 
 export function addDelete(program: Command): void {
   const command = program
@@ -34,8 +47,7 @@ export function addDelete(program: Command): void {
     .option("--yes", "with --prefix or --all: do not ask")
     .option("--dry-run", "with --prefix or --all: only count the keys")
     .action(run);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode delete greeting",
     "kvnode delete greeting --if-version 1.42",
     "kvnode delete greeting --json",
@@ -45,24 +57,30 @@ export function addDelete(program: Command): void {
 
 function run(key: string | undefined, options: DeleteOptions): Promise<void> {
   const isPrefix = options.prefix !== undefined || options.all === true;
-  const wrong = (message: string) => new UsageError(message);
+
   if (key === undefined) {
-    if (!isPrefix) throw wrong("The key is missing: specify a key, or --prefix.");
+    if (!isPrefix) throw new UsageError("The key is missing: specify a key, or --prefix.");
     if (!hasWriteOptions(options)) return deletePrefix(options);
-    throw wrong("--if-version and --idempotency-key apply to one key: omit them for a prefix.");
+    throw new UsageError(
+      "--if-version and --idempotency-key apply to one key: omit them for a prefix.",
+    );
   }
-  if (isPrefix) throw wrong("A key cannot be combined with --prefix or --all: use only one.");
-  if (options.dryRun) throw wrong("--dry-run needs --prefix: use kvnode get to check one key.");
+  if (isPrefix)
+    throw new UsageError("A key cannot be combined with --prefix or --all: use only one.");
+  if (options.dryRun)
+    throw new UsageError("--dry-run needs --prefix: use kvnode get to check one key.");
   return remove(key, options);
 }
 
 async function remove(key: string, options: DeleteOptions): Promise<void> {
-  const reply = await sendWrite(options, requestFor(key, options), key, (answer) =>
-    hasWriteOptions(options) ? JSON.stringify(answerOfBatch(key, answer)) : answer.text.trim(),
+  const answerOf = ({ body }: Reply) =>
+    hasWriteOptions(options) ? answerOfBatch(key, body) : body;
+  const reply = await sendWrite(options, requestFor(key, options), key, (done) =>
+    JSON.stringify(answerOf(done)),
   );
-  const { existed, version } = hasWriteOptions(options) ? answerOfBatch(key, reply) : reply.body;
+  const { existed, version } = answerOf(reply);
   if (existed === false) {
-    throw new CommandError(`There was no key ${showKey(key)}.`, EXIT.no);
+    throw new CommandError(`There was no key ${showKey(key)}.`);
   }
   if (options.json) return;
   printLine(`${showKey(key)} deleted  version ${version}, ${confirmation(reply)}`);
@@ -73,21 +91,83 @@ async function remove(key: string, options: DeleteOptions): Promise<void> {
  * instead.
  */
 function requestFor(key: string, options: DeleteOptions): NodeRequest {
-  const path = pathOfKey(key);
+  const path = keyPath(key);
   if (!hasWriteOptions(options)) return { method: "DELETE", path };
   const { ifVersion: version, idempotencyKey } = options;
-  const conditions = version === undefined ? [] : [{ key, version }];
-  return {
-    method: "POST",
-    path: "/batch",
-    body: JSON.stringify({ if: conditions, do: [{ delete: key }] }),
-    headers: headersOf(idempotencyKey === undefined ? {} : { idempotencyKey }),
-  };
+  const body = { if: version === undefined ? [] : [{ key, version }], do: [{ delete: key }] };
+  return { method: "POST", path: "/batch", body, headers: headersOf({ idempotencyKey }) };
 }
 
 /** Converts a batch response to the format of `DELETE /kv/{key}`. */
-function answerOfBatch(key: string, { body }: Reply) {
-  const { version, results, acks, required, node } = body;
+function answerOfBatch(key: string, { version, results, acks, required, node }: Answer) {
   const [result] = results as readonly { readonly existed?: boolean }[];
   return { key, version, existed: result?.existed, acks, required, node };
+}
+
+export async function deletePrefix(options: DeleteOptions): Promise<void> {
+  checkOptions(options);
+  const { prefix = "", yes, dryRun, json } = options;
+  const client = clientOf(options);
+  const named = prefix === "" ? "" : ` with the prefix ${printable(JSON.stringify(prefix))}`;
+  const which = selectedDatabase() === 0 ? named : `${named} in database ${selectedDatabase()}`;
+  let progress: Progress | undefined;
+  if (dryRun || !yes) {
+    const { keys, bytes } = await readUsage(client, { prefix, delimiter: "" });
+    const what = `${count(keys, "key")}${which} (${size(bytes)})`;
+    if (dryRun) {
+      return json ? printJson({ dryRun, keys, bytes }) : printLine(`Would delete ${what}.`);
+    }
+    if (!(await confirm(`Delete ${prefix === "" ? "all " : ""}${what} at ${client.url}?`))) {
+      throw new CommandError("Nothing was deleted.");
+    }
+    progress = new Progress(keys);
+  }
+  const path = pathWith("/kv", { prefix, all: options.all, progress: true });
+  const reply = await send(client, path, progress);
+  if (json) printLine(reply.ok ? `{"deleted":${reply.body.deleted}}` : reply.text.trim());
+  if (!reply.ok) throw errorOfReply(reply, path);
+  if (!json) printLine(`Deleted ${count(Number(reply.body.deleted), "key")}${which}.`);
+}
+
+function checkOptions({ prefix = "", all, yes, dryRun }: DeleteOptions): void {
+  // An unset shell variable must not delete everything.
+  if (prefix === "" && !all) {
+    throw new UsageError("The prefix is empty: use --all to delete every key.");
+  }
+  if (prefix !== "" && all) {
+    throw new UsageError("--all and --prefix cannot be combined: use only one.");
+  }
+  if (!yes && !dryRun && !(process.stdin.isTTY && process.stderr.isTTY)) {
+    throw new UsageError(
+      "There is no terminal to ask for confirmation: add --yes to delete the keys, or --dry-run " +
+        "to count them.",
+    );
+  }
+}
+
+/** Anything but yes, including the end of the input, means no. */
+async function confirm(question: string): Promise<boolean> {
+  process.stderr.write(`${question} [y/N] `);
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  const { value = "" } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  return /^y(es)?$/i.test(value.trim());
+}
+
+async function send(client: NodeClient, path: string, progress?: Progress): Promise<Reply> {
+  let deleted = 0;
+  const onProgress = (soFar: number) => {
+    deleted = soFar;
+    progress?.show(soFar);
+  };
+  try {
+    return await requestAtLeader(client, { method: "DELETE", path, onProgress });
+  } catch (error) {
+    if (!isIndeterminate(error)) throw error;
+    const [cause] = error.message.split(";");
+    const gone = deleted === 0 ? "some keys may be" : `at least ${count(deleted, "key")} were`;
+    throw new CommandError(`${cause}; ${gone} deleted: repeat the command.`, error.exitCode);
+  } finally {
+    progress?.end(deleted);
+  }
 }

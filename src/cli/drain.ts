@@ -2,11 +2,12 @@
 
 import type { Command } from "commander";
 import type { ControllerStatus } from "../api/status.ts";
-import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
+import { CommandError, UsageError } from "../base/exit-code.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { type NodeClient, refusal } from "./node-client.ts";
+import { findPartitioned, readCluster } from "./nodes/discovery.ts";
+import type { NodeClient } from "./nodes/node-client.ts";
+import { refusal } from "./nodes/replies.ts";
 import { count, printJson, printLine, printNote } from "./output.ts";
-import { findPartitioned, readCluster } from "./partitioned/cluster-status.ts";
 
 interface DrainOptions extends ClientOptions {
   readonly undo?: boolean;
@@ -41,52 +42,37 @@ async function drain(worker: string, options: DrainOptions): Promise<void> {
   const entryNode = clientOf(options, { acceptsController: true });
   const cluster = await findPartitioned(entryNode);
   // The first port of `kvnode cluster --auto-failover` emulates a controller for its group.
-  if (cluster === undefined && !("workers" in (await entryNode.get("/status?data=false")))) {
+  if (cluster === undefined && !("workers" in (await entryNode.status()))) {
     throw new UsageError(
       `${entryNode.url} belongs to a leader/follower group, which cannot be drained: set ` +
         "--node to the controller of a partitioned cluster.",
     );
   }
   const controller = cluster?.controller ?? entryNode;
-  const reply = await controller.request({
-    method: "POST",
-    path: "/admin/drain",
-    body: JSON.stringify(options.undo ? { worker, undo: true } : { worker }),
-  });
+  const reply = await controller.post("/admin/drain", { worker, undo: options.undo });
   if (!reply.ok) throw refusal(reply);
-  if (options.undo) {
-    if (options.json) return printJson({ worker, draining: false });
-    return printLine(`${worker} will receive partitions again; see kvnode status.`);
-  }
+  const report = (state: string, more = {}) => {
+    if (options.json) printJson({ worker, draining: !options.undo, ...more });
+    else printLine(`${worker} ${state}.`);
+  };
+  if (options.undo) return report("will receive partitions again; see kvnode status");
   if (cluster === undefined) {
-    if (options.json) return printJson({ worker, draining: true });
-    return printLine(
-      `${worker} is not the leader and can be stopped; the other nodes have all its keys.`,
-    );
+    return report("is not the leader and can be stopped; the other nodes have all its keys");
   }
-  if (options.detach) {
-    if (options.json) return printJson({ worker, draining: true });
-    return printLine(`${worker} is draining; see kvnode status.`);
-  }
-  await waitUntilEmpty(controller, worker, options.json ?? false);
+  if (options.detach) return report("is draining; see kvnode status");
+  await waitUntilEmpty(controller, worker);
+  report("is empty and can be stopped", { copies: 0 });
 }
 
-async function waitUntilEmpty(
-  controller: NodeClient,
-  worker: string,
-  json: boolean,
-): Promise<void> {
+async function waitUntilEmpty(controller: NodeClient, worker: string): Promise<void> {
   printNote(`${worker} is draining. Ctrl-C stops waiting, but the drain continues.`);
   let reported = { copies: Number.NaN, atMs: Number.NEGATIVE_INFINITY };
   for (;;) {
     const { status } = await readCluster(controller);
     const copies = replicasLeft(status, worker);
-    if (copies === 0) {
-      if (json) return printJson({ worker, draining: true, copies });
-      return printLine(`${worker} is empty and can be stopped.`);
-    }
+    if (copies === 0) return;
     if (status.workers.find(({ id }) => id === worker)?.status === "up") {
-      throw new CommandError(`The drain of ${worker} was canceled.`, EXIT.no);
+      throw new CommandError(`The drain of ${worker} was canceled.`);
     }
     const silentMs = performance.now() - reported.atMs;
     if (silentMs > (copies === reported.copies ? REMIND_MS : PROGRESS_MS)) {

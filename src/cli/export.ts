@@ -2,8 +2,7 @@
 
 import type { Command } from "commander";
 import { UsageError } from "../base/exit-code.ts";
-import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
+import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { count, printJson, printNote } from "./output.ts";
 import { staleOption } from "./transfer/download.ts";
 import { type FileFormat, formatOfName, formatOption, writeEntries } from "./transfer/formats.ts";
@@ -29,8 +28,7 @@ export function addExport(program: Command): void {
     .option("--prefix <text>", "only keys with this prefix", "")
     .addOption(staleOption())
     .action(exportAll);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode export users.csv --prefix user/",
     "kvnode export all.jsonl.gz",
     "kvnode export --format json | jq length",

@@ -2,10 +2,9 @@
 
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
-import { constants } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
-import { stopSignals } from "../base/stop-signals.ts";
+import { CommandError, UsageError } from "../base/exit-code.ts";
+import { codeOfSignal, stopSignals } from "../base/stop-signals.ts";
 
 /** Keeps the temporary name within the 255 bytes that file systems allow. */
 const NAME_UNITS_MAX = 64;
@@ -66,7 +65,7 @@ export class DraftFile {
     // A shell stops a script only if the command died of the signal.
     process.kill(process.pid, signal);
     // The first process of a container ignores signals that it has no handler for.
-    process.exit(128 + constants.signals[signal]);
+    process.exit(codeOfSignal(signal));
   };
 
   #stopListening(): void {
@@ -174,7 +173,7 @@ const REASONS: Readonly<Record<string, string>> = {
 /** The error that ends a command which could not write to `target`. */
 export function writeError(target: string, error: unknown): CommandError {
   const { code = "", message } = error as NodeJS.ErrnoException;
-  return new CommandError(`Can't write to ${target}: ${REASONS[code] ?? message}.`, EXIT.no);
+  return new CommandError(`Can't write to ${target}: ${REASONS[code] ?? message}.`);
 }
 
 /** Whether a write failed for lack of space. */

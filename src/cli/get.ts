@@ -2,12 +2,13 @@
 
 import { type Command, Option } from "commander";
 import { type CollectionType, describeCollection } from "../base/collection-types.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError } from "../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
-import { requestAtLeader } from "./at-leader.ts";
-import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
-import { pathOfKey, type Reply, refusal, withQuery } from "./node-client.ts";
+import type { Reply } from "../client/exchange.ts";
+import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
+import { keyPath } from "./nodes/node-client.ts";
+import { requestAtLeader } from "./nodes/reach.ts";
+import { refusal } from "./nodes/replies.ts";
 import {
   count,
   onClosedOutput,
@@ -48,8 +49,7 @@ export function addGet(program: Command): void {
     .option("--after <cursor>", "start at this page of a collection")
     .option("--all", "print all pages of a collection")
     .action(get);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode get greeting",
     "kvnode get greeting --node http://127.0.0.1:5003",
     "kvnode get greeting --level linearizable",
@@ -64,12 +64,10 @@ async function get(key: string, options: GetOptions): Promise<void> {
   const { level, limit } = options;
   onClosedOutput("fail");
   for (let { after } = options; ; ) {
-    const query = { ...(level && { level }), ...(limit && { limit: String(limit) }) };
-    const path = withQuery(pathOfKey(key), after === undefined ? query : { ...query, after });
-    const reply = await requestAtLeader(client, { path });
+    const reply = await requestAtLeader(client, { path: keyPath(key, { level, limit, after }) });
     if (options.json) printLine(reply.text.trim());
     if (reply.status === 404 && reply.body.error === "not_found") {
-      throw new CommandError(`There is no key ${showKey(key)} at ${client.url}.`, EXIT.no);
+      throw new CommandError(`There is no key ${showKey(key)} at ${client.url}.`);
     }
     if (!reply.ok) throw refusal(reply);
     const { type, next } = reply.body;
@@ -82,8 +80,7 @@ async function get(key: string, options: GetOptions): Promise<void> {
 function printMembers(reply: Reply, { raw, all }: GetOptions): void {
   const { type, size, next } = reply.body;
   if (raw) {
-    const message = "The key holds a collection, which has no raw value; omit --raw.";
-    throw new CommandError(message, EXIT.no);
+    throw new CommandError("The key holds a collection, which has no raw value; omit --raw.");
   }
   const terminal = process.stdout.isTTY;
   const lines = elementTexts(memberTexts(reply.text).get("members") ?? "[]");

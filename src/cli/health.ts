@@ -1,14 +1,15 @@
 /** `kvnode health`: a health check for containers, so that the image does not need curl. */
+
 import type { Command } from "commander";
-import { CommandEnd, CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandEnd, EXIT } from "../base/exit-code.ts";
 import { withHttps } from "../base/loopback.ts";
 import { readSettings } from "../config/read-settings.ts";
-import type { TlsFlags } from "../diagnosis/advised-commands.ts";
+import type { TlsFlags } from "../diagnosis/note.ts";
 import { addTlsOptions, firstGiven, readPair, readTls, readToken } from "./access/credentials.ts";
-import { ClientTransport, useTransport } from "./access/transport.ts";
-import { exampleHelp, nodeOption, timeoutOption } from "./client-options.ts";
-import { NodeClient } from "./node-client.ts";
-import { refuseEndpointUrl } from "./node-url.ts";
+import { exampleHelp, nodeOption, refuseEndpointUrl, timeoutOption } from "./client-options.ts";
+import { asFailure } from "./nodes/errors.ts";
+import { NodeClient } from "./nodes/node-client.ts";
+import { ClientTransport, useTransport } from "./nodes/transport.ts";
 import { printJson, printLine, printNote } from "./output.ts";
 
 interface HealthOptions extends TlsFlags {
@@ -82,8 +83,7 @@ async function checkNode(url: string, { ready, timeout }: HealthOptions): Promis
       : `${url} is not ${state}: ${body.reason ?? body.message ?? "no reason given"}`;
     return { url, ok, sentence, json: text.trim() };
   } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    return { url, ok: false, sentence: error.message, json: '{"error":"unreachable"}' };
+    return { url, ok: false, sentence: asFailure(error).message, json: '{"error":"unreachable"}' };
   }
 }
 

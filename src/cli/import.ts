@@ -2,12 +2,11 @@
 
 import { type Command, Option } from "commander";
 import { UsageError } from "../base/exit-code.ts";
-import { addClientOptions, parseCount } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
+import { addKeyOptions, parseCount } from "./client-options.ts";
 import { type FileImportOptions, importFile } from "./import/import-file.ts";
 import { importRedis, type RedisImportOptions } from "./import/redis/import-redis.ts";
 import { formatOption } from "./transfer/formats.ts";
-import { durationOption } from "./write-options.ts";
+import { durationOption } from "./writes.ts";
 
 interface ImportOptions extends FileImportOptions, RedisImportOptions {
   readonly from?: string;
@@ -33,8 +32,7 @@ export function addImport(program: Command): void {
     .option("--from-cert <file>", "a client certificate for a rediss:// server")
     .option("--from-key <file>", "the private key of --from-cert")
     .action(runImport);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode import users.csv --dry-run",
     "kvnode import users.csv --key-column id --value-column email",
     "kvnode import old.csv --encoding windows-1252",

@@ -2,15 +2,10 @@
 
 import { type CommandError, UsageError } from "../base/exit-code.ts";
 
-/** Reads all of standard input. */
-export async function readStdin(): Promise<Uint8Array<ArrayBuffer>> {
-  return Uint8Array.from(await Bun.stdin.bytes());
-}
-
 /** Decodes the bytes and removes a trailing line break. `source` names the input in the error. */
 export function textOf(bytes: Uint8Array, source: string): string {
   try {
-    const text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
+    const text = new TextDecoder(markedEncoding(bytes), { fatal: true }).decode(bytes);
     return text.replace(/\r?\n$/, "");
   } catch {
     throw new UsageError(`${source} is not UTF-8 text: save the file as UTF-8.`);
@@ -18,9 +13,19 @@ export function textOf(bytes: Uint8Array, source: string): string {
 }
 
 /** Checks the byte-order mark, because PowerShell's `>` writes UTF-16. */
-function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
+export function markedEncoding([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
   if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+  return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
+}
+
+/** How messages refer to a file, at the start of a sentence. */
+export function nameOfInput(file: string): string {
+  return file === "-" ? "The standard input" : file;
+}
+
+/** Reads a file, or all of standard input for `-`. */
+export function readInput(file: string): Promise<Uint8Array> {
+  return file === "-" ? Bun.stdin.bytes() : readBytes(file);
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -44,8 +49,11 @@ export function unreadable(file: string, error: unknown): CommandError {
 }
 
 /** Only a line feed ends a line, and it is removed. */
-export async function* linesOf(stream: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+export async function* linesOf(
+  stream: AsyncIterable<Uint8Array>,
+  { fatal = true } = {},
+): AsyncGenerator<string> {
+  const decoder = new TextDecoder("utf-8", { fatal, ignoreBOM: true });
   let rest = "";
   for await (const bytes of stream) {
     const lines = (rest + decoder.decode(bytes, { stream: true })).split("\n");
@@ -87,5 +95,14 @@ export async function* untilSilent(
   } finally {
     clearInterval(timer);
     reader.cancel().catch(() => {});
+  }
+}
+
+export function whyNotJson(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    return (error as Error).message.replace(/^JSON Parse error: /, "");
   }
 }

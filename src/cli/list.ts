@@ -3,13 +3,13 @@
 import type { Command } from "commander";
 import { memberTexts } from "../base/json-text.ts";
 import { isPlainWord } from "../base/words.ts";
-import { inKeyOrder, pathWith } from "../client/prefixes.ts";
-import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
+import { inKeyOrder, pathWith, type Query } from "../client/keys.ts";
+import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
-import { type NodeClient, requestKeys } from "./node-client.ts";
+import { type NodeClient, requestKeys } from "./nodes/node-client.ts";
+import { errorOfReply } from "./nodes/replies.ts";
 import { count, onClosedOutput, printLine, printNote, showKey } from "./output.ts";
-import { delimiterOption, errorOfPrefixReply } from "./prefix-requests.ts";
+import { delimiterOption } from "./usage.ts";
 
 interface ListOptions extends ClientOptions {
   readonly prefix: string;
@@ -43,8 +43,7 @@ export function addList(program: Command): void {
     .addOption(delimiterOption("list the prefixes that end with this text instead of their keys"))
     .option("--keys-only", "print only the keys, one per line")
     .action(list);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode list",
     "kvnode list --prefix user/ --limit 20",
     "kvnode list --delimiter / --keys-only",
@@ -54,10 +53,12 @@ export function addList(program: Command): void {
 
 async function list(options: ListOptions): Promise<void> {
   const client = clientOf(options);
+  const { limit, prefix, delimiter, keysOnly } = options;
+  const query = { limit, prefix: prefix || null, delimiter, values: keysOnly ? false : null };
   const pages: Page[] = [];
   let after: string | null = options.after ?? null;
   do {
-    const page = await readPage(client, options, after);
+    const page = await readPage(client, { ...query, after });
     pages.push(page);
     after = page.next;
   } while (options.all && after !== null);
@@ -80,16 +81,10 @@ async function list(options: ListOptions): Promise<void> {
   printNote(`${count(items.length, "key")}${groups}${more}`);
 }
 
-async function readPage(
-  client: NodeClient,
-  options: ListOptions,
-  after: string | null,
-): Promise<Page> {
-  const { limit, prefix, delimiter, keysOnly } = options;
-  const values = keysOnly ? false : undefined;
-  const path = pathWith("/kv", { limit, prefix: prefix || null, after, delimiter, values });
+async function readPage(client: NodeClient, query: Query): Promise<Page> {
+  const path = pathWith("/kv", query);
   const reply = await requestKeys(client, { path });
-  if (!reply.ok) throw errorOfPrefixReply(path, reply);
+  if (!reply.ok) throw errorOfReply(reply, path);
   const { items, prefixes = [], next } = reply.body as unknown as Page;
   const itemsText = memberTexts(reply.text).get("items") ?? "[]";
   return { items, prefixes, next, itemsText: itemsText.slice(1, -1).trim() };

@@ -1,22 +1,21 @@
 /** `kvnode lock`: runs a command while holding a distributed lock. */
-
 import { hostname } from "node:os";
 import type { Command } from "commander";
-import { CommandEnd } from "../base/exit-code.ts";
-import { stopSignals } from "../base/stop-signals.ts";
-import { NodeOrder } from "../client/node-order.ts";
+import { CommandEnd, EXIT } from "../base/exit-code.ts";
+import { codeOfSignal, stopSignals } from "../base/stop-signals.ts";
+import { NodeOrder } from "../client/rounds.ts";
 import { addNodeOptions, type ClientOptions, clientOf, exampleHelp } from "./client-options.ts";
 import { addDatabaseOption } from "./database.ts";
-import { discoverNodes } from "./failover.ts";
 import { findProgram } from "./guard/find-program.ts";
 import { Guard } from "./guard/guard.ts";
 import { readInherited } from "./guard/inherited.ts";
-import { codeOfSignal, listenFor, raise, SignalRelay } from "./guard/signal-relay.ts";
-import type { HeldLock } from "./lock/held-lock.ts";
-import { runHeld } from "./lock/run-held.ts";
+import { GRACE_MS } from "./guard/messages.ts";
+import { listenFor, raise, SignalRelay } from "./guard/signal-relay.ts";
+import { type HeldLock, LATE, type Loss } from "./lock/held-lock.ts";
 import { takeLock } from "./lock/take-lock.ts";
+import { discoverNodes } from "./nodes/retry.ts";
 import { ignoreClosedOutput, printNote, showKey } from "./output.ts";
-import { durationOption } from "./write-options.ts";
+import { durationOption } from "./writes.ts";
 
 interface LockOptions extends ClientOptions {
   /** In ms. */
@@ -84,15 +83,7 @@ export function addLock(program: Command): void {
 async function lock(name: string, words: readonly string[], options: LockOptions): Promise<void> {
   // A misspelled command fails at once, not after waiting for the lock.
   findProgram(words[0] ?? "");
-  throw new CommandEnd(await lockAndRun(name, words, options));
-}
 
-/** Returns the exit code. */
-async function lockAndRun(
-  name: string,
-  words: readonly string[],
-  options: LockOptions,
-): Promise<number> {
   // The lock must still be released if the output is closed.
   ignoreClosedOutput();
   const inherited = readInherited();
@@ -121,7 +112,7 @@ async function lockAndRun(
   }
   // A shell only abandons its loop or script after Ctrl-C if its child died of the signal.
   if (code === codeOfSignal("SIGINT") && (await ctrlC)) raise("SIGINT");
-  return code;
+  throw new CommandEnd(code);
 }
 
 async function waitFor(
@@ -137,11 +128,57 @@ async function waitFor(
   if (signal.aborted) return undefined;
   const nodes = new NodeOrder([client.url]);
   const holder = `${hostname()} (process ${process.pid})`;
-  const waitMs = wait === false ? 0 : wait;
+
   // The specified node may go down while the command runs.
   await discoverNodes(nodes, client);
-  const onTaken = (other: string) => {
-    if (waitMs > 0) printNote(`Waiting for the lock ${showKey(name)}, held by ${other}.`);
+  return takeLock({ client, nodes, name, ttlMs, holder }, wait || 0, signal);
+}
+
+/** How long background processes may outlive the command; `tee` may still be writing. */
+const LEFTOVER_MS = 1_000;
+
+/** The command's exit code, or that of a lost lock. Throws if the command does not start. */
+export async function runHeld(
+  words: readonly string[],
+  { guard, held, name }: { readonly guard: Guard; readonly held: HeldLock; readonly name: string },
+): Promise<number> {
+  const lock = `The lock ${showKey(name)}`;
+  let isLost = false;
+  const lose = ({ reason, isGone }: Loss) => {
+    if (isLost) return;
+    isLost = true;
+    void guard.stop({ graceMs: isGone ? GRACE_MS : held.leftMs });
+    printNote(`kvnode: ${lock} was lost (${reason}); terminating the command.`);
   };
-  return takeLock({ client, nodes, name, ttlMs, holder }, { waitMs, signal, onTaken });
+  const onTerminate = () => {
+    if (!isLost)
+      printNote("kvnode: Terminating the processes that the command left in the background.");
+  };
+  guard.onExpired = () => lose(LATE);
+  const setDeadline = () => guard.setDeadline(held.deadline);
+  setDeadline();
+  const { lease } = held;
+  lease.onRenewed = setDeadline;
+  lease.lost.addEventListener("abort", () => lose(lease.lost.reason));
+
+  let code: number;
+  let released: boolean | undefined;
+  try {
+    const variables = { KVNODE_LOCK_TOKEN: held.version };
+    code = await guard.run(words, { variables, isLast: true });
+  } finally {
+    // The lock is renewed until the last process has gone.
+    await guard.stop({ delayMs: LEFTOVER_MS, onTerminate });
+    lease.stop();
+    if (!isLost) released = await held.release();
+  }
+  if (isLost) return EXIT.indeterminate;
+  if (released === undefined) {
+    printNote(`${lock} stays held until it expires: no node is reachable or accepts the token.`);
+  }
+  if (released !== false) return code;
+  printNote(
+    `kvnode: ${lock} was lost before the command exited; another process may have held it.`,
+  );
+  return EXIT.indeterminate;
 }

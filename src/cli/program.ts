@@ -28,8 +28,8 @@ import { addList } from "./list.ts";
 import { addLock } from "./lock.ts";
 import { addMember } from "./member.ts";
 import { handleOutputErrors, printNote } from "./output.ts";
+import { forgetProxies } from "./process.ts";
 import { addPromote } from "./promote.ts";
-import { forgetProxies } from "./proxies.ts";
 import { addPut } from "./put.ts";
 import { addQuorum } from "./quorum.ts";
 import { addRestore } from "./restore.ts";
@@ -44,11 +44,6 @@ import { addWatch } from "./watch.ts";
 /** The commands' dependencies on the rest of the program. */
 export interface ProgramParts {
   readonly serve: Serve;
-  readonly lab: LabCommands;
-}
-
-/** Registers the commands that src/lab implements. */
-export interface LabCommands {
   addCluster(program: Command): void;
   addProve(program: Command): void;
 }
@@ -62,7 +57,6 @@ First steps:
   kvnode serve --help           list every node setting
 `;
 
-/** Builds the commander program with every command. */
 export function createProgram(parts: ProgramParts): Command {
   const program = new Command("kvnode")
     .description("A replicated key-value store in one executable, and a lab for replication.")
@@ -72,7 +66,7 @@ export function createProgram(parts: ProgramParts): Command {
     .configureOutput({ outputError: () => {} })
     .addHelpText("after", FIRST_STEPS + EXIT_HELP);
   addServe(program, parts.serve);
-  parts.lab.addCluster(program);
+  parts.addCluster(program);
   addGet(program);
   addPut(program);
   addDelete(program);
@@ -90,7 +84,7 @@ export function createProgram(parts: ProgramParts): Command {
   addStatus(program);
   addSlowlog(program);
   addCheck(program);
-  parts.lab.addProve(program);
+  parts.addProve(program);
   addPromote(program);
   addQuorum(program);
   addMember(program);
@@ -138,17 +132,12 @@ function explain(error: unknown, program: Command, args: readonly string[]): num
     printNote(`kvnode: ${sentence}${advice}`);
     return EXIT.usage;
   }
-  const message = error instanceof Error ? error.message : String(error);
-  if (error instanceof SettingError) {
-    printNote(`kvnode: ${message}`);
-    return EXIT.usage;
+  if (error instanceof SettingError || error instanceof CommandError) {
+    printNote(`kvnode: ${error.message}`);
+    return error instanceof CommandError ? error.exitCode : EXIT.usage;
   }
-  if (error instanceof CommandError) {
-    printNote(`kvnode: ${message}`);
-    return error.exitCode;
-  }
-  const unexpected = error instanceof KvError ? "" : "internal error: ";
-  printNote(`kvnode: ${unexpected}${message.split("\n")[0]}`);
+  const [message] = (error instanceof Error ? error.message : String(error)).split("\n");
+  printNote(`kvnode: ${error instanceof KvError ? "" : "internal error: "}${message}`);
   return error instanceof KvError ? EXIT.no : EXIT.fault;
 }
 

@@ -3,23 +3,25 @@
 import type { Command } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { UsageError } from "../base/exit-code.ts";
-import { confirmation, sendWrite } from "./at-leader.ts";
-import { addClientOptions, type ClientOptions } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
-import { readStdin, textOf } from "./input.ts";
-import { type NodeRequest, pathOfKey, withQuery } from "./node-client.ts";
+import { addKeyOptions, type ClientOptions } from "./client-options.ts";
+import { nameOfInput, readInput, textOf, whyNotJson } from "./input.ts";
+import { keyPath } from "./nodes/node-client.ts";
 import { count, printable, printLine, showKey } from "./output.ts";
 import {
+  confirmation,
   hasWriteOptions,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
+  sendWrite,
   ttlOption,
   ttlText,
   type WriteOptions,
-} from "./write-options.ts";
+} from "./writes.ts";
 
-interface PutOptions extends ClientOptions, WriteOptions {
+type PutOptions = ClientOptions & WriteOptions & ValueOptions;
+
+interface ValueOptions {
   readonly string?: boolean;
   readonly jsonValue?: boolean;
   readonly raw?: boolean;
@@ -46,8 +48,7 @@ export function addPut(program: Command): void {
     .option("--if-absent", "only if the key does not exist")
     .addOption(idempotencyKeyOption())
     .action(put);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode put greeting hello",
     'kvnode put user/7 \'{"name":"Ada"}\'',
     "kvnode put zip 01234 --string",
@@ -60,13 +61,11 @@ export function addPut(program: Command): void {
 }
 
 async function put(key: string, value: string, options: PutOptions): Promise<void> {
-  const path = pathOfKey(key);
+  const { raw, ttl } = options;
+  const path = keyPath(key, raw ? { raw: "", ttl: ttlText(ttl) } : {});
   const headers = headersOf(options);
   const { body, shown } = await bodyOf(value, options);
-  const { raw, ttl } = options;
-  const query = { ...(raw && { raw: "" }), ...(raw && ttl && { ttl: ttlText(ttl) }) };
-  const request: NodeRequest = { method: "PUT", path: withQuery(path, query), body, headers };
-  const reply = await sendWrite(options, request, key);
+  const reply = await sendWrite(options, { method: "PUT", path, body, headers }, key);
   if (options.json) return;
   const expiry = ttl === undefined ? "" : ` for ${formatDuration(ttl)}`;
   printLine(
@@ -76,7 +75,7 @@ async function put(key: string, value: string, options: PutOptions): Promise<voi
 
 /** Returns the request body for VALUE, and a short form for display. */
 async function bodyOf(value: string, options: PutOptions) {
-  const input = value === "-" ? await readStdin() : undefined;
+  const input = value === "-" ? await readInput(value) : undefined;
   if (options.raw) {
     if (options.string || options.jsonValue) {
       throw new UsageError("--raw cannot be combined with --string or --json-value.");
@@ -84,11 +83,10 @@ async function bodyOf(value: string, options: PutOptions) {
     const body = input ?? new TextEncoder().encode(value);
     return { body, shown: count(body.length, "byte") };
   }
-  const typed = input === undefined ? value : textOf(input, "The standard input");
+  const typed = input === undefined ? value : textOf(input, nameOfInput(value));
   const text = toJsonText(typed, options);
   // `"ttl":null` makes an older node reject the write instead of ignoring its conditions.
-  const { ttl } = options;
-  const expiry = ttl === undefined ? "null" : `"${ttlText(ttl)}"`;
+  const expiry = JSON.stringify(ttlText(options.ttl) ?? null);
   const body = `{"value":${text}${hasWriteOptions(options) ? `,"ttl":${expiry}` : ""}}`;
   return { body, shown: printable(text.length > 60 ? `${text.slice(0, 60)}…` : text) };
 }
@@ -98,10 +96,7 @@ const IN_KEPT_QUOTES = /^'\s*(\{.*\}|\[.*\])\s*'$/s;
 const QUOTES_LOST = "; its double quotes are missing: pass it as a file (put KEY - < FILE)";
 
 /** Converts the VALUE argument to the JSON text to store. */
-export function toJsonText(
-  typed: string,
-  options: { readonly string?: boolean; readonly jsonValue?: boolean },
-): string {
+export function toJsonText(typed: string, options: ValueOptions): string {
   if (options.string && options.jsonValue) {
     throw new UsageError("--string and --json-value cannot be combined: use only one.");
   }
@@ -114,13 +109,4 @@ export function toJsonText(
     throw new UsageError(`The value is not JSON: ${problem}${advice}${lost}.`);
   }
   return JSON.stringify(typed);
-}
-
-function whyNotJson(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (error) {
-    return (error as Error).message.replace(/^JSON Parse error: /, "");
-  }
 }

@@ -1,9 +1,9 @@
 /** `kvnode quorum`: changes the write quorum of a group. */
 import type { Command } from "commander";
 import { count } from "../base/words.ts";
-import { requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { refusal } from "./node-client.ts";
+import { requestAtLeader } from "./nodes/reach.ts";
+import { refusal } from "./nodes/replies.ts";
 import { printLine } from "./output.ts";
 
 interface QuorumOptions extends ClientOptions {
@@ -29,12 +29,9 @@ export function addQuorum(program: Command): void {
 }
 
 async function quorum(writeQuorum: number, options: QuorumOptions): Promise<void> {
-  const body = JSON.stringify({ writeQuorum, force: options.force ?? false });
-  const reply = await requestAtLeader(clientOf(options), {
-    method: "PATCH",
-    path: "/config",
-    body,
-  });
+  const body = { writeQuorum, force: options.force ?? false };
+  const request = { method: "PATCH", path: "/config", body } as const;
+  const reply = await requestAtLeader(clientOf(options), request);
   if (options.json) printLine(reply.text.trim());
   if (!reply.ok) throw refusal(reply);
   if (!options.json) printLine(`Writes now need ${count(writeQuorum, "follower")}.`);

@@ -3,10 +3,12 @@
 import type { Command } from "commander";
 import { type BackupEnd, isMemberLine } from "../api/backup.ts";
 import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
-import { errorOfReply, requestAtLeader } from "./at-leader.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { linesOf } from "./input.ts";
-import type { NodeClient } from "./node-client.ts";
+import { isIndeterminate } from "./nodes/errors.ts";
+import type { NodeClient } from "./nodes/node-client.ts";
+import { requestAtLeader } from "./nodes/reach.ts";
+import { errorOfReply } from "./nodes/replies.ts";
 import { count, printable, printJson, printLine, printNote } from "./output.ts";
 import { BackupCollections, type Numbered } from "./transfer/backup-collections.ts";
 import {
@@ -68,7 +70,7 @@ async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
   const request = { method: "POST", path: "/restore" } as const;
   const reply = await requestAtLeader(client, request).catch((error: unknown) => {
     // The request is a POST, but it writes nothing.
-    if (!(error instanceof CommandError) || error.exitCode !== EXIT.indeterminate) throw error;
+    if (!isIndeterminate(error)) throw error;
     throw new CommandError(
       `${client.url} did not respond, and nothing was restored: check kvnode status.`,
       EXIT.unreachable,

@@ -2,11 +2,11 @@
 
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { errorOfReply, requestAtLeader } from "./at-leader.ts";
-import { addClientOptions, asOption, type ClientOptions, clientOf } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
+import { addKeyOptions, asOption, type ClientOptions, clientOf } from "./client-options.ts";
+import { requestAtLeader } from "./nodes/reach.ts";
+import { errorOfReply } from "./nodes/replies.ts";
 import { printLine } from "./output.ts";
-import { durationOption, parseIdempotencyKey, ttlText } from "./write-options.ts";
+import { durationOption, parseIdempotencyKey, ttlText } from "./writes.ts";
 
 interface SettleOptions extends ClientOptions {
   /** In ms. */
@@ -32,8 +32,7 @@ export function addSettle(program: Command): void {
       ),
     )
     .action(settle);
-  addDatabaseOption(command);
-  addClientOptions(command, [
+  addKeyOptions(command, [
     "kvnode settle visits 0d2f3a9a-1c55-4f0e-9a57-b1f6c1d27a6e",
     "kvnode settle order/7 order-7-paid --age 5s",
   ]);
@@ -41,14 +40,14 @@ export function addSettle(program: Command): void {
 
 async function settle(key: string, idempotencyKey: string, options: SettleOptions): Promise<void> {
   const { age } = options;
-  const fields = { idempotencyKey, key, ...(age === undefined ? {} : { age: ttlText(age) }) };
-  const request = { method: "POST", path: "/settle", body: JSON.stringify(fields) } as const;
+  const body = { idempotencyKey, key, age: ttlText(age) };
+  const request = { method: "POST", path: "/settle", body } as const;
   const reply = await requestAtLeader(clientOf(options), request);
   if (options.json) printLine(reply.text.trim());
   if (!reply.ok) throw errorOfReply(reply);
   const { outcome, version } = reply.body;
   if (outcome === "void") {
-    throw new CommandError("Void: the write was not applied, and never will be.", EXIT.no);
+    throw new CommandError("Void: the write was not applied, and never will be.");
   }
   if (outcome !== "applied") {
     const advice =

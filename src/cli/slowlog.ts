@@ -1,7 +1,7 @@
 /** `kvnode slowlog`: a node's most recent slow requests. */
 import type { Command } from "commander";
 import type { SlowLogPage, SlowRequest } from "../api/answers.ts";
-import { CommandError, EXIT } from "../base/exit-code.ts";
+import { CommandError } from "../base/exit-code.ts";
 import { clockTime, count, duration } from "../base/words.ts";
 import {
   addClientOptions,
@@ -9,17 +9,16 @@ import {
   clientOf,
   clientOfOneNode,
 } from "./client-options.ts";
-import { refusal } from "./node-client.ts";
+import { refusal } from "./nodes/replies.ts";
 import { printable, printLine, printNote, printTable, showKey } from "./output.ts";
 
 interface SlowlogOptions extends ClientOptions {
   readonly reset?: boolean;
 }
 
-const HEADINGS = [
-  ...["TIME", "TOTAL", "QUEUE", "DISK", "FOLLOWERS", "LEADER", "OTHER"],
-  ...["OUTCOME", "CLIENT", "REQUEST"],
-];
+/** What a request may have waited for. */
+const WAITS = ["QUEUE", "DISK", "FOLLOWERS", "LEADER", "OTHER"];
+const HEADINGS = ["TIME", "TOTAL", ...WAITS, "OUTCOME", "CLIENT", "REQUEST"];
 
 export function addSlowlog(program: Command): void {
   const command = program
@@ -40,14 +39,15 @@ export function addSlowlog(program: Command): void {
 }
 
 async function slowlog(options: SlowlogOptions): Promise<void> {
-  const method = options.reset ? "DELETE" : "GET";
   const client = options.reset ? clientOfOneNode(options, "to reset") : clientOf(options);
-  const reply = await client.request({ method, path: "/slowlog" });
+  const reply = await client.request({
+    path: "/slowlog",
+    ...(options.reset && { method: "DELETE" }),
+  });
   if (reply.status === 404) {
     throw new CommandError(
       `${client.url} has no slow log, because it is a controller or runs an earlier release; ` +
         "use --node with a worker or an upgraded node.",
-      EXIT.no,
     );
   }
   if (options.json) printLine(reply.text.trim());

@@ -2,10 +2,8 @@
 
 import type { Command } from "commander";
 import { addClientOptions, type ClientOptions, clientOf } from "./client-options.ts";
-import { findGroup } from "./group.ts";
-import { findPartitioned } from "./partitioned/cluster-status.ts";
-import { showCluster } from "./partitioned/show-status.ts";
-import { workerReports } from "./partitioned/worker-reports.ts";
+import { findGroup, findPartitioned, workerReports } from "./nodes/discovery.ts";
+import { showCluster } from "./status/show-cluster.ts";
 import { showGroup } from "./status/show-group.ts";
 
 interface StatusOptions extends ClientOptions {

@@ -1,18 +1,23 @@
 /** `kvnode token`: creates, lists and revokes the tokens in a tokens file. */
 
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";
+import { CommandError, UsageError } from "../base/exit-code.ts";
 import {
   createToken,
   formatTokenLine,
   hashOfToken,
+  parseTokens,
   TOKEN_ROLES,
+  TOKENS_HEADING,
+  type TokenLine,
   type TokenRole,
+  TokensFileError,
 } from "../security/tokens-file.ts";
 import { firstGiven, pathOf } from "./access/credentials.ts";
 import { addExamples } from "./client-options.ts";
+import { explainFileError, replaceFile, targetOf } from "./files.ts";
 import { printJson, printLine, printNote, printTable, showKey } from "./output.ts";
-import { editTokens, readTokens } from "./token/edit-tokens.ts";
 
 interface FileOptions {
   readonly file?: string;
@@ -70,7 +75,6 @@ async function create(name: string, options: CreateOptions): Promise<void> {
     if (tokens.some((each) => each.name === name)) {
       throw new CommandError(
         `A token named ${name} already exists: revoke it, or choose another name.`,
-        EXIT.no,
       );
     }
     const end = text.includes("\r\n") ? "\r\n" : "\n";
@@ -92,7 +96,7 @@ async function revoke(name: string, options: FileOptions): Promise<void> {
   const path = fileOf(options);
   await editTokens(path, (text, tokens) => {
     if (!tokens.some((each) => each.name === name)) {
-      throw new CommandError(`${path} has no token ${name}: see kvnode token list.`, EXIT.no);
+      throw new CommandError(`${path} has no token ${name}: see kvnode token list.`);
     }
     const lines = text.split(/(?<=\n|\r(?!\n))/);
     return lines.filter((line) => line.trim().split(/\s/)[0] !== name).join("");
@@ -119,4 +123,58 @@ function parsePrefix(text: string): string {
   throw new InvalidArgumentError(
     "Expected a prefix such as app/, without a *. Omit --prefix to allow all keys.",
   );
+}
+
+const LOCK = { everyMs: 20, forMs: 10_000 };
+
+/** Throws CommandError if the file is missing or invalid. */
+export function readTokens(path: string): TokenLine[] {
+  try {
+    return parseTokens(readFileSync(path, "utf8"));
+  } catch (error) {
+    throw explain(error, path);
+  }
+}
+
+/** Replaces the file's text with the result of `edit`. An invalid file is left unchanged. */
+export async function editTokens(
+  path: string,
+  edit: (text: string, tokens: readonly TokenLine[]) => string,
+): Promise<void> {
+  try {
+    using _lock = await takeLock(`${targetOf(path)}.lock`);
+    const text = orHeading(existsSync(path) ? readFileSync(path, "utf8") : "");
+    replaceFile(path, orHeading(edit(text, parseTokens(text))), 0o600);
+  } catch (error) {
+    throw explain(error, path);
+  }
+}
+
+/**
+ * Nodes assume that an empty file is still being written, and would keep accepting its last token.
+ */
+function orHeading(text: string): string {
+  return text.trim() === "" ? `${TOKENS_HEADING}\n` : text;
+}
+
+/** A lock file serializes concurrent commands. */
+async function takeLock(path: string): Promise<Disposable> {
+  const deadlineMs = performance.now() + LOCK.forMs;
+  while (performance.now() < deadlineMs) {
+    try {
+      writeFileSync(path, "", { flag: "wx" });
+      return { [Symbol.dispose]: () => rmSync(path, { force: true }) };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+    }
+    await Bun.sleep(LOCK.everyMs);
+  }
+  throw new CommandError(
+    `Another kvnode token command is editing the file. If none is running, remove ${path}.`,
+  );
+}
+
+function explain(error: unknown, path: string): unknown {
+  if (!(error instanceof TokensFileError)) return explainFileError(error, path);
+  return new UsageError(`In ${path}, ${error.message}.`);
 }

@@ -1,12 +1,14 @@
 /** `kvnode usage`: which prefixes have the most data. */
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
+import type { Usage } from "../api/answers.ts";
 import { maxOf } from "../base/arrays.ts";
 import { count, size } from "../base/words.ts";
-import { addClientOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
-import { addDatabaseOption } from "./database.ts";
+import { pathWith, type Query } from "../client/keys.ts";
+import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
+import { type NodeClient, requestKeys } from "./nodes/node-client.ts";
+import { errorOfReply } from "./nodes/replies.ts";
 import { printJson, printNote, printTable, showKey } from "./output.ts";
-import { delimiterOption, readUsage } from "./prefix-requests.ts";
 
 interface UsageOptions extends ClientOptions {
   readonly prefix: string;
@@ -34,12 +36,12 @@ export function addUsage(program: Command): void {
     "kvnode usage --prefix user/ --limit 10",
     "kvnode usage --delimiter : --json",
   ];
-  addDatabaseOption(command);
-  addClientOptions(command, examples, TIMEOUT_MS);
+  addKeyOptions(command, examples, TIMEOUT_MS);
 }
 
 async function usage(options: UsageOptions): Promise<void> {
-  const total = await readUsage(clientOf(options), options);
+  const { prefix, delimiter, limit } = options;
+  const total = await readUsage(clientOf(options), { prefix, delimiter, limit });
   if (options.json) return printJson(total);
   const rows = total.prefixes.map((row) => ({ ...row, prefix: showKey(row.prefix) }));
   const keys = rows.reduce((rest, row) => rest - row.keys, total.keys);
@@ -61,4 +63,17 @@ async function usage(options: UsageOptions): Promise<void> {
 function alignNumbers(table: readonly string[][]): string[][] {
   const widths = table[0]?.map((_, column) => maxOf(table.map((row) => row[column]?.length ?? 0)));
   return table.map((row) => row.map((cell, at) => cell.padStart(at && (widths?.[at] ?? 0))));
+}
+
+/** `--delimiter /`, which may be repeated. */
+export function delimiterOption(meaning: string): Option {
+  return new Option("--delimiter <text>", `${meaning}; may be repeated`).argParser(
+    (text, earlier: readonly string[] = []) => [...earlier, text],
+  );
+}
+
+export async function readUsage(client: NodeClient, query: Query): Promise<Usage> {
+  const reply = await requestKeys(client, { path: pathWith("/usage", query) });
+  if (!reply.ok) throw errorOfReply(reply);
+  return reply.body as unknown as Usage;
 }

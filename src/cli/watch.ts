@@ -46,7 +46,7 @@ async function watch(prefix = "", options: WatchOptions): Promise<void> {
   const { state = false, exec } = options;
   onClosedOutput("stop");
   await using command = exec === undefined ? undefined : new ExecCommand(exec);
-  const changes = watchChanges({ client: clientOf(options), prefix, state });
+  const changes = watchChanges(clientOf(options), prefix, state);
   for await (const change of command ? holdBackGaps(changes) : withPlainStart(changes)) {
     if (command === undefined) await print(change);
     else if (change.event !== "reset") await command.run(change);

@@ -4,13 +4,12 @@ import type { SlowLogPage } from "../api/answers.ts";
 import { LAST_DATABASE, parseDatabase } from "../base/databases.ts";
 import { invalid, KvnodeError, wrongType } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";
-import type { Answer, Call } from "./exchange.ts";
-import { bodyOf } from "./json.ts";
+import type { Answer, NodeRequest } from "./exchange.ts";
+import { inKeyOrder, keyOf, pathOfKey, pathWith, type Query } from "./keys.ts";
 import { type Lock, type LockOptions, takeLock } from "./lock.ts";
 import { Nodes } from "./nodes.ts";
-import { inKeyOrder, pathWith } from "./prefixes.ts";
-import { Requests } from "./requests.ts";
-import { type Duration, msOf, TIMER_MS_MAX } from "./time.ts";
+import { Requests, settleRequest } from "./requests.ts";
+import { type Duration, msOf } from "./time.ts";
 import type {
   AddOptions,
   Batch,
@@ -38,7 +37,7 @@ import type {
   WatchOptions,
   Written,
 } from "./types.ts";
-import { isBytes, memberOf, sentOperation, withBytes } from "./values.ts";
+import { bodyOf, isBytes, memberOf, sentOperation, withBytes } from "./values.ts";
 import { watchKeys } from "./watch.ts";
 
 export interface ConnectOptions extends Credentials {
@@ -79,7 +78,7 @@ export class Client {
     key: string,
     { level = "linearizable" }: GetOptions = {},
   ): Promise<Entry<Value> | undefined> {
-    const answer = await this.#read(key, `level=${level}`);
+    const answer = await this.#read(key, { level });
     return answer && entryOf<Value>(answer);
   }
 
@@ -89,13 +88,13 @@ export class Client {
    */
   async *members(key: string, options: MembersOptions = {}): AsyncGenerator<Member, void> {
     const { level = "linearizable", pageSize = 100 } = options;
-    for (let after = ""; ; ) {
-      const page = await this.#read(key, `level=${level}&limit=${pageSize}${after}`);
+    for (let after: string | undefined; ; ) {
+      const page = await this.#read(key, { level, limit: pageSize, after });
       if (page === undefined) return;
       if (page.type === undefined) throw wrongType(key, "a value; read it with get");
       yield* (page.members as Answer[]).map(memberOf);
       if (page.next === null) return;
-      after = `&after=${page.next}`;
+      after = page.next as string;
     }
   }
 
@@ -107,8 +106,8 @@ export class Client {
       return { key, version: version as string, ...confirmed };
     };
     if (options.ttl !== undefined || isBytes(value)) return await change();
-    const call = { method: "PUT", path: pathOf(key), body: bodyOf({ value }) } as const;
-    return await this.#changeOrWrite(call, options, change);
+    const write = { method: "PUT", path: pathOfKey(key), body: bodyOf({ value }) } as const;
+    return await this.#changeOrWrite(write, options, change);
   }
 
   /** Deletes a key. */
@@ -117,7 +116,7 @@ export class Client {
       const { results, version, ...confirmed } = await this.#change({ delete: key }, options);
       return { key, version, existed: results[0]?.existed === true, ...confirmed };
     };
-    return await this.#changeOrWrite({ method: "DELETE", path: pathOf(key) }, options, change);
+    return await this.#changeOrWrite({ method: "DELETE", path: pathOfKey(key) }, options, change);
   }
 
   /** Atomically adds an integer to the stored number. A missing key counts as 0. */
@@ -141,13 +140,12 @@ export class Client {
     const [first] = batch.do;
     if (first === undefined)
       throw invalid('The batch is empty; add at least one operation to "do".');
-    const body = bodyOf({ ...batch, do: batch.do.map(sentOperation) });
-    const call = { method: "POST", path: "/batch", body } as const;
-    const answer =
-      idempotencyKey === null
-        ? await this.#requests.send({ ...call, repeatable: false })
-        : await this.#requests.sendOnce({ ...call, idempotencyKey }, keyOf(first));
-    return batchAnswerOf(answer);
+    const write = batchRequest(batch);
+    const answer = await (idempotencyKey === null
+      ? this.#requests.send(write)
+      : this.#requests.sendOnce(write, keyOf(first), idempotencyKey));
+    const results = (answer.results as Result[]).map(withBytes);
+    return { ...(answer as unknown as BatchAnswer), results };
   }
 
   /** Yields all keys in order, from the responding node's replica. Pages are fetched on demand. */
@@ -164,7 +162,7 @@ export class Client {
     let after = options.after ?? null;
     do {
       const path = pathWith("/kv", { prefix, limit, after, delimiter, values });
-      const page = await this.#requests.send({ method: "GET", path, repeatable: true });
+      const page = await this.#requests.send({ path });
       const entries = (page.items as Answer[]).map((item) => entryOf(item));
       yield* inKeyOrder(entries, page.prefixes as string[] | undefined);
       after = page.next as string | null;
@@ -173,12 +171,7 @@ export class Client {
 
   /** Counts the keys and bytes with a prefix, in total and for the largest common prefixes. */
   async usage({ prefix, delimiter, limit }: UsageOptions = {}): Promise<Usage> {
-    const path = pathWith("/usage", { prefix, delimiter, limit });
-    return (await this.#requests.send({
-      method: "GET",
-      path,
-      repeatable: true,
-    })) as unknown as Usage;
+    return await this.#requests.send({ path: pathWith("/usage", { prefix, delimiter, limit }) });
   }
 
   /**
@@ -187,18 +180,14 @@ export class Client {
    */
   async deletePrefix(
     prefix: string,
-    { all, onProgress }: DeletePrefixOptions = {},
+    { all, onProgress = () => {} }: DeletePrefixOptions = {},
   ): Promise<{ readonly deleted: number }> {
     // A URL would replace a lone surrogate, and so name other keys.
     if (typeof prefix !== "string" || /\p{Surrogate}/u.test(prefix)) {
       throw invalid("The prefix must be a string of valid Unicode.");
     }
-    const { deleted } = await this.#requests.send({
-      method: "DELETE",
-      path: pathWith("/kv", { prefix, all, progress: true }),
-      repeatable: false,
-      progress: { silenceMs: Math.min(this.#timeoutMs, TIMER_MS_MAX), onProgress },
-    });
+    const path = pathWith("/kv", { prefix, all, progress: true });
+    const { deleted } = await this.#requests.send({ method: "DELETE", path, onProgress });
     return { deleted: deleted as number };
   }
 
@@ -214,18 +203,13 @@ export class Client {
 
   /** Waits until the named lock is free, acquires it, and renews it until it is released. */
   lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    const calls = {
+    const requests = {
       once: (batch: Batch) => this.batch(batch),
       // No idempotency key, so that the group does not have to store one for each renewal.
       repeatedly: (batch: Batch) =>
-        this.#requests.send({
-          method: "POST",
-          path: "/batch",
-          body: bodyOf(batch),
-          repeatable: true,
-        }),
+        this.#requests.send({ ...batchRequest(batch), repeatable: true }),
     };
-    return takeLock(calls, name, options);
+    return takeLock(requests, name, options);
   }
 
   /**
@@ -237,9 +221,7 @@ export class Client {
     key: string,
     { age }: { readonly age?: Duration } = {},
   ): Promise<Settled> {
-    const body = bodyOf({ idempotencyKey, key, age });
-    const call = { method: "POST", path: "/settle", body, repeatable: true } as const;
-    return (await this.#requests.send(call)) as unknown as Settled;
+    return await this.#requests.send(settleRequest({ idempotencyKey, key, age }));
   }
 
   /**
@@ -247,15 +229,12 @@ export class Client {
    * connect to a single node to choose it. It needs the `admin` role.
    */
   async slowlog(): Promise<SlowLogPage> {
-    const call = { method: "GET", path: "/slowlog", repeatable: true } as const;
-    return (await this.#requests.send(call)) as unknown as SlowLogPage;
+    return await this.#requests.send({ path: "/slowlog" });
   }
 
-  async #read(key: string, query: string): Promise<Answer | undefined> {
-    const path = pathOf(key);
-    const call = `${path}${path.includes("?") ? "&" : "?"}${query}`;
+  async #read(key: string, query: Query): Promise<Answer | undefined> {
     try {
-      return await this.#requests.send({ method: "GET", path: call, repeatable: true });
+      return await this.#requests.send({ path: pathWith(pathOfKey(key), query) });
     } catch (error) {
       // A 404 without `key` means that the endpoint does not exist.
       const isAbsent = error instanceof KvnodeError && error.code === "not_found";
@@ -276,7 +255,7 @@ export class Client {
    * Such a write cannot be deduplicated, so it is sent only once.
    */
   async #changeOrWrite<Done>(
-    call: Omit<Call, "repeatable">,
+    write: NodeRequest,
     options: KeyOptions,
     change: () => Promise<Done>,
   ): Promise<Done> {
@@ -290,7 +269,7 @@ export class Client {
         if (!isTooNew || error.outcome !== "refused") throw error;
       }
     }
-    return (await this.#requests.send({ ...call, repeatable: false })) as Done;
+    return await this.#requests.send(write);
   }
 }
 
@@ -309,29 +288,13 @@ function idempotencyKeyOf({ idempotencyKey }: ChangeOptions): string | null | un
   return idempotencyKey === null && isBrowser ? undefined : idempotencyKey;
 }
 
-function keyOf(operation: Operation): string {
-  if ("put" in operation) return operation.put;
-  if ("delete" in operation) return operation.delete;
-  if ("get" in operation) return operation.get;
-  return "add" in operation ? operation.add : operation.renew;
-}
-
 function entryOf<Value>(answer: Answer): Entry<Value> {
   const { node, warning, offset, members, next, ...entry } = withBytes(answer) as Entry<Value> &
     Answer;
   return entry as Entry<Value>;
 }
 
-function batchAnswerOf(answer: Answer): BatchAnswer {
-  const results = (answer.results as Result[]).map(withBytes);
-  return { ...(answer as unknown as BatchAnswer), results };
-}
-
-function pathOf(key: string): string {
-  if (key === "." || key === "..") return `/kv/?key=${key}`;
-  try {
-    return `/kv/${encodeURIComponent(key)}`;
-  } catch {
-    throw invalid("The key is not valid Unicode.");
-  }
+function batchRequest(batch: Batch): NodeRequest {
+  const body = bodyOf({ ...batch, do: batch.do.map(sentOperation) });
+  return { method: "POST", path: "/batch", body };
 }

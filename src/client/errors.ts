@@ -68,23 +68,23 @@ export function wrongType(key: string, holds: string): KvnodeError {
 
 /** Error codes for which a retry may succeed. */
 const TRANSIENT: ReadonlySet<ClientErrorCode> = new Set([
-  ...(["not_leader", "not_enough_replicas", "recovering", "overloaded", "storage_failed"] as const),
-  ...(["stopping", "quorum_timeout", "quorum_unreachable", "leader_changed"] as const),
-  ...(["leader_unreachable", "forward_lost", "worker_unreachable", "unreachable"] as const),
+  "not_leader",
+  "not_enough_replicas",
+  "recovering",
+  "overloaded",
+  "storage_failed",
+  "stopping",
+  "quorum_timeout",
+  "quorum_unreachable",
+  "leader_changed",
+  "leader_unreachable",
+  "forward_lost",
+  "worker_unreachable",
+  "unreachable",
   "tls_failed",
 ]);
 
 /** Whether a retry may succeed, at another node or a moment later. */
 export function isTransient({ code }: KvnodeError): boolean {
   return TRANSIENT.has(code);
-}
-
-/** Returns the error and all its nested causes. */
-export function causesOf(
-  error: unknown,
-): { readonly code?: unknown; readonly message?: unknown }[] {
-  if (typeof error !== "object" || error === null) return [];
-  const { cause, errors } = error as { cause?: unknown; errors?: unknown };
-  const all = [cause, ...(Array.isArray(errors) ? errors : [])];
-  return [error, ...all.flatMap(causesOf)];
 }

@@ -1,6 +1,5 @@
-/**
- * Reads server-sent events in the format that nodes write: one field per line, then an empty line.
- */
+/** Reads streaming responses: server-sent events in the format that nodes write, and lines. */
+import { within } from "./time.ts";
 
 export interface StreamEvent {
   readonly event: string;
@@ -9,64 +8,45 @@ export interface StreamEvent {
   readonly data: string;
 }
 
-const END = "\n\n";
-
 /** A stream that is silent for this long is dead: nodes send a keep-alive every 10 s. */
 export const SILENCE_MS = 30_000;
 
-/** Yields events until the stream ends. Throws if it breaks, stays silent or is aborted. */
+/** Yields events until the stream ends. Throws like `readParts`. */
 export async function* readEvents(
   body: ReadableStream<Uint8Array>,
   silenceMs = SILENCE_MS,
   connection = new AbortController(),
 ): AsyncGenerator<StreamEvent, void> {
+  for await (const blocks of readParts(body, "\n\n", silenceMs, connection)) {
+    yield* blocks.flatMap(eventOf);
+  }
+}
+
+/** Yields the texts that `end` completes. Throws if the stream breaks, is silent or is aborted. */
+export async function* readParts(
+  body: ReadableStream<Uint8Array>,
+  end: string,
+  silenceMs: number,
+  connection: AbortController,
+): AsyncGenerator<string[], void> {
   const stream = body.getReader();
-  const events = new EventReader();
+  const decoder = new TextDecoder();
+  let rest = "";
   try {
     for (;;) {
       const { done, value } = await within(silenceMs, stream.read(), connection);
       if (done) return;
-      yield* events.read(value);
+      // Search only the new text, because a large value arrives in many chunks.
+      const from = Math.max(0, rest.length - end.length);
+      rest += decoder.decode(value, { stream: true });
+      if (!rest.includes(end, from)) continue;
+      const parts = rest.split(end);
+      rest = parts.pop() ?? "";
+      yield parts;
     }
   } finally {
     // This fails for a broken stream, which needs no cleanup.
     stream.cancel().catch(() => {});
-  }
-}
-
-/** Awaits the promise. Aborts the connection after `limitMs`, and rejects if it is aborted. */
-export function within<T>(
-  limitMs: number,
-  promise: Promise<T>,
-  connection: AbortController,
-): Promise<T> {
-  const { signal } = connection;
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => connection.abort(), limitMs);
-    const fail = () => reject(signal.reason);
-    signal.addEventListener("abort", fail);
-    if (signal.aborted) fail();
-    const end = () => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", fail);
-    };
-    promise.then(resolve, reject).finally(end);
-  });
-}
-
-/** Parses chunks of a stream into complete events. */
-class EventReader {
-  readonly #decoder = new TextDecoder();
-  #rest = "";
-
-  read(piece: Uint8Array): StreamEvent[] {
-    // Search only the new text, because a large value arrives in many chunks.
-    const from = Math.max(0, this.#rest.length - 1);
-    this.#rest += this.#decoder.decode(piece, { stream: true });
-    if (!this.#rest.includes(END, from)) return [];
-    const blocks = this.#rest.split(END);
-    this.#rest = blocks.pop() ?? "";
-    return blocks.flatMap(eventOf);
   }
 }
 

@@ -1,183 +1,116 @@
-/** Sends one request to one node. A failure becomes an error that states the request's outcome. */
-import type { ErrorCode, Outcome } from "../base/errors.ts";
-import { causesOf, KvnodeError } from "./errors.ts";
-import { within } from "./event-stream.ts";
-import { type ProgressOptions, readProgress } from "./progress.ts";
-import { TIMER_MS_MAX } from "./time.ts";
-import { tlsErrorOf, withTlsHint } from "./tls-errors.ts";
-import type { Transport } from "./transport.ts";
+/**
+ * Sends one request to one node, at most once. The library and the command line both use this, and
+ * each turns its failures into errors of its own.
+ */
+import { readParts } from "./event-stream.ts";
+import { TIMER_MS_MAX, within } from "./time.ts";
 
-/** A node's URL and the transport that reaches it. */
-export interface Route {
-  readonly node: string;
-  readonly transport: Transport;
-}
-
-/** A request that can be sent to any node. */
-export interface Call {
-  readonly method: "GET" | "PUT" | "DELETE" | "POST";
+export interface NodeRequest {
+  /** Absent for a read, which is a GET. */
+  readonly method?: "PUT" | "PATCH" | "DELETE" | "POST";
   readonly path: string;
-  /** JSON text. */
-  readonly body?: string;
-  readonly idempotencyKey?: string | undefined;
-  /** Whether it is safe to send the request twice. */
-  readonly repeatable: boolean;
-  /** Set for a request that may take any time, as long as the node reports progress. */
-  readonly progress?: ProgressOptions;
+  /** JSON text, raw bytes, or an object to send as JSON. */
+  readonly body?: string | object;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly signal?: AbortSignal | undefined;
+  /** Set for a prefix delete. The time limit then applies to each report of progress. */
+  readonly onProgress?: (deleted: number) => void;
 }
 
 /** A node's JSON response. */
 export type Answer = Readonly<Record<string, unknown>>;
 
-/** Each runtime's error codes for a failed connection attempt, which mean that nothing was sent. */
-const NEVER_SENT = new Set([
-  ...["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_AGAIN"],
-  ...["ConnectionRefused", "FailedToOpenSocket", "UND_ERR_CONNECT_TIMEOUT"],
-]);
-/** Deno's errors have no codes. */
-const NEVER_SENT_WORDS = /tcp connect error|dns error/;
-
-/** Renewing a key keeps its ETag, so a browser's cache would return the old TTL. */
-const UNCACHED = { cache: "no-store" } as const;
-
-/** Returns the response of a successful request, and throws KvnodeError otherwise. */
-export async function exchange(route: Route, call: Call, limitMs: number): Promise<Answer> {
-  if (call.progress !== undefined) return exchangeLong(route, call, call.progress);
-  const { node } = route;
-  // Node.js accepts only an integer timeout.
-  const signal = AbortSignal.timeout(Math.min(Math.max(1, Math.ceil(limitMs)), TIMER_MS_MAX));
-  const response = await reach(route, call, signal);
-  const answer = await answerOf(response, node, call);
-  if (response.ok && answer !== undefined) return answer;
-  throw failureOf(response, node, call, answer);
+export interface Reply {
+  readonly status: number;
+  /** False for an error, which follows the status 200 if progress was reported first. */
+  readonly ok: boolean;
+  /** The unparsed body, in which numbers keep all their digits. */
+  readonly text: string;
+  readonly body: Answer;
 }
 
-async function exchangeLong(route: Route, call: Call, options: ProgressOptions): Promise<Answer> {
-  const { node } = route;
-  const connection = new AbortController();
-  try {
-    const sent = reach(route, call, connection.signal);
-    const response = await within(options.silenceMs, sent, connection);
-    const { ok, text } = await readProgress(response, options, connection);
-    const answer = parseObject(text);
-    if (ok && answer !== undefined) return answer;
-    throw failureOf(response, node, call, answer);
-  } catch (error) {
-    connection.abort();
-    if (error instanceof KvnodeError) throw error;
-    const message = `${node} stopped responding; repeat the delete to finish it.`;
-    throw new KvnodeError({ code: "unreachable", message, outcome: "indeterminate" });
-  }
+export interface FetchOptions {
+  readonly method?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array;
+  readonly signal: AbortSignal;
 }
 
-/** Opens the event stream of `GET /watch`. Throws KvnodeError for any other response. */
-export async function openStream(
-  route: Route,
-  path: string,
-  signal: AbortSignal,
-): Promise<ReadableStream<Uint8Array>> {
-  const { node } = route;
-  const call = { method: "GET", path, repeatable: true } as const;
-  const response = await reach(route, call, signal);
-  const isStream = response.headers.get("content-type")?.startsWith("text/event-stream");
-  if (response.ok && isStream && response.body !== null) return response.body;
-  throw failureOf(response, node, call, await answerOf(response, node, call));
-}
-
-async function reach(
-  { node, transport }: Route,
-  call: Call,
-  signal: AbortSignal,
-): Promise<Response> {
-  const { method, path, body, idempotencyKey, repeatable } = call;
-  try {
-    return await transport.send(node, path, {
-      method,
-      signal,
-      ...UNCACHED,
-      headers: {
-        ...(body === undefined ? {} : { "content-type": "application/json" }),
-        ...(idempotencyKey === undefined ? {} : { "idempotency-key": idempotencyKey }),
-      },
-      ...(body === undefined ? {} : { body }),
-      // With keep-alive, Bun would resend the request if a reused connection closed.
-      ...(repeatable ? {} : { keepalive: false }),
-    });
-  } catch (error) {
-    const lost = unreachable(node, method, error);
-    if (wasNeverSent(error)) throw lost;
-    const attempt = { node, transport, signal };
-    throw (await tlsErrorOf(error, attempt)) ?? withTlsHint(lost, attempt);
-  }
-}
-
-/** Returns the body, or undefined if it is not a JSON object. */
-async function answerOf(
-  response: Response,
-  node: string,
-  { method }: Call,
-): Promise<Answer | undefined> {
-  try {
-    return parseObject(await response.text());
-  } catch (error) {
-    throw unreachable(node, method, error);
-  }
-}
-
-function failureOf(
-  { status }: Response,
-  node: string,
-  { method }: Call,
-  answer: Answer | undefined,
-): KvnodeError {
-  return typeof answer?.error === "string" ? errorOf(answer) : notKvnode(node, method, status);
-}
-
-function errorOf({ error, message, outcome, ...details }: Answer): KvnodeError {
-  return new KvnodeError({
-    code: error as ErrorCode,
-    message: String(message),
-    outcome: outcome as Outcome | undefined,
-    details,
-  });
-}
-
-/** The error for a node that did not respond, or whose response was cut off. */
-export function unreachable(node: string, method: string, error: unknown): KvnodeError {
-  if (wasNeverSent(error)) {
-    return new KvnodeError({
-      code: "unreachable",
-      message: `Can't connect to ${node}; start the node, or use another address.`,
-      ...(method === "GET" ? {} : { outcome: "refused" }),
-    });
-  }
-  return new KvnodeError({
-    code: "unreachable",
-    ...(method === "GET"
-      ? { message: `${node} did not respond; try again.` }
-      : {
-          message:
-            `${node} did not respond to the write, which may have been applied; read the key ` +
-            "to check.",
-          outcome: "indeterminate",
-        }),
-  });
-}
-
-function wasNeverSent(error: unknown): boolean {
-  return causesOf(error).some(
-    ({ code, message }) => NEVER_SENT.has(String(code)) || NEVER_SENT_WORDS.test(String(message)),
-  );
-}
+/** Like `fetch`, for a path at one node. */
+export type Send = (path: string, options: FetchOptions) => Promise<Response>;
 
 /** The response came from a proxy or from some other server. */
-function notKvnode(node: string, method: string, status: number): KvnodeError {
-  const isAway = status >= 500;
-  return new KvnodeError({
-    code: isAway ? "unreachable" : "invalid_request",
-    message: `The response from ${node} is not from a kvnode (HTTP ${status}); check the address.`,
-    ...(method === "GET" ? {} : { outcome: isAway ? "indeterminate" : "refused" }),
+export class ForeignResponse extends Error {
+  readonly status: number;
+
+  constructor(status: number) {
+    super(`HTTP ${status}`);
+    this.status = status;
+  }
+}
+
+const STREAM = /^(text\/event-stream|application\/x-ndjson)/;
+const PROGRESS = /^\{"deleted":(\d+)\}$/;
+
+/** Rejects with ForeignResponse, with a `TimeoutError`, or with the error of `send`. */
+export async function exchange(send: Send, request: NodeRequest, limitMs: number): Promise<Reply> {
+  const { signal, onProgress } = request;
+  if (onProgress === undefined) {
+    // Node.js accepts only an integer timeout.
+    const late = AbortSignal.timeout(Math.min(Math.max(1, Math.ceil(limitMs)), TIMER_MS_MAX));
+    return readReply(await start(send, request, signal ? AbortSignal.any([late, signal]) : late));
+  }
+  const connection = new AbortController();
+  const stream = await openStream(send, request, limitMs, connection);
+  if ("status" in stream) return stream;
+  let last = "";
+  for await (const lines of readParts(stream, "\n", limitMs, connection)) {
+    for (const line of lines) {
+      const deleted = PROGRESS.exec(line)?.[1];
+      if (deleted === undefined) last = line;
+      else onProgress(Number(deleted));
+    }
+  }
+  const body = parseObject(last);
+  if (body === undefined) throw new Error("The response ended early.");
+  return { status: 200, ok: body.done === true, text: last, body };
+}
+
+/** Like `exchange`, but returns a streaming body as soon as it starts. */
+export function openStream(
+  send: Send,
+  request: NodeRequest,
+  limitMs: number,
+  connection = new AbortController(),
+): Promise<ReadableStream<Uint8Array> | Reply> {
+  const opening = start(send, request, connection.signal).then(async (response) => {
+    const { ok, headers, body } = response;
+    return ok && body && STREAM.test(headers.get("content-type") ?? "")
+      ? body
+      : readReply(response);
   });
+  return within(limitMs, opening, connection);
+}
+
+function start(send: Send, request: NodeRequest, signal: AbortSignal): Promise<Response> {
+  const { method = "GET", path, body, headers = {} } = request;
+  if (body === undefined) return send(path, { method, headers, signal });
+  const isRaw = body instanceof Uint8Array;
+  return send(path, {
+    method,
+    headers: { "content-type": `application/${isRaw ? "octet-stream" : "json"}`, ...headers },
+    body: isRaw || typeof body === "string" ? body : JSON.stringify(body),
+    signal,
+  });
+}
+
+async function readReply(response: Response): Promise<Reply> {
+  const { status, ok } = response;
+  const text = await response.text();
+  // A 304 Not Modified response has no body.
+  const body = status === 304 ? {} : parseObject(text);
+  if (body === undefined) throw new ForeignResponse(status);
+  return { status, ok, text, body };
 }
 
 /** Returns undefined unless the text is a JSON object. */

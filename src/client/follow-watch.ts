@@ -3,8 +3,7 @@
  * failure, the next node continues after the last event that was received.
  */
 import type { StreamEvent } from "./event-stream.ts";
-import type { NodeOrder } from "./node-order.ts";
-import { type Backoff, Rounds } from "./rounds.ts";
+import { type Backoff, type NodeOrder, Rounds } from "./rounds.ts";
 
 export interface WatchSource {
   readonly nodes: NodeOrder;

@@ -5,7 +5,7 @@
 import { KvnodeError, wrongType } from "./errors.ts";
 import { Lease } from "./lease.ts";
 import { type Duration, jittered, msOf, pause, TIMER_MS_MAX } from "./time.ts";
-import type { Batch, BatchAnswer } from "./types.ts";
+import type { Batch, BatchAnswer, Operation } from "./types.ts";
 
 export interface LockOptions {
   /** How long the lock lasts if its holder dies. Default: 30s. */
@@ -32,7 +32,7 @@ export interface Lock {
 }
 
 /** The requests that a lock needs. */
-export interface LockCalls {
+export interface LockRequests {
   /** Applies the batch exactly once. */
   once(batch: Batch): Promise<BatchAnswer>;
   /** May apply the batch more than once. */
@@ -45,7 +45,7 @@ const RENEWALS = 3;
 
 /** Resolves when the lock is held. */
 export async function takeLock(
-  calls: LockCalls,
+  requests: LockRequests,
   name: string,
   { ttl = "30s", wait, value = true }: LockOptions,
 ): Promise<Lock> {
@@ -55,16 +55,16 @@ export async function takeLock(
     // The real TTL starts later, when the leader receives the request.
     const sentMs = performance.now();
     try {
-      const { version } = await calls.once({
+      const { version } = await requests.once({
         if: [{ key: name, exists: false }],
         do: [{ put: name, value, ttl }],
       });
-      const lock = new HeldLock(calls, { name, version: version as string, ttl, heldMs }, sentMs);
+      const lock = hold(requests, { name, version: version as string, ttl, heldMs }, sentMs);
       if (!lock.signal.aborted) return lock;
       // The lock expired before the response arrived.
       if (performance.now() >= endMs) throw lock.signal.reason;
     } catch (error) {
-      const isTaken = error instanceof KvnodeError && error.code === "condition_failed";
+      const isTaken = isConditionFailed(error);
       if (isTaken && error.details.type !== undefined) {
         throw wrongType(name, "a collection; use another name for the lock");
       }
@@ -82,49 +82,31 @@ interface LockState {
   readonly heldMs: number;
 }
 
-class HeldLock implements Lock {
-  readonly name: string;
-  readonly version: string;
-  readonly #calls: LockCalls;
-  readonly #lease: Lease<KvnodeError>;
-
-  constructor(calls: LockCalls, { name, version, ttl, heldMs }: LockState, sentMs: number) {
-    this.name = name;
-    this.version = version;
-    this.#calls = calls;
-    const message = `The lock ${JSON.stringify(name)} was lost; stop the work that it protects.`;
-    const expired = () => new KvnodeError({ code: "lock_lost", message });
-    const renew = async () => {
-      const sentMs = performance.now();
-      try {
-        await calls.repeatedly({ if: [{ key: name, version }], do: [{ renew: name, ttl }] });
-        return { sentMs };
-      } catch (error) {
-        if (isGone(error)) return { loss: expired() };
-        throw error;
-      }
-    };
-    const everyMs = heldMs / RENEWALS;
-    const timing = { heldMs, renewInMs: () => everyMs, retryMs: everyMs / RENEWALS };
-    this.#lease = new Lease({ ...timing, renew, expired }, sentMs);
-  }
-
-  get signal(): AbortSignal {
-    return this.#lease.lost;
-  }
-
-  async release(): Promise<void> {
-    this.#lease.stop();
-    const { name, version } = this;
-    try {
-      await this.#calls.repeatedly({ if: [{ key: name, version }], do: [{ delete: name }] });
-    } catch (error) {
-      // The lock had already expired, or an earlier attempt has released it.
-      if (!isGone(error)) throw error;
-    }
-  }
+/** Starts renewing a lock whose request was sent at `acquiredMs`. */
+function hold(requests: LockRequests, state: LockState, acquiredMs: number): Lock {
+  const { name, version, ttl, heldMs } = state;
+  /** False if the lock has expired, or an earlier attempt has released it. */
+  const applyIfHeld = (operation: Operation) =>
+    requests.repeatedly({ if: [{ key: name, version }], do: [operation] }).then(
+      () => true,
+      (error: unknown) => (isConditionFailed(error) ? false : Promise.reject(error)),
+    );
+  const message = `The lock ${JSON.stringify(name)} was lost; stop the work that it protects.`;
+  const expired = () => new KvnodeError({ code: "lock_lost", message });
+  const renew = async () => {
+    const sentMs = performance.now();
+    return (await applyIfHeld({ renew: name, ttl })) ? { sentMs } : { loss: expired() };
+  };
+  const everyMs = heldMs / RENEWALS;
+  const timing = { heldMs, renewInMs: () => everyMs, retryMs: everyMs / RENEWALS };
+  const lease = new Lease({ ...timing, renew, expired }, acquiredMs);
+  const release = async () => {
+    lease.stop();
+    await applyIfHeld({ delete: name });
+  };
+  return { name, version, signal: lease.lost, release };
 }
 
-function isGone(error: unknown): boolean {
+function isConditionFailed(error: unknown): error is KvnodeError {
   return error instanceof KvnodeError && error.code === "condition_failed";
 }

@@ -1,11 +1,34 @@
-/** Parses a client's node addresses, and decides which leader redirects it may follow. */
-import { invalid, type KvnodeError } from "./errors.ts";
-import type { Route } from "./exchange.ts";
-import { NodeOrder } from "./node-order.ts";
-import { Transport } from "./transport.ts";
+/** A client's nodes: their addresses, the requests to each, and the redirects it may follow. */
+
+import type { ErrorCode, Outcome } from "../base/errors.ts";
+import { wasNeverSent } from "../base/never-sent.ts";
+import { invalid, KvnodeError } from "./errors.ts";
+import {
+  type Answer,
+  exchange,
+  ForeignResponse,
+  type NodeRequest,
+  openStream,
+  type Reply,
+  type Send,
+} from "./exchange.ts";
+import { NodeOrder } from "./rounds.ts";
+import { Transport, tlsErrorOf, withTlsHint } from "./transport.ts";
 import type { Credentials } from "./types.ts";
 
 const DEFAULT_NODE = "127.0.0.1:5000";
+
+export interface ClientRequest extends NodeRequest {
+  /** Whether it is safe to send a write twice. A read always is. */
+  readonly repeatable?: boolean;
+}
+
+export function isRepeatable({
+  method,
+  repeatable = method === undefined,
+}: ClientRequest): boolean {
+  return repeatable;
+}
 
 export class Nodes extends NodeOrder {
   /** In a browser, a page may only connect to the configured nodes. */
@@ -29,8 +52,38 @@ export class Nodes extends NodeOrder {
     this.#transport = new Transport({ token, tls });
   }
 
-  routeTo(node: string): Route {
-    return { node, transport: this.#transport };
+  /** Returns the response of a successful request, and throws KvnodeError otherwise. */
+  async request(node: string, request: ClientRequest, limitMs: number): Promise<Answer> {
+    const reply = await exchange(this.#sender(node, request), request, limitMs).catch((error) => {
+      throw failureOf(node, request, error);
+    });
+    if (reply.ok) return reply.body;
+    throw refusalOf(node, request, reply);
+  }
+
+  /** Opens an event stream. Throws KvnodeError for any other response. */
+  async open(node: string, path: string, limitMs: number, connection: AbortController) {
+    const stream = await openStream(this.#sender(node, { path }), { path }, limitMs, connection);
+    if ("status" in stream) throw refusalOf(node, { path }, stream);
+    return stream;
+  }
+
+  #sender(node: string, request: ClientRequest): Send {
+    const transport = this.#transport;
+    // With keep-alive, Bun would resend the request if a reused connection closed.
+    const once = isRepeatable(request) ? {} : { keepalive: false };
+    return async (path, options) => {
+      try {
+        // Renewing a key keeps its ETag, so a browser's cache would return the old TTL.
+        const init = { ...options, ...once, cache: "no-store" };
+        return await transport.send(node, path, init as RequestInit);
+      } catch (error) {
+        const lost = unreachable(node, request, error);
+        if (wasNeverSent(error)) throw lost;
+        const attempt = { node, transport, signal: options.signal };
+        throw (await tlsErrorOf(error, attempt)) ?? withTlsHint(lost, attempt);
+      }
+    };
   }
 
   /**
@@ -48,6 +101,47 @@ export class Nodes extends NodeOrder {
   #isSafe(node: string): boolean {
     return !this.#wantsTls || node.startsWith("https://") || this.known.has(node);
   }
+}
+
+/** The error for a request that got no reply from a node. */
+export function failureOf(node: string, request: NodeRequest, error: unknown): KvnodeError {
+  if (error instanceof KvnodeError) return error;
+  if (error instanceof ForeignResponse) return notKvnode(node, request, error.status);
+  if (request.onProgress === undefined) return unreachable(node, request, error);
+  const message = `${node} stopped responding; repeat the delete to finish it.`;
+  return new KvnodeError({ code: "unreachable", message, outcome: "indeterminate" });
+}
+
+function refusalOf(node: string, request: NodeRequest, { status, body }: Reply): KvnodeError {
+  const { error, message, outcome, ...details } = body;
+  if (typeof error !== "string") return notKvnode(node, request, status);
+  return new KvnodeError({
+    code: error as ErrorCode,
+    message: String(message),
+    outcome: outcome as Outcome | undefined,
+    details,
+  });
+}
+
+function unreachable(node: string, { method }: NodeRequest, error: unknown): KvnodeError {
+  const code = "unreachable";
+  if (wasNeverSent(error)) {
+    const message = `Can't connect to ${node}; start the node, or use another address.`;
+    return new KvnodeError({ code, message, outcome: method && "refused" });
+  }
+  const message = method
+    ? `${node} did not respond to the write, which may have been applied; read the key to check.`
+    : `${node} did not respond; try again.`;
+  return new KvnodeError({ code, message, outcome: method && "indeterminate" });
+}
+
+function notKvnode(node: string, { method }: NodeRequest, status: number): KvnodeError {
+  const isAway = status >= 500;
+  return new KvnodeError({
+    code: isAway ? "unreachable" : "invalid_request",
+    message: `The response from ${node} is not from a kvnode (HTTP ${status}); check the address.`,
+    outcome: method && (isAway ? "indeterminate" : "refused"),
+  });
 }
 
 /** Parses `host:port` or a URL, which may include a proxy's path. */

@@ -6,13 +6,14 @@
  * in flight when the client gives up, `POST /settle` decides the outcome: it was applied, or it
  * never will be.
  */
+
 import { inDatabase } from "../base/databases.ts";
 import { isTransient, KvnodeError } from "./errors.ts";
-import { type Answer, type Call, exchange } from "./exchange.ts";
-import type { Nodes } from "./nodes.ts";
-import { isFromOlderNode, lacksDatabases } from "./prefixes.ts";
+import type { Answer } from "./exchange.ts";
+import { explainRefusal } from "./legacy/older-nodes.ts";
+import { type ClientRequest, isRepeatable, type Nodes } from "./nodes.ts";
 import { Rounds } from "./rounds.ts";
-import type { Settled } from "./types.ts";
+import { bodyOf } from "./values.ts";
 
 /** A group keeps each idempotency key for at least a minute, so retries stop before that. */
 const REPEATED_MS_MAX = 45_000;
@@ -36,36 +37,34 @@ export class Requests {
   }
 
   /** Sends a read, or a write that does not need to be settled. */
-  send(call: Call): Promise<Answer> {
-    return this.#repeat(() => call, performance.now() + this.#timeoutMs);
+  async send<Body = Answer>(request: ClientRequest): Promise<Body> {
+    return (await this.#repeat(request, performance.now() + this.#timeoutMs)) as Body;
   }
 
   /**
    * Applies a write at most once. `key` is any key of the write. An error's outcome is
    * `indeterminate` only if no node could settle it.
    */
-  async sendOnce(call: Omit<Call, "repeatable">, key: string): Promise<Answer> {
-    const { idempotencyKey = randomKey() } = call;
-    const once: Call = { ...call, idempotencyKey, repeatable: true };
+  async sendOnce(write: ClientRequest, key: string, idempotencyKey = randomKey()): Promise<Answer> {
+    const once = { ...write, headers: { "idempotency-key": idempotencyKey }, repeatable: true };
     const startedMs = performance.now();
     const endMs = startedMs + this.#timeoutMs;
     const repeatedMs = Math.min(this.#timeoutMs * (1 - SETTLING_PART), REPEATED_MS_MAX);
     let doubt = false;
     try {
-      return await this.#repeat(
-        () => once,
-        startedMs + repeatedMs,
-        () => {
-          doubt = true;
-        },
-      );
+      return await this.#repeat(once, startedMs + repeatedMs, () => {
+        doubt = true;
+      });
     } catch (error) {
       if (!doubt || !(error instanceof KvnodeError)) throw error;
-      const settled = await this.#settle({ idempotencyKey, key, startedMs }, endMs).catch(() => {});
+      // The highest age that the write can have when the request to settle it arrives.
+      const age = `${Math.ceil(Math.min(this.#timeoutMs, AGE_MS_MAX))}ms`;
+      const settle = settleRequest({ idempotencyKey, key, age });
+      const settled = await this.#repeat(settle, endMs).catch(() => {});
       if (settled?.outcome === "void") throw asRefused(error);
       // Repeat the request to get the response that was lost.
       if (settled?.outcome === "applied") {
-        return await this.#repeat(() => once, endMs).catch((last: KvnodeError) => {
+        return await this.#repeat(once, endMs).catch((last: KvnodeError) => {
           // The write stays applied even if this attempt is rejected, for example by a revoked
           // token.
           const wasRejected =
@@ -77,81 +76,38 @@ export class Requests {
     }
   }
 
-  async #settle(
-    doubt: { readonly idempotencyKey: string; readonly key: string; readonly startedMs: number },
-    endMs: number,
-  ): Promise<Settled> {
-    const { idempotencyKey, key, startedMs } = doubt;
-    const answer = await this.#repeat(() => {
-      // The highest age that the write can have when this request arrives.
-      const age = `${Math.ceil(Math.min(endMs - startedMs, AGE_MS_MAX))}ms`;
-      const body = JSON.stringify({ idempotencyKey, key, age });
-      return { method: "POST", path: "/settle", body, repeatable: true };
-    }, endMs);
-    return answer as unknown as Settled;
-  }
-
   /** Retries until the request succeeds, fails permanently, or runs out of time. */
-  async #repeat(callOf: () => Call, endMs: number, onDoubt?: () => void): Promise<Answer> {
-    const rounds = new Rounds(this.#nodes);
+  async #repeat(asked: ClientRequest, endMs: number, onDoubt?: () => void): Promise<Answer> {
+    const nodes = this.#nodes;
+    const rounds = new Rounds(nodes);
+    const path = inDatabase(asked.path, this.#database);
+    const attemptMs = this.#timeoutMs * ATTEMPT_PART;
+    const repeatable = isRepeatable(asked);
     for (;;) {
-      const asked = callOf();
-      const call = { ...asked, path: inDatabase(asked.path, this.#database) };
       const node = rounds.next();
-      const leftMs = endMs - performance.now();
+      const leftMs = asked.onProgress ? this.#timeoutMs : endMs - performance.now();
       try {
-        const limitMs = call.repeatable ? Math.min(leftMs, this.#timeoutMs * ATTEMPT_PART) : leftMs;
-        const answer = await exchange(this.#nodes.routeTo(node), call, limitMs);
-        if (call.method !== "GET") this.#nodes.prefer(node);
+        const limitMs = repeatable ? Math.min(leftMs, attemptMs) : leftMs;
+        const answer = await nodes.request(node, { ...asked, path }, limitMs);
+        if (asked.method !== undefined) nodes.prefer(node);
         return answer;
       } catch (thrown) {
-        const error = await this.#explain(thrown, node, call);
+        if (!(thrown instanceof KvnodeError)) throw thrown;
+        const fetchStatus = () => nodes.request(node, { path: "/status" }, attemptMs);
+        const error = await explainRefusal(thrown, { node, path }, fetchStatus);
         const isDoubt = error.outcome === "indeterminate";
         if (isDoubt) onDoubt?.();
-        const isOpen = this.#nodes.refused(node, error) && isTransient(error);
-        const mayRepeat = isOpen && (!isDoubt || call.repeatable);
+        const isOpen = nodes.refused(node, error) && isTransient(error);
+        const mayRepeat = isOpen && (!isDoubt || repeatable);
         if (!mayRepeat || !(await rounds.waitToRetry(endMs, error.code === "tls_failed")))
           throw error;
       }
     }
   }
-
-  /** Explains the error of an older node that lacks the endpoint or a parameter. */
-  async #explain(thrown: unknown, node: string, { path }: Call): Promise<KvnodeError> {
-    if (!(thrown instanceof KvnodeError)) throw thrown;
-    const { code, message: text, details } = thrown;
-    const answer = { ...details, error: code, message: text };
-    if (lacksDatabases(answer)) return tooOld(node, "databases");
-    if (isFromOlderNode(path, answer)) return tooOld(node);
-    const isUnknownCall = thrown.code === "not_found" && thrown.details.key === undefined;
-    if (!isUnknownCall || path.startsWith("/kv")) return thrown;
-    const call = { method: "GET", path: "/status", repeatable: true } as const;
-    const asked = exchange(this.#nodes.routeTo(node), call, this.#timeoutMs * ATTEMPT_PART);
-    const { role, leader } = await asked.catch((error: KvnodeError) => {
-      // A token with a prefix may not read /status, but the first release had no tokens.
-      throw error.code === "forbidden" ? thrown : error;
-    });
-    if (role === "controller") return thrown;
-    if (typeof leader === "string" && role === "follower") {
-      const message = `${node} is a follower; send the request to the leader at ${leader}.`;
-      return new KvnodeError({
-        code: "not_leader",
-        message,
-        outcome: "refused",
-        details: { leader },
-      });
-    }
-    return path.startsWith("/usage") ? tooOld(node) : tooOld(node, "conditions and batches");
-  }
 }
 
-function tooOld(node: string, lacking = "this request"): KvnodeError {
-  return new KvnodeError({
-    code: "upgrade_first",
-    message: `${node} runs an older kvnode without ${lacking}; upgrade it.`,
-    outcome: "refused",
-    details: { nodes: [node] },
-  });
+export function settleRequest(fields: object): ClientRequest {
+  return { method: "POST", path: "/settle", body: bodyOf(fields), repeatable: true };
 }
 
 /** Not `crypto.randomUUID`: browsers offer that only to pages from https or localhost. */

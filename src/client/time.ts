@@ -37,3 +37,24 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
 export function jittered(ms: number): number {
   return ms * (0.5 + Math.random());
 }
+
+/** Awaits the promise. Aborts the connection after `limitMs`, and rejects if it is aborted. */
+export function within<T>(
+  limitMs: number,
+  promise: Promise<T>,
+  connection: AbortController,
+): Promise<T> {
+  const { signal } = connection;
+  const late = () => connection.abort(new DOMException("The time is up.", "TimeoutError"));
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(late, Math.min(limitMs, TIMER_MS_MAX));
+    const fail = () => reject(signal.reason);
+    signal.addEventListener("abort", fail);
+    if (signal.aborted) fail();
+    const end = () => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", fail);
+    };
+    promise.then(resolve, reject).finally(end);
+  });
+}

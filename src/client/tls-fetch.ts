@@ -1,6 +1,5 @@
 /** `fetch` with a private CA or a client certificate. Each runtime configures these differently. */
 import { invalid } from "./errors.ts";
-import { createNodeFetch, type NodeModules } from "./node-fetch.ts";
 import type { TlsOptions } from "./types.ts";
 
 interface Runtime {
@@ -62,4 +61,69 @@ function pemsOf(options: TlsOptions) {
   }
   if ("cert" in pems !== "key" in pems) throw invalid("Set tls.cert and tls.key together.");
   return pems;
+}
+
+/** `process.getBuiltinModule`, which unlike an import can be bundled for browsers. */
+interface NodeModules {
+  (
+    name: "node:crypto",
+  ): {
+    readonly X509Certificate: new (
+      pem: string,
+    ) => { readonly publicKey: { equals(other: unknown): boolean } };
+    createPublicKey(pem: string): unknown;
+  };
+  (name: "node:tls"): { createSecureContext(options: object): unknown };
+  (
+    name: "node:https",
+  ): {
+    readonly Agent: new (options: object) => unknown;
+    request(url: string, options: object): Outgoing;
+  };
+}
+
+interface Outgoing {
+  on(event: "response", listener: (incoming: Incoming) => void): void;
+  on(event: "error", listener: (error: unknown) => void): void;
+  end(body: unknown): void;
+}
+
+interface Incoming extends AsyncIterable<Uint8Array> {
+  readonly statusCode: number;
+  readonly headers: Readonly<Record<string, string | undefined>>;
+}
+
+/**
+ * How long an idle connection stays open. As in Node's `fetch`, it is less than the servers' limit.
+ */
+const IDLE_MS = 4_000;
+
+/**
+ * The subset of `fetch` that the client needs, because Node's own accepts certificates only through
+ * a separate package. Connections are reused, but do not keep the process alive.
+ */
+function createNodeFetch(load: NodeModules, tls: object): Fetch {
+  const https = load("node:https");
+  const agent = new https.Agent({ ...tls, keepAlive: true, timeout: IDLE_MS });
+  return (url, { method, headers, body, signal }) =>
+    new Promise<Incoming>((resolve, reject) => {
+      const request = https.request(url, { agent, method, headers, signal });
+      request.on("response", resolve);
+      request.on("error", reject);
+      request.end(body);
+    }).then(toResponse);
+}
+
+function toResponse(incoming: Incoming): Response {
+  const pieces = incoming[Symbol.asyncIterator]();
+  const body = new ReadableStream<Uint8Array>({
+    async pull(controller) {
+      const { done, value } = await pieces.next();
+      if (done) controller.close();
+      else controller.enqueue(value);
+    },
+    cancel: () => void pieces.return?.(),
+  });
+  const headers = { "content-type": incoming.headers["content-type"] ?? "" };
+  return new Response(body, { status: incoming.statusCode, headers });
 }

@@ -1,10 +1,11 @@
 /** `Client.watch`: converts the resumable event stream to typed events. */
+
 import { inDatabase } from "../base/databases.ts";
 import { isTransient, KvnodeError } from "./errors.ts";
-import { readEvents, type StreamEvent, within } from "./event-stream.ts";
-import { openStream, type Route, unreachable } from "./exchange.ts";
+import { readEvents, type StreamEvent } from "./event-stream.ts";
 import { followWatch, type WatchSource } from "./follow-watch.ts";
-import type { Nodes } from "./nodes.ts";
+import { pathWith } from "./keys.ts";
+import { failureOf, type Nodes } from "./nodes.ts";
 import type { Change, WatchEvent, WatchOptions } from "./types.ts";
 import { withBytes } from "./values.ts";
 
@@ -22,15 +23,26 @@ export interface WatchLimits {
 export async function* watchKeys<Value>(
   nodes: Nodes,
   { prefix = "", after, signal }: WatchOptions,
-  limits: WatchLimits,
+  { timeoutMs, silenceMs }: WatchLimits,
   database = 0,
 ): AsyncGenerator<WatchEvent<Value>, void> {
   const source: WatchSource = {
     nodes,
-    eventsAt(node, token) {
-      const query = new URLSearchParams({ prefix, ...(token !== undefined && { after: token }) });
-      const path = inDatabase(`/watch?${query}`, database);
-      return eventsAt(nodes.routeTo(node), path, { ...limits, signal });
+    async *eventsAt(node, token) {
+      const path = inDatabase(pathWith("/watch", { prefix, after: token }), database);
+      const connection = new AbortController();
+      const close = () => connection.abort();
+      signal?.addEventListener("abort", close);
+      try {
+        const body = await nodes.open(node, path, Math.min(timeoutMs, silenceMs), connection);
+        yield* readEvents(body, silenceMs, connection);
+        throw new Error("The stream has ended.");
+      } catch (error) {
+        throw failureOf(node, { path }, error);
+      } finally {
+        signal?.removeEventListener("abort", close);
+        close();
+      }
     },
     classify(node, error) {
       if (!(error instanceof KvnodeError) || !isTransient(error)) return "fatal";
@@ -39,7 +51,7 @@ export async function* watchKeys<Value>(
     },
   };
   let token = after;
-  const startByMs = performance.now() + limits.timeoutMs;
+  const startByMs = performance.now() + timeoutMs;
   for await (const event of followWatch(source, { after, startByMs, signal })) {
     const next = watchEventOf<Value>(
       event.event === "catching-up" ? { ...event, id: token } : event,
@@ -47,28 +59,6 @@ export async function* watchKeys<Value>(
     if (next === undefined) continue;
     token = next.token;
     yield next;
-  }
-}
-
-/** Yields one node's events, and throws KvnodeError when its stream ends. */
-async function* eventsAt(
-  route: Route,
-  path: string,
-  { timeoutMs, silenceMs, signal }: WatchLimits & { readonly signal: AbortSignal | undefined },
-): AsyncGenerator<StreamEvent, void> {
-  const connection = new AbortController();
-  const close = () => connection.abort();
-  signal?.addEventListener("abort", close);
-  try {
-    const opening = openStream(route, path, connection.signal);
-    const body = await within(Math.min(timeoutMs, silenceMs), opening, connection);
-    yield* readEvents(body, silenceMs, connection);
-    throw unreachable(route.node, "GET", undefined);
-  } catch (error) {
-    throw error instanceof KvnodeError ? error : unreachable(route.node, "GET", error);
-  } finally {
-    signal?.removeEventListener("abort", close);
-    close();
   }
 }
 

@@ -1,19 +1,12 @@
 /** What needs attention in a partitioned cluster. */
 
 import type { Note } from "../api/overview.ts";
-import type { ControllerStatus, StatusAnswer, WorkerStatus } from "../api/status.ts";
+import type { ControllerStatus } from "../api/status.ts";
 import { list } from "../base/words.ts";
 import { waitForLoading } from "./group-advice.ts";
 import { note, notReady, reportsOf } from "./note.ts";
 import { resourceWarnings } from "./resources.ts";
-
-/** The workers' own status, which has figures that the controller does not know. */
-export interface WorkerReports {
-  /** The workers that responded, by ID. */
-  readonly statuses: ReadonlyMap<string, StatusAnswer<WorkerStatus>>;
-  /** The IDs of the workers that are loading their data directories. */
-  readonly loading: readonly string[];
-}
+import type { WorkerReports } from "./survey.ts";
 
 /** Returns what needs attention at the controller and at the workers that responded. */
 export function warningsOf({ problem }: ControllerStatus, { statuses }: WorkerReports): Note[] {

@@ -1,11 +1,11 @@
-/** Turns the status of a controller and its workers into the console's overview. */
+/** Turns the status of a controller and its workers into the console's overview and summary. */
 import type { Finding, Overview, OverviewNode } from "../api/overview.ts";
 import type { ControllerName, ControllerStatus, WorkerView } from "../api/status.ts";
-import { list } from "../base/words.ts";
-import { clusterHeadline } from "./cluster-headline.ts";
-import { adviceOf, type WorkerReports, warningsOf } from "./cluster-notes.ts";
+import { count, list } from "../base/words.ts";
+import { adviceOf, warningsOf } from "./cluster-notes.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
+import type { WorkerReports } from "./survey.ts";
 
 export interface SeenCluster {
   /** The leading controller, or the last one known. */
@@ -92,4 +92,69 @@ function lagsOf(status: ControllerStatus | undefined): ReadonlyMap<string, numbe
     }
   }
   return lags;
+}
+
+/** Reports the most serious condition. */
+export function clusterHeadline(status: ControllerStatus): Finding {
+  const { workers, partitions, problem, refused } = status;
+  if (problem !== null) {
+    return { tone: "bad", title: "The controller can't make decisions.", sentence: problem };
+  }
+  const [refusal] = refused;
+  if (workers.length === 0 && refusal !== undefined) {
+    const title = refused.length === 1 ? "A worker was rejected." : "Workers were rejected.";
+    return { tone: "bad", title, sentence: refusal.message };
+  }
+  if (workers.length === 0) {
+    return {
+      tone: "warn",
+      title: "No worker has registered yet.",
+      sentence: "Start workers with CONTROLLER set to the controller's address.",
+    };
+  }
+  const stuck = partitions.filter(({ needed }) => needed > 0);
+  if (stuck.length > 0) {
+    return {
+      tone: "bad",
+      title: `${count(stuck.length, "partition")} can't accept writes.`,
+      sentence:
+        `More replicas are missing than the write quorum tolerates. ${status.advice ?? ""}`.trim(),
+    };
+  }
+  const down = workers.filter((worker) => worker.status === "down").map((worker) => worker.id);
+  const away = down.length === 0 ? "" : `${list(down)} ${down.length === 1 ? "is" : "are"} down.`;
+  const work = statesInWords(status);
+  if (away !== "" || work !== "") {
+    const served = `Failover is complete: all ${replicasInWords(status)}.`;
+    const sentence = work === "" ? served : work;
+    return { tone: "warn", title: away === "" ? "Changes in progress." : away, sentence };
+  }
+  if (partitions.length === 0) {
+    const wait = `${count(workers.length, "worker")} registered. Partitions are assigned next.`;
+    return { tone: "warn", title: "Starting.", sentence: wait };
+  }
+  return { tone: "ok", title: "Healthy.", sentence: `All ${replicasInWords(status)}.` };
+}
+
+/** For example, `64 partitions have 3 replicas on 4 workers`. */
+function replicasInWords({ partitions, cluster, workers }: ControllerStatus): string {
+  const up = workers.filter((worker) => worker.status !== "down").length;
+  const copies = count(Math.min(cluster?.replicas ?? 0, up), "replica");
+  return `${count(partitions.length, "partition")} have ${copies} on ${count(up, "worker")}`;
+}
+
+/** For example, `16 partitions taking over, 3 partitions moving.`, most urgent first, or "". */
+function statesInWords({ partitions }: ControllerStatus): string {
+  const parts = [...Map.groupBy(partitions, ({ state }) => state)]
+    .filter(([state]) => state !== "ok")
+    .toSorted(([one], [other]) => urgency(one) - urgency(other))
+    .map(([state, { length }]) => `${count(length, "partition")} ${state}`);
+  return parts.length === 0 ? "" : `${parts.join(", ")}.`;
+}
+
+const BY_URGENCY = ["taking over", "under-replicated", "catching up", "moving"];
+
+function urgency(state: string): number {
+  const index = BY_URGENCY.indexOf(state);
+  return index < 0 ? BY_URGENCY.length : index;
 }

@@ -5,14 +5,16 @@ import { quorumRisk, safestQuorum, votingFollowers } from "../api/quorum-risk.ts
 import type { LevelStatus } from "../api/status.ts";
 import { maxOf } from "../base/arrays.ts";
 import { anyOf, list } from "../base/words.ts";
+import type { Group } from "./group.ts";
 import {
-  memberAddCommand,
+  memberCommand,
+  note,
+  notReady,
   promoteCommand,
   quorumCommand,
+  reportsOf,
   type TlsFlags,
-} from "./advised-commands.ts";
-import type { Group } from "./group.ts";
-import { note, notReady, reportsOf } from "./note.ts";
+} from "./note.ts";
 import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
 import { resourceWarnings } from "./resources.ts";
 
@@ -169,7 +171,7 @@ export function withJoinCommand(report: Note, flags: TlsFlags): Note {
   const [found, url = "", node = ""] = suggestion.exec(report.message) ?? [];
   if (found === undefined) return report;
   const message = `${report.message.replace(found, "")} To add it:`;
-  return note(message, memberAddCommand({ ...flags, node }, url));
+  return note(message, memberCommand({ ...flags, node }, "add", url));
 }
 
 /** Names the members that an incomplete upgrade waits for. */

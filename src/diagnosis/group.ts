@@ -9,15 +9,15 @@ export interface Member {
   /** The URL at which it was reached, which may differ from `address`. */
   readonly url: string;
   /** Undefined if the node did not respond. */
-  readonly status: StatusAnswer | undefined;
+  readonly status?: StatusAnswer | undefined;
   /** Why the node did not respond, in one sentence. */
-  readonly problem: string | undefined;
+  readonly problem?: string | undefined;
   /** Its host name does not resolve here, so no request was sent. */
-  readonly isHostUnknown: boolean;
+  readonly isHostUnknown?: boolean;
   /** It is loading its data directory, and has no status yet. */
-  readonly isLoading: boolean;
+  readonly isLoading?: boolean;
   /** Undefined for the leader itself, and if no leader responded. */
-  readonly follower: FollowerStatus | undefined;
+  readonly follower?: FollowerStatus | undefined;
   /** The name that it had when another member last talked to it. */
   readonly lastName?: string | undefined;
 }
@@ -40,7 +40,6 @@ export interface Group {
    * The leader first, if it responded, then the others in the order in which the nodes list them.
    */
   readonly members: readonly Member[];
-  /** If several nodes claim to be the leader, this is the one with the highest epoch. */
   readonly leader: Member | undefined;
   /** The leader's address according to the first node; null if that node knows no leader. */
   readonly reportedLeader: string | null;
@@ -51,19 +50,16 @@ export interface Group {
 /** Relates the nodes' responses to each other. `entryNode` is the one that was asked first. */
 export function groupOf(entryNode: Member | undefined, nodes: readonly Member[]): Group {
   const members = withoutRemoved(nodes);
-  const leader = leaderOf(members);
+  const leader = leaderAmong(members);
   const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));
   const names = new Map(members.flatMap(({ status }) => Object.entries(status?.names ?? {})));
   const others = members
     .filter((member) => member !== leader && !isListedByName(member, views))
-    .map(({ address, ...member }) => {
-      return {
-        address,
-        ...member,
-        follower: views.get(address),
-        lastName: names.get(address) ?? member.lastName,
-      };
-    });
+    .map((member) => ({
+      ...member,
+      follower: views.get(member.address),
+      lastName: names.get(member.address) ?? member.lastName,
+    }));
   return {
     members: leader === undefined ? others : [leader, ...others],
     leader,
@@ -102,7 +98,8 @@ export function addressesOf({ status }: Member): readonly string[] {
   return [...status.members, ...leader, ...followers, ...(status.learners ?? [])];
 }
 
-function leaderOf(members: readonly Member[]): Member | undefined {
+/** If several nodes claim the role, the highest epoch wins. */
+export function leaderAmong<Node extends Pick<Member, "status">>(members: readonly Node[]) {
   return members
     .filter(({ status }) => status?.role === "leader")
     .sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))[0];

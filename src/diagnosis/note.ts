@@ -1,8 +1,8 @@
-/** Notes on what needs attention. */
+/** Notes on what needs attention, and the commands that they suggest. */
 import type { Note } from "../api/overview.ts";
 import type { StatusAnswer } from "../api/status.ts";
+import { shellWord } from "../base/words.ts";
 
-/** Creates a note. */
 export function note(message: string, ...commands: string[]): Note {
   return { message, commands };
 }
@@ -22,4 +22,34 @@ export function reportsOf<Status extends { readonly node: string }>(
 /** Returns why a node is not ready, for `reportsOf`. Older nodes do not report `ready`. */
 export function notReady({ ready, reason }: Pick<StatusAnswer, "ready" | "reason">): string[] {
   return ready === false && typeof reason === "string" ? [`not ready: ${reason}`] : [];
+}
+
+/** The values are file paths. */
+export interface TlsFlags {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** The node that a command goes to, and the TLS flags of the running command. */
+export interface Target extends TlsFlags {
+  readonly node: string;
+}
+
+export function promoteCommand(target: Target, force: boolean): string {
+  return commandAt(target, "promote") + (force ? " --force-unclean" : "");
+}
+
+export function quorumCommand(target: Target, quorum: number, force: boolean): string {
+  return commandAt(target, `quorum ${quorum}`) + (force ? " --force" : "");
+}
+
+export function memberCommand(target: Target, change: "add" | "remove", url: string): string {
+  return commandAt(target, `member ${change} ${shellWord(url)}`);
+}
+
+function commandAt(target: Target, words: string): string {
+  const names = (["node", "ca", "cert", "key"] as const).filter((name) => target[name]);
+  const flags = names.map((name) => `--${name} ${shellWord(target[name] ?? "")}`);
+  return ["kvnode", words, ...flags].join(" ");
 }

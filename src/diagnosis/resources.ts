@@ -7,9 +7,15 @@ import { note, reportsOf } from "./note.ts";
 
 /** The fields that group members and workers have in common. Earlier releases lack most. */
 export const RESOURCE_FIELDS = [
-  ...(["memory", "disk", "stalls"] as const),
-  ...(["tombstones", "tombstoneBytes", "catchingUp", "rebuilding", "rolledBack"] as const),
-];
+  "memory",
+  "disk",
+  "stalls",
+  "tombstones",
+  "tombstoneBytes",
+  "catchingUp",
+  "rebuilding",
+  "rolledBack",
+] as const;
 
 export type NodeResources = Pick<
   StatusAnswer,

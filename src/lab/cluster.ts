@@ -7,37 +7,27 @@ import { join } from "node:path";
 import { type Command, Option } from "commander";
 import { UsageError } from "../base/exit-code.ts";
 import { addExamples, parseCount } from "../cli/client-options.ts";
-import { NodeClient } from "../cli/node-client.ts";
+import { readCluster } from "../cli/nodes/discovery.ts";
+import { NodeClient } from "../cli/nodes/node-client.ts";
 import { ignoreClosedOutput } from "../cli/output.ts";
-import { readCluster } from "../cli/partitioned/cluster-status.ts";
 import { FOLLOWERS_MAX } from "../config/address.ts";
 import { PARTITIONS_MAX, REPLICAS_MAX, variablesOf } from "../config/table.ts";
-import { runAutoFailover } from "./cluster/auto-failover.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
-import { controllerLeaderFinder } from "./cluster/controller-leader.ts";
 import { FailoverWatch } from "./cluster/failover-watch.ts";
-import { untilLed } from "./cluster/group-leader.ts";
-import { showPartitionedLine } from "./cluster/log-lines.ts";
-import { type ClusterPlan, planCluster } from "./cluster/plan.ts";
-import { hasController, planAutoFailover } from "./cluster/plan-auto-failover.ts";
-import {
-  LAB,
-  LOCAL_WORKERS_MAX,
-  type PartitionedPlan,
-  planPartitioned,
-} from "./cluster/plan-partitioned.ts";
+import { openGateway } from "./cluster/gateway.ts";
+import { groupLeaderFinder, untilLed } from "./cluster/group-leader.ts";
+import { planWithController, welcomeWithController } from "./cluster/legacy/controller-failover.ts";
+import { FAILOVER_GROUP, planAutoFailover, planGroup, planPartitioned } from "./cluster/plan.ts";
 import { refuseTakenPorts } from "./cluster/ports.ts";
-import { refusalWatch } from "./cluster/refusal-watch.ts";
-import { RunningCluster } from "./cluster/running-cluster.ts";
+import { READY_TIMEOUT_MS, RunningCluster } from "./cluster/running-cluster.ts";
+import { noteOtherKind, type StoredMembers, withStoredSize } from "./cluster/stored-data.ts";
 import {
-  noteOtherKind,
-  noteStoredFollowers,
-  type StoredMembers,
-  storedFollowers,
-} from "./cluster/stored-data.ts";
-import { welcomeToGroup, welcomeToLab, welcomeToPartitioned } from "./cluster/welcome.ts";
-import { ClusterLab } from "./faults/cluster-lab.ts";
-import { type LabPage, serveLab } from "./faults/serve-lab.ts";
+  printWelcome,
+  welcomeToAutoFailover,
+  welcomeToGroup,
+  welcomeToPartitioned,
+} from "./cluster/welcome.ts";
+import { type LabPage, serveLab } from "./serve-lab.ts";
 
 /** The flags that the command itself reads. The others are passed to the nodes as settings. */
 interface ClusterFlags {
@@ -45,13 +35,10 @@ interface ClusterFlags {
   readonly partitioned?: boolean;
   readonly autoFailover?: boolean;
   readonly workers?: number;
-  readonly replicas?: number;
-  readonly partitions?: number;
+
   readonly port?: number;
   readonly host: string;
-  readonly heartbeatInterval?: string;
-  readonly heartbeatTimeout?: string;
-  readonly checkInterval?: string;
+
   readonly verbose?: boolean;
 }
 
@@ -63,9 +50,11 @@ export interface ClusterParts {
 
 const DEFAULT_FOLLOWERS = 5;
 const DEFAULT_WORKERS = 4;
+/** More workers than this on one machine demonstrate nothing new. */
+const LOCAL_WORKERS_MAX = 30;
 const LEADER_PORT = 5000;
 const CONTROLLER_PORT = 8000;
-const READY_TIMEOUT_MS = 15_000;
+const NOT_FOR_A_GROUP = /^--(workers|replicas|partitions|heartbeat-\w+|check-interval)$/;
 
 export function addCluster(program: Command, parts: ClusterParts): void {
   const command = program
@@ -93,7 +82,10 @@ export function addCluster(program: Command, parts: ClusterParts): void {
   addSettings(command);
   command
     .option("--verbose", "show all log lines of the nodes, not only warnings and errors")
-    .action((flags: ClusterFlags) => cluster(flags, parts));
+    .action((flags: ClusterFlags) => {
+      if (!flags.partitioned && !flags.autoFailover) refuseClusterFlags(command);
+      return cluster(flags, parts);
+    });
   addExamples(command, [
     "kvnode cluster",
     "kvnode cluster --write-quorum 5 --max-delay 20ms",
@@ -134,194 +126,105 @@ ${LEADER_PORT}, or ${CONTROLLER_PORT} with --partitioned or --auto-failover)`;
 }
 
 function addSettings(command: Command): void {
-  const options: readonly (readonly [string, string])[] = [
-    [
+  command
+    .option(
       "--write-quorum <count>",
       "followers that must confirm a write (default: 3); with --partitioned or " +
         "--auto-failover, replicas including the leader (default: 2 and 4 respectively)",
-    ],
-    [
+    )
+    .option(
       "--min-delay <duration>",
       "minimum simulated network delay (default: 0.1ms; partitioned: 0ms)",
-    ],
-    ["--max-delay <duration>", "maximum simulated network delay (default: 1ms; partitioned: 0ms)"],
-    [
+    )
+    .option(
+      "--max-delay <duration>",
+      "maximum simulated network delay (default: 1ms; partitioned: 0ms)",
+    )
+    .option(
       "--replication-timeout <duration>",
       "how long a write waits for its quorum before it is indeterminate (default: 2s)",
-    ],
-    [
+    )
+    .option(
       "--heartbeat-interval <duration>",
       "with --partitioned, time between a worker's heartbeats (default: 1s)",
-    ],
-    [
+    )
+    .option(
       "--heartbeat-timeout <duration>",
       "time without heartbeats before a worker is marked down (--partitioned; default: 6s) " +
         "or the leader is replaced (--auto-failover; default: 2s)",
-    ],
-    [
+    )
+    .option(
       "--check-interval <duration>",
       "with --partitioned, how often the controller checks the workers (default: 2s)",
-    ],
-    [
+    )
+    .option(
       "--data-dir <directory>",
       "store data here, in one subdirectory per node (default: in memory)",
-    ],
-    ["--log-level <level>", "log level of the nodes (default: info)"],
-  ];
-  for (const [flag, text] of options) command.addOption(new Option(flag, text));
+    )
+    .option("--log-level <level>", "log level of the nodes (default: info)");
+}
+
+function refuseClusterFlags(command: Command): void {
+  for (const option of command.options) {
+    if (NOT_FOR_A_GROUP.test(option.long ?? "") && option.attributeName() in command.opts()) {
+      throw new UsageError(`${option.long} requires --partitioned or --auto-failover.`);
+    }
+  }
 }
 
 async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> {
   ignoreClosedOutput();
-  if (flags.autoFailover && !hasController(variablesOf(flags), process.env)) {
-    return autoFailoverCluster(flags, parts);
-  }
-  if (flags.partitioned || flags.autoFailover) return partitionedCluster(flags, parts);
-  for (const flag of [
-    ...(["workers", "replicas", "partitions"] as const),
-    ...(["heartbeatInterval", "heartbeatTimeout", "checkInterval"] as const),
-  ]) {
-    if (flags[flag] === undefined) continue;
-    const name = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new UsageError(`--${name} requires --partitioned or --auto-failover.`);
-  }
-  const { host } = flags;
-  const plan = planGroup(flags, parts.storedMembers);
-  const nodes = [plan.leader, ...plan.followers];
-  refuseTakenPorts(nodes, host);
-  const { guarded } = secureCluster(plan.settings.security);
-  noteOtherKind("leader", plan.leader);
-  const running = new RunningCluster({
-    nodes,
-    // The leader is ready sooner if its followers are already listening.
-    last: plan.leader,
-    awaited: [plan.leader],
-    breakable: !guarded,
-    readyTimeoutMs: READY_TIMEOUT_MS,
-    verbose: flags.verbose ?? false,
-  });
-  const lab = serveLab(new ClusterLab(running, { partitioned: false }), {
-    above: plan.leader.port,
-    nodes,
-    page: parts.labPage,
-    guarded,
-    keepsData: plan.settings.dataDirectory !== undefined,
-  });
-  try {
-    await running.run(async () => {
-      const group = await untilLed(running);
-      if (group !== undefined) welcomeToGroup(plan, running.nodes, { group, lab: lab.url });
-    });
-  } finally {
-    await lab.stop();
-  }
-}
-
-/** Plans the requested number of followers, unless the stored data has a different number. */
-function planGroup(flags: ClusterFlags, storedMembers: StoredMembers): ClusterPlan {
-  const { host, port = LEADER_PORT, followers = DEFAULT_FOLLOWERS } = flags;
-  const planOf = (amount: number): ClusterPlan =>
-    planCluster({ followers: amount, port, host, settings: variablesOf(flags) }, process.env);
-  const plan = planOf(followers);
-  const kept = storedFollowers([plan.leader, ...plan.followers], storedMembers) ?? followers;
-  if (kept === followers) return plan;
-  noteStoredFollowers(plan.leader, kept);
-  return planOf(kept);
-}
-
-async function autoFailoverCluster(flags: ClusterFlags, { labPage }: ClusterParts): Promise<void> {
-  const { host, port = CONTROLLER_PORT, verbose = false } = flags;
-  const plan = planAutoFailover({ host, port, settings: labSettingsOf(flags) }, process.env);
-  refuseTakenPorts([{ port }, ...plan.nodes], host);
-  await runAutoFailover(plan, { labPage, verbose, readyTimeoutMs: READY_TIMEOUT_MS });
-}
-
-async function partitionedCluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> {
-  const lab = flags.autoFailover ?? false;
-  const { host, port = CONTROLLER_PORT, workers = lab ? LAB.workers : DEFAULT_WORKERS } = flags;
   // Used without --data-dir. The controller's state must survive its restart, but not the cluster.
   const temporary = join(tmpdir(), `kvnode-cluster-${randomBytes(6).toString("hex")}`);
-  const plan = planPartitioned(
-    {
-      workers,
-      port,
-      host,
-      controllerDirectory: temporary,
-      lab,
-      settings: lab ? labSettingsOf(flags) : variablesOf(flags),
-    },
-    process.env,
-  );
-  const nodes = [plan.controller, ...plan.workers];
-  refuseTakenPorts(nodes, host);
-  const { guarded } = secureCluster(plan.settings.security);
-  if (!lab) noteOtherKind("controller", plan.workers[0] ?? plan.controller);
-  const refusal = refusalWatch(plan);
-  const running: RunningCluster = new RunningCluster({
-    nodes,
-    awaited: plan.workers,
-    breakable: !guarded,
-    readyTimeoutMs: READY_TIMEOUT_MS + plan.settings.heartbeatTimeoutMs,
-    showLine: showPartitionedLine,
-    fatalReason: async () => {
-      const controller = running.nodes.find((node) => node.plan === plan.controller);
-      return controller?.running
-        ? refusal()
-        : "The controller has exited, so the cluster can't start.";
-    },
-    verbose: flags.verbose ?? false,
-  });
-  const faults = serveLab(new ClusterLab(running, { partitioned: true }), {
-    above: port,
-    nodes,
-    page: parts.labPage,
-    guarded,
-    keepsData: plan.worker.dataDirectory !== undefined,
-  });
+  const plan = planOf(flags, parts, temporary);
+  const hasGateway = plan.kind === "auto-failover";
+  refuseTakenPorts(hasGateway ? [plan, ...plan.nodes] : plan.nodes, plan.host);
+  const security = secureCluster((plan.controller ?? plan.settings).security);
+  if (!flags.autoFailover) noteOtherKind(plan);
+  const { verbose = false } = flags;
+  const running = new RunningCluster(plan, { verbose, breakable: !security.guarded });
+  const watch = hasGateway ? new FailoverWatch(running, groupLeaderFinder(running)) : undefined;
+  const gateway = watch && openGateway(running, watch, security);
+  const lab = serveLab(running, parts.labPage, security);
+  const isLegacy = flags.autoFailover && !hasGateway;
   try {
-    await (lab ? runLab : runPartitioned)(plan, running, faults.url);
+    await running.run(async () => {
+      const welcome = await (isLegacy ? welcomeWithController(running) : welcomeTo(running, watch));
+      if (welcome !== undefined) printWelcome(running, welcome, lab?.url);
+    });
   } finally {
-    await faults.stop();
+    await lab?.stop();
+    await gateway?.stop(true);
     await rm(temporary, { recursive: true, force: true });
   }
 }
 
-async function runPartitioned(
-  plan: PartitionedPlan,
-  running: RunningCluster,
-  faults: string | undefined,
-): Promise<void> {
-  const controller = new NodeClient(plan.controller.address, READY_TIMEOUT_MS);
-  await running.run(async () => {
-    const { cluster } = (await readCluster(controller)).status;
-    if (cluster !== null) welcomeToPartitioned(plan, running.nodes, { cluster, faults });
-  });
+function planOf(given: ClusterFlags, { storedMembers }: ClusterParts, temporary: string) {
+  const { host, port, followers = DEFAULT_FOLLOWERS, workers = DEFAULT_WORKERS } = given;
+  const flags = variablesOf(given);
+  const options = { host, port: port ?? CONTROLLER_PORT, flags, environment: process.env };
+  if (given.partitioned) return planPartitioned(options, workers, temporary);
+  if (given.autoFailover) {
+    // Only the flag can change this quorum, not the environment.
+    const fixed = {
+      ...options,
+      flags: { WRITE_QUORUM: `${FAILOVER_GROUP.writeQuorum}`, ...flags },
+    };
+    return planWithController(fixed) ?? planAutoFailover(fixed);
+  }
+  const plan = planGroup({ ...options, port: port ?? LEADER_PORT }, followers);
+  return withStoredSize(plan, storedMembers);
 }
 
-async function runLab(
-  plan: PartitionedPlan,
-  running: RunningCluster,
-  faults: string | undefined,
-): Promise<void> {
-  const watch = new FailoverWatch({
-    findLeader: controllerLeaderFinder(plan.controller.address, plan.worker.heartbeatIntervalMs),
-    nodes: () => running.nodes.filter((node) => node.plan !== plan.controller),
-    stopped: () => running.stopping,
-  });
-  await running.run(async () => {
-    const leader = await watch.start();
-    const controller = new NodeClient(plan.controller.address, READY_TIMEOUT_MS);
-    const { cluster } = (await readCluster(controller)).status;
-    if (cluster !== null) welcomeToLab(plan, running.nodes, { cluster, faults, leader });
-  });
-}
-
-/** Forces one group of six, regardless of the environment. Only the quorum can be overridden. */
-function labSettingsOf(flags: ClusterFlags): Record<string, string> {
-  return {
-    WRITE_QUORUM: String(LAB.writeQuorum),
-    ...variablesOf(flags),
-    REPLICAS: String(LAB.replicas),
-    PARTITIONS: String(LAB.partitions),
-  };
+/** Waits for a leader. Returns undefined if the cluster stops first. */
+async function welcomeTo(running: RunningCluster, watch: FailoverWatch | undefined) {
+  const { plan } = running;
+  if (plan.kind === "partitioned") {
+    const { status } = await readCluster(new NodeClient(plan.nodes[0].address, READY_TIMEOUT_MS));
+    return status.cluster ? welcomeToPartitioned(running, status.cluster) : undefined;
+  }
+  const leader = await watch?.start();
+  const group = await untilLed(running);
+  if (group === undefined) return undefined;
+  return leader ? welcomeToAutoFailover(running, leader, group) : welcomeToGroup(plan, group);
 }

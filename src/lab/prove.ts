@@ -3,31 +3,28 @@
 import { type Command, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { CommandEnd, CommandError, EXIT, UsageError } from "../base/exit-code.ts";
-import { stopSignals } from "../base/stop-signals.ts";
+import { codeOfSignal, stopSignals } from "../base/stop-signals.ts";
 import { duration, list } from "../base/words.ts";
-import { transport } from "../cli/access/transport.ts";
 import {
   addExamples,
   addNodeOptions,
   asOption,
   type ClientOptions,
   clientOf,
+  parseNode,
 } from "../cli/client-options.ts";
-import { codeOfSignal } from "../cli/guard/signal-relay.ts";
-import { isDenial, refusal } from "../cli/node-client.ts";
-import { parseNode } from "../cli/node-url.ts";
+import { type FoundNodes, findNodes } from "../cli/nodes/discovery.ts";
+import { isDenial, refusal } from "../cli/nodes/replies.ts";
+import { transport } from "../cli/nodes/transport.ts";
 import { ignoreClosedOutput, printLine, printNote, printTable } from "../cli/output.ts";
 import { refuseUnwritable, saveAs } from "../cli/transfer/save-as.ts";
 import { parseTimeout } from "../config/setting.ts";
-import { commandInjectorOf, type FaultCommands } from "./prove/fault-commands.ts";
 import type { FaultInjector } from "./prove/faults.ts";
-import { figuresOf, longestGap } from "./prove/figures.ts";
+import { FIGURES, figuresOf, incidentText, judgementOf, longestGap } from "./prove/figures.ts";
 import { missingOf } from "./prove/health.ts";
-import { labInjectorOf } from "./prove/lab-injector.ts";
+import { commandInjectorOf, type FaultCommands, labInjectorOf } from "./prove/injectors.ts";
 import { reportOf } from "./prove/report/report.ts";
-import { findNodes, type TestedNodes } from "./prove/tested-nodes.ts";
 import { runTrial, type Trial } from "./prove/trial.ts";
-import { incidentText, judgementOf } from "./prove/words.ts";
 
 interface ProveOptions extends ClientOptions, FaultCommands {
   /** The duration of the run in ms. */
@@ -100,14 +97,13 @@ export function addProve(program: Command): void {
 
 async function prove(options: ProveOptions): Promise<void> {
   const injector = await injectorFor(options);
-  const nodes = await findNodes(
-    clientOf(options, { acceptsController: true }).within(REQUEST_TIMEOUT_MS),
-  );
+  const entry = clientOf(options, { acceptsController: true }).within(REQUEST_TIMEOUT_MS);
+  const nodes = await findNodes(entry);
   await refuseReadOnly(nodes);
   for (const node of nodes.all) injector?.check(node);
   const missing = injector === undefined ? undefined : await missingOf(nodes);
   if (missing !== undefined) {
-    throw new CommandError(`Faults are only injected into a healthy cluster. ${missing}`, EXIT.no);
+    throw new CommandError(`Faults are only injected into a healthy cluster. ${missing}`);
   }
   if (options.report !== undefined) refuseUnwritable(options.report);
   // Restore the nodes and delete the keys even if the output pipe is closed.
@@ -142,31 +138,22 @@ async function prove(options: ProveOptions): Promise<void> {
 async function injectorFor(options: ProveOptions): Promise<FaultInjector | undefined> {
   const byCommands = commandInjectorOf(options);
   if (options.lab === undefined) return byCommands;
-  if (byCommands === undefined)
-    return labInjectorOf(clientOf(options).at(options.lab).within(LAB_MS));
+  if (byCommands === undefined) return labInjectorOf(clientOf(options).at(options.lab, LAB_MS));
   throw new UsageError("--lab can't be combined with --kill, --start, --freeze or --thaw.");
 }
 
 /** An empty batch changes nothing, and a node checks the token before it validates the body. */
-async function refuseReadOnly({ all: [node] }: TestedNodes): Promise<void> {
+async function refuseReadOnly({ all: [node] }: FoundNodes): Promise<void> {
   if (node === undefined || !transport().hasToken) return;
-  const reply = await node.client.request({ method: "POST", path: "/batch", body: "{}" });
+  const reply = await node.client.post("/batch", {});
   if (isDenial(reply)) throw refusal(reply);
 }
 
 function show(trial: Trial): void {
-  const { history, fromMs, untilMs, verdict, problems } = trial;
-  const rows = figuresOf(history).map(({ kind, outcomes, latency }) => {
-    const amounts = [outcomes.ok, outcomes.refused, outcomes.unknown];
-    const times = latency === undefined ? [] : [latency.half, latency.most, latency.all];
-    return [
-      `${kind}s`,
-      ...amounts.map((amount) => amount.toLocaleString("en")),
-      ...times.map(duration),
-    ];
-  });
-  printTable(["", "OK", "REFUSED", "UNKNOWN", "MEDIAN", "P99", "MAX"], rows);
-  const gap = longestGap(history, { fromMs, untilMs });
+  const { history, verdict, problems } = trial;
+  const rows = figuresOf(history).map(({ kind, cells }) => [`${kind}s`, ...cells]);
+  printTable(["", ...FIGURES.map((name) => name.toUpperCase())], rows);
+  const gap = longestGap(trial);
   printLine(`Longest time without a write: ${duration(gap.untilMs - gap.fromMs)}.`);
   if (verdict.linearizable === false) printLine(verdict.explanation);
   for (const problem of problems) printNote(problem);

@@ -1,8 +1,8 @@
 /** `?db=` in a group and in a partitioned cluster. Each test has its own databases. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { fetchDigest, findDifferences } from "../../src/cli/compare-replicas.ts";
-import { NodeClient } from "../../src/cli/node-client.ts";
+import { fetchDigest, findDifferences } from "../../src/cli/check/compare.ts";
+import { NodeClient } from "../../src/cli/nodes/node-client.ts";
 import { BackupCheck } from "../../src/cli/transfer/backup-format.ts";
 import { connect } from "../../src/client/connect.ts";
 import { storedKey } from "../../src/entries/databases.ts";

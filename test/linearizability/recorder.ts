@@ -8,8 +8,8 @@ import { Connection } from "../../bench/load/connection.ts";
 import type { RequestResult } from "../../bench/load/protocol.ts";
 import { toRequest } from "../../bench/load/request.ts";
 import { type Random, randomBelow } from "../../src/base/random.ts";
-import { type Question, toOperation } from "../../src/lab/linearizability/answered-call.ts";
 import type { Operation } from "../../src/lab/linearizability/history.ts";
+import { type Question, toOperation } from "../../src/lab/linearizability/http-operation.ts";
 
 export interface RecorderOptions {
   /** Returns the URL of the node for the next operation, such as `http://127.0.0.1:5000`. */

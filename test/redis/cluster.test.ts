@@ -1,8 +1,6 @@
 /** `kvnode cluster --redis-port`. */
 import { expect, test } from "bun:test";
-import { planCluster } from "../../src/lab/cluster/plan.ts";
-import { planAutoFailover } from "../../src/lab/cluster/plan-auto-failover.ts";
-import { planPartitioned } from "../../src/lab/cluster/plan-partitioned.ts";
+import { planAutoFailover, planGroup, planPartitioned } from "../../src/lab/cluster/plan.ts";
 import { refuseTakenPorts } from "../../src/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
@@ -11,17 +9,14 @@ import { Wire } from "./wire.ts";
 
 const host = "127.0.0.1";
 
-function plannedPorts(settings: Record<string, string>) {
-  const options = { host, port: 5000, settings, followers: 1, workers: 2, lab: false };
-  const env = { REDIS_PORT: "7000" };
-  const { leader, followers } = planCluster(options, env);
-  const { controller, workers } = planPartitioned({ ...options, controllerDirectory: "c" }, env);
+function plannedPorts(flags: Record<string, string>) {
+  const options = { host, port: 5000, flags, environment: { REDIS_PORT: "7000" } };
   const kinds = [
-    [leader, ...followers],
-    [controller, ...workers],
-    planAutoFailover(options, env).nodes,
+    planGroup(options, 1),
+    planPartitioned(options, 2, "c"),
+    planAutoFailover(options),
   ];
-  return kinds.map((nodes) => nodes.map((node) => node.env.REDIS_PORT ?? "-").join(" "));
+  return kinds.map(({ nodes }) => nodes.map((node) => node.env.REDIS_PORT ?? "-").join(" "));
 }
 
 test("every kind of cluster numbers ports up from the flag, and ignores the environment", () => {

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connectTo } from "../../src/base/dial.ts";
 import { silentLogger as logger } from "../../src/base/log.ts";
-import { ClientTransport } from "../../src/cli/access/transport.ts";
+import { ClientTransport } from "../../src/cli/nodes/transport.ts";
 import { Certificates } from "../../src/security/certificates.ts";
 import { SecureDialler } from "../../src/security/secure-dialler.ts";
 import { Credentials } from "../support/credentials.ts";

@@ -7,7 +7,7 @@ import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { trimAll, withoutQuotes } from "../../config/clean-value.ts";
 import { parseFile } from "../../config/paths.ts";
 import { type Environment, NotAllowed } from "../../config/setting.ts";
-import type { TlsFlags } from "../../diagnosis/advised-commands.ts";
+import type { TlsFlags } from "../../diagnosis/note.ts";
 
 /** A value, and the name of the flag or variable that it came from. */
 export interface Given {

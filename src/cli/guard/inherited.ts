@@ -1,8 +1,7 @@
 /** What this process was started with, and therefore what its commands are started with. */
 import { closeSync, constants as files, openSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
-import { environmentWithProxies } from "../proxies.ts";
-import { CALLED } from "../self-command.ts";
+import { CALLED, environmentWithProxies } from "../process.ts";
 import { inheritedDescriptors } from "./open-files.ts";
 
 /** Set by `bun --no-orphans`, which the npm launcher uses: Bun programs die with their parent. */

@@ -1,12 +1,9 @@
 /** Passes signals on to a command, so that it receives each one once. */
+
 import { constants } from "node:os";
+import { codeOfSignal } from "../../base/stop-signals.ts";
 import type { Guard } from "./guard.ts";
 import type { Inherited } from "./inherited.ts";
-
-/** The exit code that a shell reports for a process ended by this signal. */
-export function codeOfSignal(signal: NodeJS.Signals): number {
-  return 128 + constants.signals[signal];
-}
 
 /** Ends this process with the signal's default action. */
 export function raise(signal: NodeJS.Signals): void {

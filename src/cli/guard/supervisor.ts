@@ -1,5 +1,5 @@
 /** The guard's rules: when a command starts, and how its processes are ended. */
-import { constants } from "node:os";
+import { codeOfSignal } from "../../base/stop-signals.ts";
 import { pause } from "../../client/time.ts";
 import type { Launcher } from "./launcher.ts";
 import type { Deadline, Launch, Order, Report } from "./messages.ts";
@@ -52,7 +52,7 @@ export class Supervisor {
   async #run(launch: Launch): Promise<void> {
     if (this.#stopping !== undefined || performance.now() >= this.#deadline.termAtMs) {
       this.#report({ type: "expired" });
-      this.#report({ type: "exited", code: 128 + constants.signals.SIGTERM });
+      this.#report({ type: "exited", code: codeOfSignal("SIGTERM") });
       return;
     }
     try {

@@ -6,10 +6,10 @@ import { TTL_MS_MAX } from "../../api/transaction.ts";
 import { durationMs, readDuration } from "../../base/duration.ts";
 import { findUnkeepable } from "../../base/json-text.ts";
 import { selectedDatabase } from "../database.ts";
-import { type FileEntry, quote, wrongFile } from "./input-file.ts";
+import { type FileEntry, quote, WrongFile } from "./input-file.ts";
 
-/** Throws CommandError for an entry that no node would accept, and for a duplicate key. */
-export function checkEntries(file: string, entries: readonly FileEntry[]): void {
+/** Throws WrongFile for an entry that no node would accept, and for a duplicate key. */
+export function checkEntries(entries: readonly FileEntry[]): void {
   const lines = new Map<string, number>();
   for (const entry of entries) {
     const { key, value, raw, ttl, line } = entry;
@@ -17,12 +17,12 @@ export function checkEntries(file: string, entries: readonly FileEntry[]): void 
       keyProblem(key) ??
       (ttl === undefined ? undefined : ttlProblem(ttl)) ??
       (raw ? base64Problem(value) : jsonProblem(value));
-    if (problem !== undefined) throw wrongFile(file, `${problem}.`, line);
+    if (problem !== undefined) throw new WrongFile(`${problem}.`, line);
     const place = `${entry.db ?? selectedDatabase()} ${key}`;
     const first = lines.get(place);
     if (first !== undefined) {
       const what = `the key ${quote(key)} already appears in line ${first}`;
-      throw wrongFile(file, `${what}; keep only one of them.`, line);
+      throw new WrongFile(`${what}; keep only one of them.`, line);
     }
     lines.set(place, line);
   }

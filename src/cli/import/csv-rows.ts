@@ -3,6 +3,8 @@
  * line on which each row and each quoted cell starts, and it is several times faster.
  */
 
+import { WrongFile } from "./input-file.ts";
+
 export interface Row {
   readonly cells: readonly string[];
   /** The line on which the row starts, from 1. */
@@ -16,11 +18,8 @@ export interface Dialect {
   readonly isPadded?: boolean;
 }
 
-/** A quoted cell that does not end properly. */
-export class QuoteError extends Error {
-  /** The line of the opening quote. */
-  readonly line: number;
-
+/** A quoted cell that does not end properly. `line` is that of the opening quote. */
+export class QuoteError extends WrongFile {
   /** `nextQuoteLine` is that of the next quote, if one follows but does not end a cell. */
   constructor(line: number, nextQuoteLine?: number) {
     const next = nextQuoteLine === undefined ? "" : ` (the next one is in line ${nextQuoteLine})`;
@@ -29,8 +28,8 @@ export class QuoteError extends Error {
         ? 'text follows a closing quote; quote the whole cell, and write "" for a quote inside it.'
         : `the quote that opens in this line is not closed${next}; close it, and write "" for a ` +
             "quote inside a quoted cell.",
+      line,
     );
-    this.line = line;
   }
 }
 

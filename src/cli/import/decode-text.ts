@@ -6,35 +6,34 @@
 import { isAscii, isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
 import { UsageError } from "../../base/exit-code.ts";
-import { wrongFile } from "./input-file.ts";
+import { markedEncoding } from "../input.ts";
+import { WrongFile } from "./input-file.ts";
 
 const LINE_FEED = 0x0a;
 const REPLACEMENT = "\ufffd";
 /** Enough to recognize UTF-16, in which at least every fourth byte of such a file is zero. */
 const SAMPLE_BYTES = 1_024;
 
-/** The text without its byte-order mark. Throws CommandError for bytes that do not decode. */
-export function decodeText(file: string, bytes: Uint8Array, encoding?: string): string {
-  const text =
-    encoding === undefined ? decodeUnicode(file, bytes) : decodeAs(file, bytes, encoding);
+/** The text without its byte-order mark. Throws WrongFile for bytes that do not decode. */
+export function decodeText(bytes: Uint8Array, encoding?: string): string {
+  const text = encoding === undefined ? decodeUnicode(bytes) : decodeAs(bytes, encoding);
   // An interrupted download or a crash leaves a file of the full size that ends with zeros.
   if (text.endsWith("\0")) {
-    throw wrongFile(file, "it ends with zero bytes, so it is incomplete or not a text file.");
+    throw new WrongFile("it ends with zero bytes, so it is incomplete or not a text file.");
   }
   return text;
 }
 
-function decodeUnicode(file: string, bytes: Uint8Array): string {
+function decodeUnicode(bytes: Uint8Array): string {
   if (/^(fffe0000|0000feff)$/.test(Buffer.from(bytes.subarray(0, 4)).toString("hex"))) {
-    return decodeAs(file, bytes, "utf-32");
+    return decodeAs(bytes, "utf-32");
   }
   const encoding = markedEncoding(bytes) ?? unmarkedUtf16(bytes) ?? "utf-8";
   if (encoding === "utf-8" && !isUtf8(bytes)) {
     if (bytes.subarray(0, SAMPLE_BYTES).includes(0)) {
-      throw wrongFile(file, "this is a binary file; kvnode imports CSV, TSV and JSON.");
+      throw new WrongFile("this is a binary file; kvnode imports CSV, TSV and JSON.");
     }
-    throw wrongFile(
-      file,
+    throw new WrongFile(
       "the text is not valid UTF-8; save the file as UTF-8, or name its encoding, such as " +
         "--encoding windows-1252.",
       firstInvalidLine(bytes),
@@ -43,8 +42,7 @@ function decodeUnicode(file: string, bytes: Uint8Array): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw wrongFile(
-      file,
+    throw new WrongFile(
       encoding === "utf-8"
         ? "it is too large to import at once; split it into several files."
         : `it starts as ${encoding} but is truncated or damaged; save the file again.`,
@@ -52,7 +50,7 @@ function decodeUnicode(file: string, bytes: Uint8Array): string {
   }
 }
 
-function decodeAs(file: string, bytes: Uint8Array, encoding: string): string {
+function decodeAs(bytes: Uint8Array, encoding: string): string {
   if (!iconv.encodingExists(encoding)) {
     throw new UsageError(
       `The encoding ${JSON.stringify(encoding)} is unknown; common ones are windows-1252, cp850, ` +
@@ -62,17 +60,12 @@ function decodeAs(file: string, bytes: Uint8Array, encoding: string): string {
   const text = iconv.decode(Buffer.from(bytes), encoding);
   // A single-byte encoding would turn each "ü" into "Ã¼"; its own text is hardly ever valid UTF-8.
   if (text.length === bytes.length && !isAscii(bytes) && isUtf8(bytes)) {
-    throw wrongFile(file, `the text is UTF-8, not ${encoding}; leave out --encoding.`);
+    throw new WrongFile(`the text is UTF-8, not ${encoding}; leave out --encoding.`);
   }
   const at = text.indexOf(REPLACEMENT);
   if (at === -1) return text;
   const line = text.slice(0, at).split("\n").length;
-  throw wrongFile(file, `the text is not valid ${encoding}; check --encoding.`, line);
-}
-
-function markedEncoding([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
+  throw new WrongFile(`the text is not valid ${encoding}; check --encoding.`, line);
 }
 
 /** In UTF-16 each ASCII character has a zero byte, always on the same side. */
@@ -136,14 +129,14 @@ const SIGNATURES: readonly (readonly [magic: string | RegExp, message: string, a
   ["04224d18", compressed("lz4", "lz4 -dc")],
 ];
 
-/** Throws CommandError if the bytes are a known kind of file that cannot be imported. */
-export function refuseWrongFile(file: string, bytes: Buffer): void {
+/** Throws WrongFile if the bytes are a known kind of file that cannot be imported. */
+export function refuseWrongFile(bytes: Buffer): void {
   for (const [magic, message, at = 0] of SIGNATURES) {
     const head = bytes.subarray(at, at + 128);
     const matches =
       typeof magic === "string"
         ? head.toString("hex").startsWith(magic)
         : magic.test(head.toString("latin1"));
-    if (matches) throw wrongFile(file, message);
+    if (matches) throw new WrongFile(message);
   }
 }

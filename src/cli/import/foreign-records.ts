@@ -1,4 +1,5 @@
 /** The records in which etcd and Consul export a key. Their values are bytes in base64. */
+
 import { fromBytes } from "../../base/value-bytes.ts";
 import { decodeBase64, keyBytesProblem } from "./check-entries.ts";
 import {
@@ -6,7 +7,7 @@ import {
   type InputFile,
   selectsColumns,
   showKeyBytes,
-  wrongFile,
+  WrongFile,
 } from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
 
@@ -64,7 +65,7 @@ export function foreignEntry(
 ): FileEntry | undefined {
   const { options, notes } = file;
   const { line } = record;
-  const fail = (problem: string) => wrongFile(file.name, problem, line);
+  const fail = (problem: string) => new WrongFile(problem, line);
   const looks = `this looks like an export of ${store.name}`;
   const otherwise = `or remove the field "${store.marks[0]}" if it is not one.`;
   if (selectsColumns(options)) throw fail(`${looks}; omit the column options, ${otherwise}`);
@@ -101,9 +102,8 @@ export function foreignEntry(
 }
 
 /** etcd exports empty and omitted values identically, so an import could erase every value. */
-export function refuseKeysOnly(file: InputFile): never {
-  throw wrongFile(
-    file.name,
+export function refuseKeysOnly(): never {
+  throw new WrongFile(
     "no key in this etcd export has a value; export it without --keys-only, or add " +
       '"value":"" to a key if the values really are empty.',
   );

@@ -1,7 +1,7 @@
 /** Imports a file: checks all of it, then writes it. */
-import { CommandError } from "../../base/exit-code.ts";
+import { CommandError, UsageError } from "../../base/exit-code.ts";
 import { type ClientOptions, clientOf } from "../client-options.ts";
-import { readBytes, readStdin } from "../input.ts";
+import { nameOfInput, readInput } from "../input.ts";
 import { Progress, printNote } from "../output.ts";
 import { type BulkOperation, BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
 import { type FileFormat, formatOfName } from "../transfer/formats.ts";
@@ -14,7 +14,7 @@ import {
   quote,
   type ReadOptions,
   SkippedKeys,
-  wrongFile,
+  WrongFile,
 } from "./input-file.ts";
 import { isJsonLines, readJson, readJsonLines } from "./read-json.ts";
 import { readTable } from "./read-table.ts";
@@ -26,7 +26,7 @@ export interface FileImportOptions extends ClientOptions, ReadOptions {
 }
 
 export async function importFile(path: string, options: FileImportOptions): Promise<void> {
-  const { name, entries, notes, skipped } = await readEntries(path, options);
+  const { entries, notes, skipped } = await readEntries(path, options);
   for (const note of notes) printNote(note);
   const outcome = { entries: entries.length, skipped, json: options.json };
   if (options.dryRun) return printPreview(entries, outcome);
@@ -51,7 +51,10 @@ export async function importFile(path: string, options: FileImportOptions): Prom
     const problem =
       `${entry.collection ? "a member" : "the value"} of ${quote(entry.key)} is larger than the ` +
       `node accepts; shorten it, or raise MAX_VALUE_BYTES to at least ${bytes}.`;
-    throw new CommandError(wrongFile(name, problem, entry.line).message, error.exitCode);
+    throw new CommandError(
+      new WrongFile(problem, entry.line).in(nameOfInput(path)),
+      error.exitCode,
+    );
   }
   printImported({ file: path }, progress.end(writer.written), outcome);
 }
@@ -106,23 +109,22 @@ const READERS: Readonly<Record<FileFormat, (file: InputFile, text: string) => Fi
   tsv: readTable,
 };
 
-export interface ReadFile extends InputFile {
-  readonly entries: readonly FileEntry[];
-}
-
 /** Throws CommandError if any part of the file cannot be imported as it is. */
-export async function readEntries(path: string, options: ReadOptions): Promise<ReadFile> {
-  const isStdin = path === "-";
-  const name = isStdin ? "The standard input" : path;
-  const { buffer, byteOffset, length } = isStdin ? await readStdin() : await readBytes(path);
-  const content = unpack(name, Buffer.from(buffer, byteOffset, length));
-  refuseWrongFile(name, content.bytes);
-  const text = blankLines(decodeText(name, content.bytes, options.encoding), options.skipLines);
-  const format = options.format ?? formatOfName(content.name) ?? formatOfText(text, options);
-  const file: InputFile = { name, options, notes: new Set(), skipped: new SkippedKeys() };
-  const entries = READERS[format](file, text);
-  checkEntries(name, entries);
-  return { ...file, entries };
+export async function readEntries(path: string, options: ReadOptions) {
+  const name = nameOfInput(path);
+  const { buffer, byteOffset, length } = await readInput(path);
+  try {
+    const content = unpack(name, Buffer.from(buffer, byteOffset, length));
+    refuseWrongFile(content.bytes);
+    const text = blankLines(decodeText(content.bytes, options.encoding), options.skipLines);
+    const format = options.format ?? formatOfName(content.name) ?? formatOfText(text, options);
+    const file: InputFile = { options, notes: new Set(), skipped: new SkippedKeys() };
+    const entries = READERS[format](file, text);
+    checkEntries(entries);
+    return { ...file, entries };
+  } catch (error) {
+    throw error instanceof WrongFile ? new UsageError(error.in(name)) : error;
+  }
 }
 
 /** Empties the first lines rather than removing them, so that line numbers stay right. */

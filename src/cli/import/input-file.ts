@@ -1,7 +1,6 @@
 /** What the readers of all formats share: the options, the entries, and what to report. */
 
 import { isUtf8 } from "node:buffer";
-import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { count } from "../output.ts";
 import type { FileFormat } from "../transfer/formats.ts";
 import type { StoredEntry } from "../transfer/operations.ts";
@@ -23,8 +22,6 @@ export interface ReadOptions {
 }
 
 export interface InputFile {
-  /** The name to use in messages. */
-  readonly name: string;
   readonly options: ReadOptions;
   /** Sentences about the parts of the file that are not imported, or not as one might expect. */
   readonly notes: Set<string>;
@@ -46,10 +43,19 @@ export interface FileEntry extends StoredEntry {
   readonly deleted?: true;
 }
 
-/** The error for a file that cannot be imported. */
-export function wrongFile(file: string, what: string, line?: number): CommandError {
-  const place = line === undefined ? file : `${file}, line ${line}`;
-  return new UsageError(`${place}: ${what}`);
+/** Why a file cannot be imported, and where. */
+export class WrongFile extends Error {
+  readonly line: number | undefined;
+
+  constructor(problem: string, line?: number) {
+    super(problem);
+    this.line = line;
+  }
+
+  /** The sentence for the user. */
+  in(file: string): string {
+    return `${file}${this.line === undefined ? "" : `, line ${this.line}`}: ${this.message}`;
+  }
 }
 
 /** Quotes a string and truncates it. */

@@ -5,7 +5,7 @@
 
 import { printParseErrorCode, visit } from "jsonc-parser";
 import { eachMember } from "../../base/json-text.ts";
-import { type InputFile, quote, wrongFile } from "./input-file.ts";
+import { quote, WrongFile } from "./input-file.ts";
 
 /** One object of the input that describes an entry. */
 export interface JsonRecord {
@@ -14,16 +14,16 @@ export interface JsonRecord {
   readonly line: number;
 }
 
-/** `text` must be valid JSON. Throws CommandError unless it is an object with unique names. */
-export function readRecord(file: InputFile, text: string, line: number): JsonRecord {
+/** `text` must be valid JSON. Throws WrongFile unless it is an object with unique names. */
+export function readRecord(text: string, line: number): JsonRecord {
   if (!text.trimStart().startsWith("{")) {
     const what = `expected an object with "key" and "value", but found ${quote(text.trim())}.`;
-    throw wrongFile(file.name, what, line);
+    throw new WrongFile(what, line);
   }
   const fields = new Map<string, string>();
   eachMember(text, (name, value) => {
     if (fields.has(name)) {
-      throw wrongFile(file.name, `the field ${quote(name)} appears twice; keep only one.`, line);
+      throw new WrongFile(`the field ${quote(name)} appears twice; keep only one.`, line);
     }
     fields.set(name, value);
   });

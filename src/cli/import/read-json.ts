@@ -1,6 +1,7 @@
 /** Reads JSON and JSON Lines as entries. Each value keeps the exact text it has in the file. */
+
 import { eachElement, eachMember } from "../../base/json-text.ts";
-import { type FileEntry, type InputFile, selectsColumns, wrongFile } from "./input-file.ts";
+import { type FileEntry, type InputFile, selectsColumns, WrongFile } from "./input-file.ts";
 import { isObject, isRecord, type JsonDocument, recognizeDocument } from "./json-documents.ts";
 import { findSyntaxProblem, readRecord, tryParse } from "./json-record.ts";
 import { RecordEntries } from "./record-entries.ts";
@@ -17,18 +18,18 @@ export function readJson(file: InputFile, text: string): FileEntry[] {
   const lineAt = lineCounter(text);
   if (value === undefined) {
     if (isJsonLines(text)) {
-      throw wrongFile(file.name, "this looks like JSON Lines; use --format jsonl.");
+      throw new WrongFile("this looks like JSON Lines; use --format jsonl.");
     }
     const { at, cause } = findSyntaxProblem(text);
-    throw wrongFile(file.name, `invalid JSON: ${cause}.`, lineAt(at));
+    throw new WrongFile(`invalid JSON: ${cause}.`, lineAt(at));
   }
   const records = new RecordEntries(file);
   if (Array.isArray(value)) {
-    eachElement(text, (item, at) => records.add(readRecord(file, item, lineAt(at))));
+    eachElement(text, (item, at) => records.add(readRecord(item, lineAt(at))));
     return records.end();
   }
   if (!isObject(value)) {
-    throw wrongFile(file.name, "expected an object, or an array of objects with key and value.");
+    throw new WrongFile("expected an object, or an array of objects with key and value.");
   }
   const document = file.options.plainObject ? undefined : recognizeDocument(value);
   if (document !== undefined) {
@@ -36,8 +37,7 @@ export function readJson(file: InputFile, text: string): FileEntry[] {
     return records.end();
   }
   if (selectsColumns(file.options)) {
-    throw wrongFile(
-      file.name,
+    throw new WrongFile(
       "the column options need an array of objects, but this is one object; put [ ] around it, " +
         "or extract the array with jq.",
     );
@@ -59,12 +59,12 @@ export function readJsonLines(file: InputFile, text: string): FileEntry[] {
         tryParse(text) === undefined && value === undefined
           ? `invalid JSON: ${findSyntaxProblem(content).cause}.`
           : "expected one object on each line; for a single JSON document use --format json.";
-      throw wrongFile(file.name, problem, line);
+      throw new WrongFile(problem, line);
     }
     const keyField = file.options.keyColumn ?? "key";
     const isWrapper = isObject(value) && !(keyField in value);
     const document = isWrapper ? recognizeDocument(value) : undefined;
-    if (document === undefined) records.add(readRecord(file, content, line));
+    if (document === undefined) records.add(readRecord(content, line));
     else addDocument(file, records, { document, text: content, lineAt: () => line });
   }
   return records.end();
@@ -89,14 +89,14 @@ function addDocument(
   const line = lineAt(text.indexOf("{"));
   switch (document.kind) {
     case "refused":
-      throw wrongFile(file.name, document.problem, line);
+      throw new WrongFile(document.problem, line);
     case "record":
-      records.add(readRecord(file, text, line));
+      records.add(readRecord(text, line));
       return;
     case "dump":
       file.notes.add("Read as the response of /dump.");
       eachMember(text, (key, member, at) => {
-        const record = readRecord(file, member, lineAt(at));
+        const record = readRecord(member, lineAt(at));
         records.add({ ...record, fields: new Map(record.fields).set("key", JSON.stringify(key)) });
       });
       return;
@@ -104,7 +104,7 @@ function addDocument(
       eachMember(text, (name, list, nameAt) => {
         if (name !== document.field) return;
         const start = text.indexOf("[", nameAt);
-        eachElement(list, (item, at) => records.add(readRecord(file, item, lineAt(start + at))));
+        eachElement(list, (item, at) => records.add(readRecord(item, lineAt(start + at))));
       });
   }
 }

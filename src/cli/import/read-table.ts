@@ -2,16 +2,16 @@
 
 import { unguardText } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
-import { csvRows, QuoteError, type Row } from "./csv-rows.ts";
-import { type FileEntry, type InputFile, quote, selectsColumns, wrongFile } from "./input-file.ts";
+import { csvRows, type Row } from "./csv-rows.ts";
+import { type FileEntry, type InputFile, quote, selectsColumns, WrongFile } from "./input-file.ts";
 import { type Columns, columnName, findColumns, findHeader, type Header } from "./table-header.ts";
 
 const QUOTE_IT = "put quotes around a value that contains the delimiter.";
 
-/** Throws CommandError for a row whose cells cannot be assigned to the columns with certainty. */
+/** Throws WrongFile for a row whose cells cannot be assigned to the columns with certainty. */
 export function readTable(file: InputFile, text: string): FileEntry[] {
   const header = findHeader(file, text);
-  const rows = readRows(file, text.slice(header.end), header);
+  const rows = readRows(text.slice(header.end), header);
   const columns = findColumns(file, header, rows);
   const { names } = header;
   const width = names.findLastIndex((name) => name !== "") + 1;
@@ -25,7 +25,7 @@ export function readTable(file: InputFile, text: string): FileEntry[] {
   const mayBeCut = isTruncated && rows.length > 1 ? rows.at(-1) : undefined;
   return rows.map((row) => {
     const { cells, line } = row;
-    const fail = (problem: string) => wrongFile(file.name, problem, line);
+    const fail = (problem: string) => new WrongFile(problem, line);
     const stray = cells.find((cell, index) => cell !== "" && !isColumn(file, names, index));
     if (stray !== undefined) throw fail(`${quote(stray)} is in no named column; ${QUOTE_IT}`);
     // An extra cell may be empty only because an unquoted delimiter has shifted the others.
@@ -37,7 +37,7 @@ export function readTable(file: InputFile, text: string): FileEntry[] {
     if (names.every((name, index) => name === columnName(cells[index] ?? ""))) {
       throw fail("this row repeats the header; remove it, or import the files one at a time.");
     }
-    return entryOf(file, row, columns);
+    return entryOf(row, columns);
   });
 }
 
@@ -47,7 +47,7 @@ function isColumn(file: InputFile, names: readonly string[], index: number): boo
 }
 
 /** The rows that are not empty. If the header has spaces around its delimiters, they may too. */
-function readRows(file: InputFile, text: string, header: Header): Row[] {
+function readRows(text: string, header: Header): Row[] {
   const { delimiter, names } = header;
   const read = (delimiter: string, isPadded = false) =>
     csvRows(text, { delimiter, isPadded }, header.line + 1).filter(({ cells }) =>
@@ -66,21 +66,17 @@ function readRows(file: InputFile, text: string, header: Header): Row[] {
       // The second attempt below reports the quote error if it occurs there too.
     }
   }
-  try {
-    const rows = read(delimiter, isPadded);
-    // The rule under the header of a Markdown table.
-    const hasRule = delimiter === "|" && /^[ |:]*---[-|: ]*$/.test(rows[0]?.cells.join("|") ?? "");
-    return hasRule && names[0] === "" ? rows.slice(1) : rows;
-  } catch (error) {
-    throw error instanceof QuoteError ? wrongFile(file.name, error.message, error.line) : error;
-  }
+  const rows = read(delimiter, isPadded);
+  // The rule under the header of a Markdown table.
+  const hasRule = delimiter === "|" && /^[ |:]*---[-|: ]*$/.test(rows[0]?.cells.join("|") ?? "");
+  return hasRule && names[0] === "" ? rows.slice(1) : rows;
 }
 
-function entryOf(file: InputFile, { cells, line }: Row, columns: Columns): FileEntry {
+function entryOf({ cells, line }: Row, columns: Columns): FileEntry {
   const ttl = cells[columns.ttl]?.trim();
   if (ttl && /^[1-9]\d{0,2}\.\d{3}$/.test(ttl)) {
     const what = `the dot in the ttl ${quote(ttl)} may separate thousands or decimals`;
-    throw wrongFile(file.name, `${what}; remove the dot, or add a unit.`, line);
+    throw new WrongFile(`${what}; remove the dot, or add a unit.`, line);
   }
   const key = unguardText(cells[columns.key] ?? "");
   const cell = cells[columns.value] ?? "";
@@ -95,6 +91,6 @@ function entryOf(file: InputFile, { cells, line }: Row, columns: Columns): FileE
     case "base64":
       return { key, value: JSON.stringify(unguardText(cell).trim()), raw: true, ...expiry, line };
     default:
-      throw wrongFile(file.name, `the type ${quote(type)} is not text, json or base64.`, line);
+      throw new WrongFile(`the type ${quote(type)} is not text, json or base64.`, line);
   }
 }

@@ -19,7 +19,7 @@ import {
   quote,
   quoteAll,
   selectsColumns,
-  wrongFile,
+  WrongFile,
 } from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
 
@@ -54,11 +54,11 @@ export class RecordEntries {
   }
 
   end(): FileEntry[] {
-    if (this.#etcd.keys > 0 && this.#etcd.values === 0) refuseKeysOnly(this.#file);
+    if (this.#etcd.keys > 0 && this.#etcd.values === 0) refuseKeysOnly();
     const { ttlColumn } = this.#file.options;
     if (typeof ttlColumn === "string" && !this.#hasTtlField && this.#entries.length > 0) {
       const what = `no entry has the field ${quote(ttlColumn)}; check --ttl-column.`;
-      throw wrongFile(this.#file.name, what);
+      throw new WrongFile(what);
     }
     if (this.#ignoredFields.size > 0) {
       this.#file.notes.add(`Ignored the fields ${quoteAll([...this.#ignoredFields])}.`);
@@ -68,7 +68,7 @@ export class RecordEntries {
 
   #own(record: JsonRecord): FileEntry {
     const { fields, line } = record;
-    const fail = (problem: string) => wrongFile(this.#file.name, problem, line);
+    const fail = (problem: string) => new WrongFile(problem, line);
     const isDelete = fields.size === (fields.has("db") ? 3 : 2) && fields.get("deleted") === "true";
     const isCollection = isCollectionRecord(record);
     for (const name of fields.keys()) {
@@ -99,7 +99,7 @@ export class RecordEntries {
   }
 
   #selected(record: JsonRecord): FileEntry {
-    const { name, options, notes } = this.#file;
+    const { options, notes } = this.#file;
     const { keyColumn = "key", valueColumn = "value", ttlColumn } = options;
     const { fields, line } = record;
     const isRaw = options.valueColumn === undefined && !fields.has("value") && fields.has("base64");
@@ -107,12 +107,12 @@ export class RecordEntries {
     const [keyText, value] = [fields.get(keyColumn), fields.get(valueField)];
     if (keyText === undefined || value === undefined) {
       const expected = `expected the fields ${quote(keyColumn)} and ${quote(valueColumn)}`;
-      throw wrongFile(name, `${expected}, but found ${quoteAll([...fields.keys()])}.`, line);
+      throw new WrongFile(`${expected}, but found ${quoteAll([...fields.keys()])}.`, line);
     }
     // A numeric id becomes the key as it is written, with all its digits.
     const key = /^-?\d/.test(keyText) ? keyText : fieldOf(record, keyColumn);
     if (typeof key !== "string") {
-      throw wrongFile(name, `expected a string or number in the field ${quote(keyColumn)}.`, line);
+      throw new WrongFile(`expected a string or number in the field ${quote(keyColumn)}.`, line);
     }
     const ttlField = ttlColumn ?? (keyColumn !== "ttl" && valueColumn !== "ttl" && "ttl");
     const expiry = ttlField === false ? undefined : expiryOf(record, ttlField);

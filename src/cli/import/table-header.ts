@@ -7,7 +7,7 @@ import {
   quoteAll,
   type ReadOptions,
   selectsColumns,
-  wrongFile,
+  WrongFile,
 } from "./input-file.ts";
 
 const DELIMITERS = [",", ";", "\t", "|"];
@@ -33,7 +33,7 @@ export function columnName(cell: string): string {
   return cell.trim().toLowerCase();
 }
 
-/** The first line that names the key and value columns. Throws CommandError if none does. */
+/** The first line that names the key and value columns. Throws WrongFile if none does. */
 export function findHeader(file: InputFile, text: string): Header {
   const limit = HEADER_WITHIN_LINES + (file.options.skipLines ?? 0);
   const lines: string[] = [];
@@ -75,8 +75,7 @@ function checkLinesAbove(file: InputFile, lines: readonly string[], header: Head
     const filled = cellsOf(line, header.delimiter).filter((cell) => cell.trim() !== "");
     if (filled.length === 0 || SEP_LINE.test(line)) continue;
     if (filled.length > 1 && !line.startsWith("# ")) {
-      throw wrongFile(
-        file.name,
+      throw new WrongFile(
         `this looks like a data row, but the header is below it in line ${header.line}; move the ` +
           `header to the top, or use --skip-lines ${header.line - 1} to ignore the lines above it.`,
         index + 1,
@@ -96,13 +95,12 @@ function missingHeader(file: InputFile, lines: readonly string[], delimiters: re
     return [{ text, cells, line: index + 1 }];
   });
   const [first] = rows;
-  if (first === undefined) return wrongFile(file.name, `it is empty; ${expected}.`);
+  if (first === undefined) return new WrongFile(`it is empty; ${expected}.`);
   if (/^\s*[[{]/.test(first.text)) {
-    return wrongFile(file.name, "this looks like JSON; use --format json or --format jsonl.");
+    return new WrongFile("this looks like JSON; use --format json or --format jsonl.");
   }
   const { cells, line } = rows.find((row) => row.cells.length > 1) ?? first;
-  return wrongFile(
-    file.name,
+  return new WrongFile(
     `${expected}, but found ${quoteAll(cells)}; choose columns with --key-column and ` +
       "--value-column, or add a header line.",
     line,
@@ -119,21 +117,21 @@ export interface Columns {
 
 const TYPES = ["", "text", "json", "base64"];
 
-/** Throws CommandError for a column that is ambiguous, or unknown when none was selected. */
+/** Throws WrongFile for a column that is ambiguous, or unknown when none was selected. */
 export function findColumns(file: InputFile, header: Header, rows: readonly Row[]): Columns {
   const { keyColumn = "key", valueColumn = "value", ttlColumn } = file.options;
   const { names, line } = header;
   const indexOf = (wanted: string) => {
     const name = columnName(wanted);
     if (names.indexOf(name) === names.lastIndexOf(name)) return names.indexOf(name);
-    throw wrongFile(file.name, `the column ${quote(name)} appears twice; rename one.`, line);
+    throw new WrongFile(`the column ${quote(name)} appears twice; rename one.`, line);
   };
   const [key, value] = [indexOf(keyColumn), indexOf(valueColumn)];
   const unlessTaken = (index: number) => (index === key || index === value ? -1 : index);
   const ttl = ttlColumn === false ? -1 : unlessTaken(indexOf(ttlColumn ?? "ttl"));
   if (typeof ttlColumn === "string" && ttl === -1) {
     const what = `expected a TTL column ${quote(ttlColumn)}, but found ${quoteAll(names)}`;
-    throw wrongFile(file.name, `${what}; check --ttl-column.`, line);
+    throw new WrongFile(`${what}; check --ttl-column.`, line);
   }
   const isSelected = selectsColumns(file.options);
   let type = unlessTaken(indexOf("type"));
@@ -144,8 +142,7 @@ export function findColumns(file: InputFile, header: Header, rows: readonly Row[
   const used = [key, value, type, ttl];
   const unused = names.filter((name, index) => name !== "" && !used.includes(index));
   if (unused.length > 0 && !isSelected) {
-    throw wrongFile(
-      file.name,
+    throw new WrongFile(
       `the column ${quote(unused[0] ?? "")} is unknown; the columns are key, value, type and ` +
         "ttl. To ignore the others, use --key-column key --value-column value.",
       line,

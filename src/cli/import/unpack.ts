@@ -1,7 +1,7 @@
 /** Decompresses a file. The format is recognized by content, because names are often wrong. */
+
 import { brotliDecompressSync, gunzipSync, type Zlib } from "node:zlib";
-import { CommandError } from "../../base/exit-code.ts";
-import { wrongFile } from "./input-file.ts";
+import { WrongFile } from "./input-file.ts";
 import { type NamedBytes, unzip } from "./unzip.ts";
 
 /** A download may add a layer to a compressed file; an archive may also contain itself. */
@@ -9,19 +9,18 @@ const LAYERS_MAX = 3;
 
 type Compression = "gzip" | "zstd" | "zip" | "brotli";
 
-/** The content and its name. Throws CommandError unless the data is complete and intact. */
+/** The content and its name. Throws WrongFile unless the data is complete and intact. */
 export function unpack(file: string, bytes: Buffer): NamedBytes {
   let content: NamedBytes = { name: file, bytes };
   for (let layer = 0; layer < LAYERS_MAX; layer++) {
     const compression = compressionOf(content);
     if (compression === undefined) break;
     try {
-      content = decompress(file, compression, content);
+      content = decompress(compression, content);
     } catch (error) {
-      if (error instanceof CommandError) throw error;
+      if (error instanceof WrongFile) throw error;
       const isTooLarge = (error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE";
-      throw wrongFile(
-        file,
+      throw new WrongFile(
         isTooLarge
           ? "its content is too large to import at once; split it into several files."
           : `the ${compression} data is damaged or truncated; copy or create the file again.`,
@@ -46,13 +45,13 @@ function compressionOf({ name, bytes }: NamedBytes): Compression | undefined {
   return /\.zip$/i.test(name) ? "zip" : undefined;
 }
 
-function decompress(file: string, compression: Compression, packed: NamedBytes): NamedBytes {
+function decompress(compression: Compression, packed: NamedBytes): NamedBytes {
   const { bytes } = packed;
   if (bytes.length === 0) throw new Error("no data");
   const name = packed.name.replace(/\.(gz|gzip|zst|zstd|br)$/i, "");
   switch (compression) {
     case "zip":
-      return unzip(file, bytes);
+      return unzip(bytes);
     case "zstd":
       // Not node:zlib's: that one accepts a truncated frame and ignores what follows the last one.
       return { name, bytes: Bun.zstdDecompressSync(bytes) };

@@ -2,9 +2,10 @@
  * Extracts the only file of a zip archive and verifies its size and CRC-32, which the small zip
  * libraries do not. The offsets are those of PKWARE's APPNOTE, section 4.3.
  */
+
 import { crc32, inflateRawSync } from "node:zlib";
 import { WORKBOOK } from "./decode-text.ts";
-import { wrongFile } from "./input-file.ts";
+import { WrongFile } from "./input-file.ts";
 
 export interface NamedBytes {
   readonly name: string;
@@ -30,21 +31,21 @@ const IN_ZIP64 = 0xffffffff;
 /** Directories, and what macOS adds to an archive. */
 const NOT_CONTENT = /\/$|^__MACOSX\/|(^|\/)\.DS_Store$/;
 
-/** Throws CommandError for an archive that cannot be imported, and other errors for damage. */
-export function unzip(file: string, zip: Buffer): NamedBytes {
+/** Throws WrongFile for an archive that cannot be imported, and other errors for damage. */
+export function unzip(zip: Buffer): NamedBytes {
   const members = readDirectory(zip).filter(({ name }) => !NOT_CONTENT.test(name));
   if (members.some(({ name }) => name === "[Content_Types].xml" || name === "mimetype")) {
-    throw wrongFile(file, WORKBOOK);
+    throw new WrongFile(WORKBOOK);
   }
   const [member] = members;
   if (member === undefined || members.length > 1) {
     const what = `this zip archive contains ${members.length} files`;
-    throw wrongFile(file, `${what}; extract it and import one file at a time.`);
+    throw new WrongFile(`${what}; extract it and import one file at a time.`);
   }
   const { name, method, isEncrypted } = member;
   if (isEncrypted || (method !== METHOD.stored && method !== METHOD.deflate)) {
     const what = isEncrypted ? "is encrypted" : "uses an unsupported compression method";
-    throw wrongFile(file, `this zip archive ${what}; extract it and import the file inside.`);
+    throw new WrongFile(`this zip archive ${what}; extract it and import the file inside.`);
   }
   const data = dataOf(zip, member);
   const bytes = method === METHOD.stored ? data : inflateRawSync(data);

@@ -1,11 +1,62 @@
 /** A lock held by `kvnode lock`: the client library's lease, plus deadlines for the guard. */
+
 import { randomUUID } from "node:crypto";
+import type { NodeRequest, Reply } from "../../client/exchange.ts";
 import { Lease, type Renewal } from "../../client/lease.ts";
+import type { NodeOrder } from "../../client/rounds.ts";
 import { pause } from "../../client/time.ts";
 import type { Deadline } from "../guard/messages.ts";
-import { isDenial, type NodeRequest, pathOfKey } from "../node-client.ts";
-import { headersOf, ttlText } from "../write-options.ts";
-import { type FinalReply, type LockTarget, sendLockRequest } from "./lock-request.ts";
+import { keyPath, type NodeClient } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { errorOfReply, isDenial } from "../nodes/replies.ts";
+import { type RetryOptions, retry } from "../nodes/retry.ts";
+import { headersOf, ttlText } from "../writes.ts";
+
+export interface LockTarget {
+  /** A client of the node that the user named, with the user's timeout. */
+  readonly client: NodeClient;
+  readonly nodes: NodeOrder;
+  /** The lock's key. */
+  readonly name: string;
+  readonly ttlMs: number;
+  /** The key's value, which identifies the holder. */
+  readonly holder: string;
+}
+
+/** A reply that a retry would not change, and when its request was sent. */
+export type FinalReply = Reply & { readonly sentMs: number };
+
+/** Errors that depend neither on the node nor on the moment. */
+const FINAL: ReadonlySet<unknown> = new Set([
+  "condition_failed",
+  "not_found",
+  "method_not_allowed",
+  "invalid_request",
+  "upgrade_first",
+  "key_reused",
+  "settled_void",
+  "too_large",
+  "many_partitions",
+  "unauthenticated",
+  "forbidden",
+]);
+
+/** Repeats the request until a node gives a final reply. `attemptMs` limits each attempt. */
+export function sendLockRequest(
+  { client, nodes, name }: LockTarget,
+  request: Omit<NodeRequest, "path">,
+  options: RetryOptions & { readonly attemptMs: number },
+): Promise<FinalReply> {
+  const { attemptMs, signal } = options;
+  const sent = { ...request, path: keyPath(name), signal };
+  const attempt = async (node: string) => {
+    const sentMs = performance.now();
+    const reply = await requestAtLeader(client.at(node, attemptMs), sent);
+    if (reply.ok || FINAL.has(reply.body.error)) return { ...reply, sentMs };
+    throw errorOfReply(reply);
+  };
+  return retry(nodes, attempt, options);
+}
 
 /** Fractions of the TTL. The time after `giveUp` is for the command to handle SIGTERM. */
 const AFTER = { renew: 1 / 4, giveUp: 3 / 4, kill: 9 / 10 };
@@ -90,7 +141,7 @@ export class HeldLock {
   }
 
   async #renew(ended: AbortSignal): Promise<Renewal<Loss>> {
-    const body = JSON.stringify({ ttl: ttlText(this.#target.ttlMs) });
+    const body = { ttl: ttlText(this.#target.ttlMs) };
     const headers = headersOf({ ifVersion: this.version });
     const reply = await this.#send({ method: "PATCH", body, headers }, ended);
     if (reply.ok) return { sentMs: reply.sentMs };
@@ -98,10 +149,8 @@ export class HeldLock {
   }
 
   #send(request: Omit<NodeRequest, "path">, signal: AbortSignal): Promise<FinalReply> {
-    const { name, ttlMs } = this.#target;
-    const attemptMs = Math.max(ATTEMPT.msMin, Math.ceil(ttlMs * ATTEMPT.part));
-    const options = { attemptMs, pauseMs: RETRY_MS, signal };
-    return sendLockRequest(this.#target, { ...request, path: pathOfKey(name) }, options);
+    const attemptMs = Math.max(ATTEMPT.msMin, Math.ceil(this.#target.ttlMs * ATTEMPT.part));
+    return sendLockRequest(this.#target, request, { attemptMs, pauseMs: RETRY_MS, signal });
   }
 
   /** The time at which this fraction of the TTL has passed. */

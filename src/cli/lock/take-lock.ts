@@ -1,33 +1,27 @@
 /** Acquires a lock. While another process holds it, a long poll waits for its key to disappear. */
+
 import { randomUUID } from "node:crypto";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { pause } from "../../client/time.ts";
-import { errorOfReply } from "../at-leader.ts";
-import { pathOfKey, withQuery } from "../node-client.ts";
-import { showKey } from "../output.ts";
-import { headersOf, ttlText } from "../write-options.ts";
-import { HeldLock } from "./held-lock.ts";
-import { type FinalReply, type LockTarget, sendLockRequest } from "./lock-request.ts";
-
-export interface Waiting {
-  /** How long to wait for the lock; may be Infinity. */
-  readonly waitMs: number;
-  /** Ends the wait. */
-  readonly signal: AbortSignal;
-  /** Called once, when the lock first turns out to be held. */
-  readonly onTaken: (holder: string) => void;
-}
+import { ignoreFailure } from "../nodes/errors.ts";
+import { keyPath } from "../nodes/node-client.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import { printNote, showKey } from "../output.ts";
+import { headersOf, ttlText } from "../writes.ts";
+import { type FinalReply, HeldLock, type LockTarget, sendLockRequest } from "./held-lock.ts";
 
 /** The length of one long poll. A release just before the poll starts is noticed only after it. */
 const POLL_MS_MAX = 2_000;
 const RETRY_MS = 250;
 
-/** Returns undefined if the signal is aborted first. Throws if the lock cannot be acquired. */
+/** Waits for up to `waitMs`, and then throws. Returns undefined if the signal is aborted first. */
 export async function takeLock(
   target: LockTarget,
-  { waitMs, signal, onTaken }: Waiting,
+  waitMs: number,
+  signal: AbortSignal,
 ): Promise<HeldLock | undefined> {
   const deadlineMs = performance.now() + waitMs;
+  const shown = showKey(target.name);
   let isWaiting = false;
   while (!signal.aborted) {
     const sentMs = performance.now();
@@ -41,16 +35,13 @@ export async function takeLock(
     const { error, value, type } = reply.body;
     if (error !== "condition_failed") throw errorOfReply(reply);
     if (type !== undefined) {
-      const holds = `The key ${showKey(target.name)} holds a collection`;
-      throw new CommandError(`${holds}; use another name for the lock.`, EXIT.no);
+      throw new CommandError(`The key ${shown} holds a collection; use another name for the lock.`);
     }
     const holder = typeof value === "string" ? value : "another client";
-    if (!isWaiting) onTaken(holder);
+    if (!isWaiting && waitMs > 0) printNote(`Waiting for the lock ${shown}, held by ${holder}.`);
     isWaiting = true;
     const leftMs = deadlineMs - performance.now();
-    if (leftMs <= 0) {
-      throw new CommandError(`The lock ${showKey(target.name)} is held by ${holder}.`, EXIT.no);
-    }
+    if (leftMs <= 0) throw new CommandError(`The lock ${shown} is held by ${holder}.`);
     await untilGone(target, reply, { waitMs: Math.min(leftMs, POLL_MS_MAX), signal });
   }
   return undefined;
@@ -61,10 +52,10 @@ export async function takeLock(
  * waiting, or if the outcome is indeterminate: only repeating the request resolves that.
  */
 async function requestLock(target: LockTarget, isWaiting: boolean, signal: AbortSignal) {
-  const { client, name, ttlMs, holder } = target;
-  const body = JSON.stringify({ value: holder, ttl: ttlText(ttlMs) });
+  const { client, ttlMs, holder } = target;
+  const body = { value: holder, ttl: ttlText(ttlMs) };
   const headers = headersOf({ ifAbsent: true, idempotencyKey: randomUUID() });
-  const request = { method: "PUT", path: pathOfKey(name), body, headers } as const;
+  const request = { method: "PUT", body, headers } as const;
   try {
     return await sendLockRequest(target, request, {
       attemptMs: client.timeoutMs,
@@ -85,15 +76,11 @@ async function untilGone(
   { body }: FinalReply,
   { waitMs, signal }: { readonly waitMs: number; readonly signal: AbortSignal },
 ): Promise<void> {
-  const path = withQuery(pathOfKey(name), { wait: ttlText(Math.ceil(waitMs)) });
+  const path = keyPath(name, { wait: ttlText(Math.ceil(waitMs)) });
   const headers = { "if-none-match": `"${body.version}"` };
-  try {
-    const node = client.at(nodes.next() ?? client.url).within(Math.ceil(waitMs) + client.timeoutMs);
-    const { status } = await node.request({ path, headers, signal });
-    if (status === 304 || status === 404) return;
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-  }
+  const node = client.at(nodes.next() ?? client.url, Math.ceil(waitMs) + client.timeoutMs);
+  const reply = await node.request({ path, headers, signal }).catch(ignoreFailure);
+  if (reply?.status === 304 || reply?.status === 404) return;
   // The lock has a new holder, or this node failed. Pause to avoid a busy loop.
   await pause(Math.min(waitMs, RETRY_MS), signal);
 }

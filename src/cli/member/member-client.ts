@@ -5,11 +5,13 @@
 
 import type { MemberChange, MemberList } from "../../api/members.ts";
 import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
-import { isAccessError } from "../call-errors.ts";
+import type { NodeRequest, Reply } from "../../client/exchange.ts";
 import { type ClientOptions, clientOf } from "../client-options.ts";
-import { type NodeClient, type NodeRequest, type Reply, refusal } from "../node-client.ts";
+import { asFailure, isAccessError } from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { clientForAddress } from "../nodes/reach.ts";
+import { refusal } from "../nodes/replies.ts";
 import { printLine, printNote } from "../output.ts";
-import { clientForAddress } from "../reach.ts";
 
 const RETRY_MS = 100;
 const NOTE_AFTER_MS = 3_000;
@@ -17,8 +19,12 @@ const NOTE_AFTER_MS = 3_000;
 const LIST_MS_MAX = 3_000;
 /** The errors that a change of leader can cause. */
 const TRANSIENT = new Set([
-  ...["not_leader", "leader_unreachable", "leader_changed", "forward_lost"],
-  ...["recovering", "stopping"],
+  "not_leader",
+  "leader_unreachable",
+  "leader_changed",
+  "forward_lost",
+  "recovering",
+  "stopping",
 ]);
 
 export class MemberClient {
@@ -57,8 +63,7 @@ export class MemberClient {
   }
 
   add(address: string, readOnly: boolean): Promise<MemberChange> {
-    const body = JSON.stringify({ address, readOnly });
-    return this.#send({ method: "POST", path: "/members", body });
+    return this.#send({ method: "POST", path: "/members", body: { address, readOnly } });
   }
 
   remove(node: string): Promise<MemberChange> {
@@ -94,15 +99,13 @@ export class MemberClient {
     const isList = request.method === undefined;
     const { timeoutMs } = this.#entry;
     const client = this.#current.within(isList ? Math.min(timeoutMs, LIST_MS_MAX) : timeoutMs);
-    const reply = await client.request(request).catch((error: unknown) => {
-      if (error instanceof CommandError && !isAccessError(error)) return error;
-      throw error;
-    });
+    const reply = await client.request(request).catch(asFailure);
+    if (isAccessError(reply)) throw reply;
     if (reply instanceof CommandError) return reply;
     if (TRANSIENT.has(String(reply.body.error))) return refusal(reply);
     const answer = this.#accept<T>(reply);
     if (!isList || answer.members.every(({ state }) => state !== "unknown")) return answer;
-    return new CommandError("The group has no leader; see kvnode status.", EXIT.no);
+    return new CommandError("The group has no leader; see kvnode status.");
   }
 
   #accept<T extends MemberList>(reply: Reply): T {
@@ -118,7 +121,7 @@ function errorOf(reply: Reply): CommandError {
   const { error, message, partitioned } = reply.body;
   if (partitioned === true) return new UsageError(String(message));
   if (error !== "not_found") return refusal(reply);
-  return new CommandError("The node runs an earlier release; upgrade all members first.", EXIT.no);
+  return new CommandError("The node runs an earlier release; upgrade all members first.");
 }
 
 function unconfirmed(): CommandError {

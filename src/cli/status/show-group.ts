@@ -7,8 +7,7 @@ import { notesOf } from "../../diagnosis/group-advice.ts";
 import { votersOf } from "../../diagnosis/recovery.ts";
 import type { ClientOptions } from "../client-options.ts";
 import { colors, printJson, printLine, printTable } from "../output.ts";
-import { printNotes } from "./notes.ts";
-import { printResources, resourcesJson } from "./resources.ts";
+import { printNotes, printResources, resourcesJson } from "./common.ts";
 
 const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
 
@@ -29,10 +28,8 @@ export function showGroup(group: Group, options: ClientOptions): void {
         `epoch ${leader.epoch}, committed up to ${leader.commitWatermark}\n`,
     );
   }
-  printTable(
-    HEADINGS,
-    shown.map((member) => rowOf(member, group)),
-  );
+  const rows = shown.map((member) => rowOf(member, group));
+  printTable(HEADINGS, rows);
   printResources(group.members.flatMap(({ status }) => status ?? []));
   printNotes(notes);
 }
@@ -111,27 +108,35 @@ function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
 
 /** The status fields that `--json` includes. They are null for an unreachable node. */
 const JSON_FIELDS = [
-  ...(["leader", "epoch", "synced", "ready", "reason", "blank"] as const),
-  ...(["keys", "watermark", "commitWatermark", "upgraded", "featureLevel"] as const),
-];
+  "leader",
+  "epoch",
+  "synced",
+  "ready",
+  "reason",
+  "blank",
+  "keys",
+  "watermark",
+  "commitWatermark",
+  "upgraded",
+] as const;
 
 function toJson(member: Member, group: Group): unknown {
   const { address, status: own, problem, follower, lastName } = member;
   const { node, address: _address, ...asSeenByLeader } = follower ?? { node: null, address };
-  const ledEpoch = lastLeaderEpoch(member, group);
+
   return {
     node: own?.node ?? node ?? lastName ?? null,
     address,
     reachable: own !== undefined,
-    loading: member.isLoading,
+    loading: member.isLoading ?? false,
     role: own?.role ?? (follower ? "follower" : null),
     membership: nonVoterRole(member, group) ?? (own?.members.length === 0 ? null : "voter"),
     ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
     ...resourcesJson(own),
     possibleLoss: own?.possibleLoss ?? [],
-    ...(ledEpoch === undefined ? {} : { ledEpoch }),
+    ledEpoch: lastLeaderEpoch(member, group),
     ...(follower ? { asSeenByLeader } : {}),
-    ...(problem === undefined ? {} : { problem }),
+    problem,
   };
 }
 

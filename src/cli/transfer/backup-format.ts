@@ -5,6 +5,7 @@ import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup
 import type { CollectionType } from "../../base/collection-types.ts";
 import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { memberTexts } from "../../base/json-text.ts";
+import { parseObject } from "../../client/exchange.ts";
 import { shortName } from "../../entries/collections/member-entry.ts";
 import { memberFromJson } from "../../entries/collections/member-json.ts";
 import { ID_LENGTH, typeOfId } from "../../entries/collections/metadata.ts";
@@ -140,7 +141,7 @@ export class BackupCheck {
   #readEnd(): BackupEnd {
     if (this.#last.length === 0) throw this.#wrong("is empty: check the command that produced it");
     this.#head ??= this.#readHead(this.#last);
-    const end = objectIn(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
+    const end = parseObject(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
     if (end?.sha256 === undefined || this.#last.at(-1) !== LINE_FEED) {
       throw this.#wrong("is truncated: use a complete copy or another backup");
     }
@@ -157,8 +158,8 @@ export class BackupCheck {
   }
 
   #readHead(bytes: Buffer): BackupHead {
-    const line = bytes.subarray(0, Math.min(HEAD_BYTES_MAX, bytes.length)).toString("utf8");
-    const head = objectIn(line.split("\n")[0] ?? "") as Partial<BackupHead> | undefined;
+    const line = bytes.toString("utf8", 0, HEAD_BYTES_MAX);
+    const head = parseObject(line.split("\n")[0] ?? "") as Partial<BackupHead> | undefined;
     if (head?.kvnode !== "backup") {
       throw this.#wrong(
         "is not a kvnode backup (plain, gzip or zstd); for JSON, CSV and TSV use kvnode import",
@@ -179,13 +180,4 @@ export class BackupCheck {
 export function countsOf({ entries, members }: BackupEnd): string {
   const rest = members === undefined ? "" : ` and ${count(members, "member")}`;
   return count(entries, "entry", "entries") + rest;
-}
-
-function objectIn(line: string): object | undefined {
-  try {
-    const value: unknown = JSON.parse(line);
-    return typeof value === "object" && value !== null ? value : undefined;
-  } catch {
-    return undefined;
-  }
 }

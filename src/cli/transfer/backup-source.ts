@@ -11,7 +11,7 @@ import { promisify } from "node:util";
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError, UsageError } from "../../base/exit-code.ts";
 import { writeError } from "../files.ts";
-import { unreadable, untilSilent } from "../input.ts";
+import { nameOfInput, unreadable, untilSilent } from "../input.ts";
 import { writeAll } from "./save-as.ts";
 
 const CHUNK_BYTES = 256 * 1024;
@@ -40,7 +40,7 @@ export class BackupSource {
         "The standard input is a terminal: pipe a backup into it, or name a file.",
       );
     }
-    this.name = file === "-" ? "The standard input" : file;
+    this.name = nameOfInput(file);
     this.#file = file;
     this.#options = options;
   }

@@ -7,12 +7,14 @@ import { randomUUID } from "node:crypto";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
-import { NodeOrder } from "../../client/node-order.ts";
-import { errorOfReply, requestAtLeader } from "../at-leader.ts";
-import { ForbiddenError, isAccessError } from "../call-errors.ts";
+import type { Reply } from "../../client/exchange.ts";
+import { NodeOrder } from "../../client/rounds.ts";
 import { selectedDatabase } from "../database.ts";
-import { retry } from "../failover.ts";
-import type { NodeClient, NodeRequest } from "../node-client.ts";
+import { ForbiddenError, isIndeterminate, isUnreachable } from "../nodes/errors.ts";
+import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import { retry } from "../nodes/retry.ts";
 
 /** One operation of a batch, as JSON text. */
 export interface BulkOperation {
@@ -44,8 +46,6 @@ interface Lane {
   readonly inFlight: Set<Promise<void>>;
 }
 
-class ManyPartitionsError extends CommandError {}
-
 /** The node rejected a batch because a value exceeds MAX_VALUE_BYTES. */
 export class TooLargeError extends CommandError {
   /** The limit, if the node reported it. */
@@ -57,14 +57,9 @@ export class TooLargeError extends CommandError {
   }
 }
 
-export interface BulkOptions {
-  /** All keys are distinct, so batches may be applied in any order. */
-  readonly distinct: boolean;
-}
-
 export class BulkWriter {
   readonly #client: NodeClient;
-  readonly #laneOf: (key: string) => number;
+  readonly #cluster: WorkerStatus["cluster"] | undefined;
   readonly #lanes = new Map<string, Lane>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
@@ -74,27 +69,29 @@ export class BulkWriter {
 
   private constructor(
     client: NodeClient,
-    laneOf: (key: string) => number,
-    { distinct }: BulkOptions,
+    cluster: WorkerStatus["cluster"] | undefined,
+    laneLimit: number,
   ) {
     this.#client = client;
-    this.#laneOf = laneOf;
-    this.#laneLimit = distinct ? LANE_IN_FLIGHT_MAX : 1;
+    this.#cluster = cluster;
+    this.#laneLimit = laneLimit;
   }
 
-  /** Fetches the node's partitioning, because a batch must stay within one partition. */
-  static async at(client: NodeClient, options: BulkOptions): Promise<BulkWriter> {
-    const { cluster } = (await client.get("/status?data=false").catch((error: unknown) => {
-      if (error instanceof ForbiddenError) return {};
-      throw error;
-    })) as Partial<WorkerStatus>;
-    return new BulkWriter(client, (key) => (cluster ? partitionIn(cluster, key) : 0), options);
+  /**
+   * Fetches the node's partitioning, because a batch must stay within one partition. If all keys
+   * are `distinct`, batches may be applied in any order.
+   */
+  static async at(client: NodeClient, { distinct }: { distinct: boolean }): Promise<BulkWriter> {
+    const status = await client.status<WorkerStatus>().catch((error: unknown) => {
+      if (!(error instanceof ForbiddenError)) throw error;
+    });
+    return new BulkWriter(client, status?.cluster, distinct ? LANE_IN_FLIGHT_MAX : 1);
   }
 
   /** Resolves when there is room for the next operation. */
   async add(operation: BulkOperation): Promise<void> {
     const { db = selectedDatabase(), key, text, members = 0 } = operation;
-    const at = `${db} ${this.#laneOf(key)}`;
+    const at = `${db} ${this.#cluster ? partitionIn(this.#cluster, key) : 0}`;
     const lane = this.#lanes.get(at) ?? {
       db,
       operations: [],
@@ -167,16 +164,12 @@ export class BulkWriter {
     const headers = { "idempotency-key": randomUUID() };
     const body = `{"do":[${operations.map(({ text }) => text).join(",")}]}`;
     const request = { method: "POST", path: "/batch", db, body, headers } as const;
-    try {
-      await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
-        pauseMs: RETRY.everyMs,
-        endMs: performance.now() + RETRY.forMs,
-        isTransient,
-      });
-    } catch (error) {
-      if (error instanceof ManyPartitionsError) return this.#sendSingly(db, operations);
-      throw error;
-    }
+    const reply = await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
+      pauseMs: RETRY.everyMs,
+      endMs: performance.now() + RETRY.forMs,
+      isTransient: (error) => isUnreachable(error) || isIndeterminate(error),
+    });
+    if (reply.body.error === "many_partitions") return this.#sendSingly(db, operations);
     this.written += operations.filter(({ continues }) => !continues).length;
   }
 
@@ -191,22 +184,12 @@ export class BulkWriter {
   }
 
   /** Sends a batch once. A transient refusal is thrown with the exit code `unreachable`. */
-  async #attempt(request: NodeRequest): Promise<void> {
+  async #attempt(request: CommandRequest): Promise<Reply> {
     const reply = await requestAtLeader(this.#client, request);
-    if (reply.ok) return;
+    if (reply.ok || reply.body.error === "many_partitions") return reply;
     const refusal = errorOfReply(reply);
-    if (reply.body.error === "many_partitions") {
-      throw new ManyPartitionsError(refusal.message, refusal.exitCode);
-    }
     if (reply.status === 413) throw new TooLargeError(refusal, reply.body.maxValueBytes);
     const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
     throw mayRetry ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
   }
-}
-
-function isTransient(error: CommandError): boolean {
-  const { exitCode } = error;
-  return (
-    (exitCode === EXIT.indeterminate || exitCode === EXIT.unreachable) && !isAccessError(error)
-  );
 }

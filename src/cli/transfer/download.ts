@@ -3,16 +3,14 @@
 import { Option } from "commander";
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
-import { errorOfReply } from "../at-leader.ts";
-import { isAccessError, NeverSentError } from "../call-errors.ts";
+import type { Reply } from "../../client/exchange.ts";
 import { untilSilent } from "../input.ts";
-import { type NodeClient, type Reply, refusal, refuseController } from "../node-client.ts";
+import { isUnreachable, NeverSentError } from "../nodes/errors.ts";
+import { type NodeClient, refuseController } from "../nodes/node-client.ts";
+import { clientForAddress, HOPS_MAX } from "../nodes/reach.ts";
+import { errorOfReply, refusal } from "../nodes/replies.ts";
 import { printNote } from "../output.ts";
-import { clientForAddress } from "../reach.ts";
 import type { BackupCheck } from "./backup-format.ts";
-
-/** Limits the redirects while leadership keeps changing. */
-const HOPS_MAX = 5;
 
 /** The lines described in src/api/backup.ts, as bytes; throws unless all of them arrive. */
 export async function* downloadBackup(
@@ -81,7 +79,6 @@ async function openStale(client: NodeClient): Promise<ReadableStream<Uint8Array>
   if (answer.body.field !== "level") throw refusal(answer);
   throw new CommandError(
     `No leader is available, and ${client.url} is too old for --stale: upgrade it first.`,
-    EXIT.no,
   );
 }
 
@@ -92,23 +89,23 @@ function mayLackLeader(error: unknown): boolean {
   );
 }
 
-function isUnreachable(error: unknown): boolean {
-  return (
-    error instanceof CommandError && error.exitCode === EXIT.unreachable && !isAccessError(error)
-  );
-}
-
 export interface StaleOptions {
   readonly stale?: boolean;
 }
 
 /** Error codes that mean that no leader with a quorum responded. */
 const LEADERLESS = new Set([
-  ...["not_leader", "recovering", "leader_unreachable", "leader_changed", "worker_unreachable"],
-  ...["not_enough_replicas", "quorum_timeout", "quorum_unreachable", "forward_lost"],
+  "not_leader",
+  "recovering",
+  "leader_unreachable",
+  "leader_changed",
+  "worker_unreachable",
+  "not_enough_replicas",
+  "quorum_timeout",
+  "quorum_unreachable",
+  "forward_lost",
 ]);
 
-/** The option, for both commands. */
 export function staleOption(): Option {
   return new Option(
     "--stale",
@@ -116,7 +113,6 @@ export function staleOption(): Option {
   );
 }
 
-/** Whether the request failed for lack of a leader. */
 export function isLeaderless({ body }: Reply): boolean {
   return LEADERLESS.has(String(body.error));
 }
@@ -137,7 +133,6 @@ export class NoLeaderError extends CommandError {
   }
 }
 
-/** Warns that the data does not come from the leader. */
 export function warnStale({ url }: NodeClient): void {
   printNote(`Warning: no leader is available; the data read at ${url} may lack recent writes.`);
 }

@@ -4,13 +4,16 @@ import { isEntryLine, isMemberLine } from "../../api/backup.ts";
 import { pushAll } from "../../base/arrays.ts";
 import { hasScores } from "../../base/collection-types.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
+import type { Reply } from "../../client/exchange.ts";
+import { pathWith } from "../../client/keys.ts";
 import { type CollectionMember, shortName } from "../../entries/collections/member-entry.ts";
 import { memberFromJson, memberToJson } from "../../entries/collections/member-json.ts";
-import { requestAtLeader } from "../at-leader.ts";
-import { ForbiddenError } from "../call-errors.ts";
 import { selectedDatabase } from "../database.ts";
 import { linesOf } from "../input.ts";
-import { type NodeClient, pathOfKey, refusal, requestKeys, withQuery } from "../node-client.ts";
+import { ForbiddenError } from "../nodes/errors.ts";
+import { keyPath, type NodeClient, requestKeys } from "../nodes/node-client.ts";
+import { requestAtLeader } from "../nodes/reach.ts";
+import { refusal } from "../nodes/replies.ts";
 import { printNote } from "../output.ts";
 import {
   BackupCheck,
@@ -88,7 +91,7 @@ async function listedEntries(
   // A follower lists its own replica without a warning, so test for a leader with a linearizable
   // read.
   if (first !== undefined) {
-    const path = withQuery(pathOfKey(first.key), { level: "linearizable" });
+    const path = keyPath(first.key, { level: "linearizable" });
     const reply = await requestAtLeader(client, { path });
     if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
     if (isLeaderless(reply)) warnStale(client);
@@ -102,8 +105,8 @@ async function listedEntries(
 async function* readPages(client: NodeClient, prefix: string): AsyncGenerator<StoredEntry> {
   let after: string | null = null;
   do {
-    const query = { limit: "1000", ...(prefix && { prefix }), ...(after && { after }) };
-    const reply = await requestKeys(client, { path: withQuery("/kv", query) });
+    const query = { limit: 1000, prefix: prefix || null, after };
+    const reply: Reply = await requestKeys(client, { path: pathWith("/kv", query) });
     if (!reply.ok) throw refusal(reply);
     for (const text of elementTexts(memberTexts(reply.text).get("items") ?? "[]")) {
       const entry = memberTexts(text).has("type")
@@ -119,8 +122,8 @@ async function* readPages(client: NodeClient, prefix: string): AsyncGenerator<St
 async function readCollection(client: NodeClient, item: string): Promise<StoredEntry | undefined> {
   const { key, type } = JSON.parse(item) as { key: string; type: Contents["type"] };
   const members: string[] = [];
-  for (let query: Record<string, string> = { limit: "1000" }; ; ) {
-    const reply = await requestKeys(client, { path: withQuery(pathOfKey(key), query) });
+  for (let after: string | undefined; ; ) {
+    const reply = await requestKeys(client, { path: keyPath(key, { limit: 1000, after }) });
     if (reply.status === 404) return undefined;
     if (!reply.ok) throw refusal(reply);
     if (reply.body.type === undefined) return entryOf(reply.text);
@@ -128,7 +131,7 @@ async function readCollection(client: NodeClient, item: string): Promise<StoredE
     pushAll(members, elementTexts(memberTexts(reply.text).get("members") ?? "[]"));
     const { next, lastId } = reply.body as { next: string | null; lastId?: string };
     if (next === null) return { ...entryOf(reply.text), collection: { type, members, lastId } };
-    query = { ...query, after: next };
+    after = next;
   }
 }
 

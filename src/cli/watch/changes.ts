@@ -3,11 +3,12 @@ import { CommandError } from "../../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import { readEvents, type StreamEvent } from "../../client/event-stream.ts";
 import { CATCHING_UP, followWatch, type WatchSource } from "../../client/follow-watch.ts";
-import { NodeOrder } from "../../client/node-order.ts";
-import { errorOfReply } from "../at-leader.ts";
-import { DeniedError, UntrustedError } from "../call-errors.ts";
-import { discoverNodes } from "../failover.ts";
-import { type NodeClient, refuseController, withQuery } from "../node-client.ts";
+import { pathWith } from "../../client/keys.ts";
+import { NodeOrder } from "../../client/rounds.ts";
+import { DeniedError, UntrustedError } from "../nodes/errors.ts";
+import { type NodeClient, refuseController } from "../nodes/node-client.ts";
+import { errorOfReply } from "../nodes/replies.ts";
+import { discoverNodes } from "../nodes/retry.ts";
 import { printNote } from "../output.ts";
 
 export interface KeyChange {
@@ -24,21 +25,18 @@ export interface Marker {
 
 export type Change = KeyChange | Marker;
 
-export interface Watched {
-  readonly client: NodeClient;
-  readonly prefix: string;
-  /** Whether to start with the existing keys, rather than with the next change. */
-  readonly state: boolean;
-}
-
 const BACKOFF = { minMs: 250, maxMs: 250 };
 
 /**
- * Yields changes forever. After a lost connection it resumes at any reachable node. The initial
- * state counts as a gap, even if it is empty. Throws CommandError if the first request fails, if
- * the token is revoked, or if TLS fails at every node.
+ * Yields changes forever, after the existing keys if `state` is set. That start counts as a gap,
+ * even if it is empty. After a lost connection it resumes at any reachable node. Throws if the
+ * first request fails, if the token is revoked, or if TLS fails at every node.
  */
-export async function* watchChanges({ client, prefix, state }: Watched): AsyncGenerator<Change> {
+export async function* watchChanges(
+  client: NodeClient,
+  prefix: string,
+  state: boolean,
+): AsyncGenerator<Change> {
   const after = state ? undefined : "now";
   let inGap = true;
   await client.connect();
@@ -92,13 +90,8 @@ async function* eventsWithNotes(node: string, stream: ReadableStream<Uint8Array>
   yield CATCHING_UP;
 }
 
-async function open(
-  client: NodeClient,
-  prefix: string,
-  after: string | undefined,
-): Promise<ReadableStream<Uint8Array>> {
-  const query = { ...(prefix === "" ? {} : { prefix }), ...(after === undefined ? {} : { after }) };
-  const answer = await client.open(withQuery("/watch", query));
+async function open(client: NodeClient, prefix: string, after: string | undefined) {
+  const answer = await client.open(pathWith("/watch", { prefix: prefix || null, after }));
   if (answer instanceof ReadableStream) return answer;
   await refuseController(client, answer);
   throw errorOfReply(answer);

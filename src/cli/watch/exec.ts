@@ -1,14 +1,14 @@
 /** Runs the command of `kvnode watch --exec`, and ends it when the watcher ends. */
-import { stopSignals } from "../../base/stop-signals.ts";
+
+import { codeOfSignal, stopSignals } from "../../base/stop-signals.ts";
 import { pause } from "../../client/time.ts";
 import { Guard } from "../guard/guard.ts";
 import { readInherited } from "../guard/inherited.ts";
 import { GRACE_MS } from "../guard/messages.ts";
-import { codeOfSignal, listenFor, raise, SignalRelay } from "../guard/signal-relay.ts";
+import { listenFor, raise, SignalRelay } from "../guard/signal-relay.ts";
 import { printNote, showKey } from "../output.ts";
+import { SHELL } from "../process.ts";
 import type { Change } from "./changes.ts";
-
-const SHELL = process.platform === "win32" ? ["cmd", "/c"] : ["sh", "-c"];
 
 export class ExecCommand implements AsyncDisposable {
   readonly #command: string;

@@ -2,38 +2,27 @@
 
 import type { LinkRule } from "../../api/link-rules.ts";
 import { RUNTIME_ENVIRONMENT } from "../../base/runtime-environment.ts";
+import { linesOf } from "../../cli/input.ts";
 import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "../../cli/parent.ts";
-import { selfCommand } from "../../cli/self-command.ts";
-import { forEachLine } from "./log-lines.ts";
+import { selfCommand } from "../../cli/process.ts";
 import type { NodePlan } from "./node-plan.ts";
-
-/** How a child process exited. */
-export interface ChildEnd {
-  readonly code: number | null;
-  readonly signal: string | null;
-}
 
 /** A running node. Its log lines are passed to `takeLine` until it exits. */
 export class ChildNode {
   readonly plan: NodePlan;
   readonly pid: number;
-  /** Resolves when the process has exited and its last line has been handled. */
-  readonly ended: Promise<ChildEnd>;
+  /** Resolves after its last line, with how it exited: `with code 1` or `on SIGKILL`. */
+  readonly ended: Promise<string>;
   #running = true;
   #frozen = false;
-  readonly #kill: (signal: NodeJS.Signals) => void;
-  readonly #sendLine: (line: string) => void;
+  readonly #child: Bun.Subprocess<"pipe", "pipe", "pipe">;
   /** Pending `setLinkRules` calls, resolved in order as the node acknowledges each set of rules. */
   readonly #pendingRules: (() => void)[] = [];
 
   /**
    * `rules` are the node's initial link faults. If omitted, its links can't be given faults later.
    */
-  constructor(
-    plan: NodePlan,
-    takeLine: (node: string, line: string) => void,
-    rules?: readonly LinkRule[],
-  ) {
+  constructor(plan: NodePlan, takeLine: (line: string) => void, rules?: readonly LinkRule[]) {
     const faults = rules === undefined ? {} : { [LINK_RULES]: JSON.stringify(rules) };
     // `--node-id` puts the name on the command line, so that the node is easy to find with `ps`.
     const child = Bun.spawn([...selfCommand(), "serve", "--node-id", plan.id], {
@@ -47,21 +36,17 @@ export class ChildNode {
     });
     this.plan = plan;
     this.pid = child.pid;
-    this.#kill = (signal) => child.kill(signal);
-    this.#sendLine = (line) => {
-      child.stdin.write(`${line}\n`);
-      child.stdin.flush();
-    };
-    const take = (line: string): void => {
-      if (line === RULES_HOLD) this.#pendingRules.shift()?.();
-      else takeLine(plan.id, line);
-    };
-    const lines = [forEachLine(child.stdout, take), forEachLine(child.stderr, take)];
+    this.#child = child;
+    const lines = [child.stdout, child.stderr].map(async (stream) => {
+      for await (const line of linesOf(stream, { fatal: false })) {
+        if (line === RULES_HOLD) this.#pendingRules.shift()?.();
+        else takeLine(line);
+      }
+    });
     this.ended = child.exited.then(async () => {
       this.#running = false;
       await Promise.all(lines);
-      const signal = child.signalCode;
-      return { code: child.exitCode, signal: signal === null ? null : String(signal) };
+      return child.signalCode === null ? `with code ${child.exitCode}` : `on ${child.signalCode}`;
     });
   }
 
@@ -81,12 +66,13 @@ export class ChildNode {
   async setLinkRules(rules: readonly LinkRule[]): Promise<void> {
     if (!this.#running) return;
     const held = new Promise<void>((resolve) => this.#pendingRules.push(resolve));
-    this.#sendLine(JSON.stringify(rules));
+    void this.#child.stdin.write(`${JSON.stringify(rules)}\n`);
+    void this.#child.stdin.flush();
     if (!this.#frozen) await Promise.race([held, this.ended]);
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.#running) this.#kill(signal);
+    if (this.#running) this.#child.kill(signal);
   }
 
   freeze(): void {

@@ -8,8 +8,9 @@ import { UsageError } from "../../base/exit-code.ts";
 import { HttpConnection, requestTo } from "../../base/http-connection.ts";
 import { silentLogger as logger } from "../../base/log.ts";
 import { withoutHttps } from "../../base/loopback.ts";
-import { type Call, useTransport } from "../../cli/access/transport.ts";
-import { UntrustedError } from "../../cli/call-errors.ts";
+import { UntrustedError } from "../../cli/nodes/errors.ts";
+import { useTransport } from "../../cli/nodes/transport.ts";
+import type { FetchOptions } from "../../client/exchange.ts";
 import type { SecuritySettings } from "../../config/settings.ts";
 import { CertificateError, Certificates } from "../../security/certificates.ts";
 import { SecureDialler } from "../../security/secure-dialler.ts";
@@ -34,7 +35,7 @@ export function secureCluster(settings: SecuritySettings): ClusterSecurity {
   const material = () => certificates.material;
   const dialer = new SecureDialler({ material, requiresTls, secrets, logger });
   const guarded = tls.TLS_CERT !== undefined || secrets !== undefined;
-  if (guarded) useTransport({ hasToken: false, send: (url, call) => send(dialer, url, call) });
+  if (guarded) useTransport({ hasToken: false, send: (...all) => send(dialer, ...all) });
   return { guarded, certificates, dialer };
 }
 
@@ -50,8 +51,8 @@ function openCertificates({ tls }: SecuritySettings): Certificates {
 }
 
 /** Sends one request as a peer, on a new connection. The body must be a JSON string. */
-async function send(dialer: Dialer, url: string, call: Call): Promise<Response> {
-  const { method = "GET", body, signal } = call;
+async function send(dialer: Dialer, url: string, options: FetchOptions): Promise<Response> {
+  const { method = "GET", body, signal } = options;
   const { origin, pathname, search } = new URL(withoutHttps(url));
   const socket = await dialer
     .open(origin, (tls) => connectTo(origin, signal, tls), signal)

@@ -1,9 +1,12 @@
 /** Watches a local group, and reports each new leader and how long writes were unavailable. */
+import { ignoreFailure } from "../../cli/nodes/errors.ts";
+import { NodeClient } from "../../cli/nodes/node-client.ts";
 import { colors, printLine } from "../../cli/output.ts";
 import type { ChildNode } from "./child-node.ts";
-import { PROBE_EVERY_MS, type Probed, probeWrites } from "./failover-probe.ts";
+import type { RunningCluster } from "./running-cluster.ts";
 
 const POLL_MS = 100;
+const PROBE = { path: "/kv/kvnode-failover-probe", everyMs: 20, timeoutMs: 5_000 };
 
 /** One observation of the group's leadership. */
 export interface Leadership {
@@ -21,53 +24,37 @@ export interface Leadership {
 /** Observes the leadership. `known` is the last leader's ID. Undefined if nothing responded. */
 export type LeaderFinder = (known: string | undefined) => Promise<Leadership | undefined>;
 
-export interface FailoverWatchOptions {
-  readonly findLeader: LeaderFinder;
-  /** The current process of each node that can become leader. */
-  readonly nodes: () => readonly ChildNode[];
-  readonly stopped: () => boolean;
-}
-
 export class FailoverWatch {
-  readonly #options: FailoverWatchOptions;
   /** The ID of the last known leader. */
-  #leader: string | undefined;
+  leader: string | undefined;
+  readonly #running: RunningCluster;
+  readonly #findLeader: LeaderFinder;
   #probing = false;
   /** The processes that are being watched for an exit. */
   readonly #watched = new Set<ChildNode>();
 
-  constructor(options: FailoverWatchOptions) {
-    this.#options = options;
-  }
-
-  /** The ID of the last known leader. */
-  get leader(): string | undefined {
-    return this.#leader;
+  constructor(running: RunningCluster, findLeader: LeaderFinder) {
+    this.#running = running;
+    this.#findLeader = findLeader;
   }
 
   /** Resolves with the ID of the first leader, and keeps watching in the background. */
   async start(): Promise<string | undefined> {
-    while (this.#leader === undefined && !this.#options.stopped()) {
-      this.#leader = (await this.#look())?.leader;
+    while (this.leader === undefined && !this.#running.stopping) {
+      this.leader = (await this.#look())?.leader;
       await Bun.sleep(POLL_MS);
     }
     void this.#watchStatus();
-    return this.#leader;
+    return this.leader;
   }
 
   async #watchStatus(): Promise<void> {
-    for (; !this.#options.stopped(); await Bun.sleep(POLL_MS)) {
+    for (; !this.#running.stopping; await Bun.sleep(POLL_MS)) {
       const now = await this.#look();
-      if (this.#probing || now === undefined || this.#leader === undefined) continue;
-      const { leader = this.#leader, silentSince, why } = now;
-      if (leader !== this.#leader) {
-        printLine(
-          `${colors.green(leader)} is now the leader${this.#describeLeader(leader, now)}: ${why}.`,
-        );
-        this.#leader = leader;
-      } else if (silentSince !== undefined) {
-        await this.#measure(this.#leader, silentSince);
-      }
+      if (this.#probing || now === undefined || this.leader === undefined) continue;
+      const { leader = this.leader, silentSince, why } = now;
+      if (leader !== this.leader) this.#announce(leader, now, why);
+      else if (silentSince !== undefined) await this.#measure(leader, silentSince);
     }
   }
 
@@ -76,55 +63,69 @@ export class FailoverWatch {
     await node.ended;
     this.#watched.delete(node);
     const { id } = node.plan;
-    if (this.#options.stopped() || id !== this.#leader || this.#probing) return;
+    if (this.#running.stopping || id !== this.leader || this.#probing) return;
     await this.#measure(id, `the exit of ${id}`);
   }
 
   /** Measures the outage from now on and prints the result. */
   async #measure(before: string, since: string): Promise<void> {
     this.#probing = true;
-    const probed = await probeWrites(() => this.#otherNode(before), this.#options.stopped);
-    if (!this.#options.stopped()) await this.#announce(before, since, probed);
+    const outage = await this.#probeWrites(before, since);
+    let now: Leadership | undefined;
+    while (now === undefined && !this.#running.stopping) now = await this.#look();
+    // A write was acknowledged, so the designated node leads even if the status lags behind. It is
+    // the same one if the leader was only briefly unresponsive, or restarted before a failover.
+    if (now?.named !== undefined && now.named !== before) this.#announce(now.named, now, outage);
     this.#probing = false;
   }
 
-  async #announce(before: string, since: string, { ms, tries, through }: Probed): Promise<void> {
-    let now: Leadership | undefined;
-    while (now === undefined && !this.#options.stopped()) now = await this.#look();
-    // A write was acknowledged, so the designated node leads even if the status lags behind.
-    const leader = now?.named;
-    // The leader was only briefly unresponsive, or restarted before a failover.
-    if (leader === undefined || leader === before) return;
-    this.#leader = leader;
-    printLine(
-      `${colors.green(leader)} is now the leader${this.#describeLeader(leader, now)}: ` +
-        `${colors.bold(`${(ms / 1000).toFixed(2)} s without writes`)}, from ${since} until ` +
-        `${through} acknowledged a write (${tries} attempts, one every ${PROBE_EVERY_MS} ms).`,
-    );
+  /**
+   * Writes a key through another node, without waiting for earlier attempts, until one of them is
+   * acknowledged. Returns a description of the outage.
+   */
+  async #probeWrites(leader: string, since: string): Promise<string> {
+    const startedAtMs = performance.now();
+    const done = new AbortController();
+    let outage = "";
+    for (let tries = 0; !done.signal.aborted && !this.#running.stopping; ) {
+      const others = this.#running.workers.filter(({ plan }) => plan.id !== leader);
+      const via = others.find(({ running, frozen }) => running && !frozen)?.plan;
+      if (via !== undefined) {
+        const body = { value: ++tries };
+        const write = { method: "PUT", path: PROBE.path, body, signal: done.signal } as const;
+        void new NodeClient(via.address, PROBE.timeoutMs).request(write).then(({ ok }) => {
+          if (!ok || done.signal.aborted) return;
+          const seconds = ((performance.now() - startedAtMs) / 1000).toFixed(2);
+          outage =
+            `${colors.bold(`${seconds} s without writes`)}, from ${since} until ${via.id} ` +
+            `acknowledged a write (${tries} attempts, one every ${PROBE.everyMs} ms)`;
+          done.abort();
+        }, ignoreFailure);
+      }
+      await Bun.sleep(PROBE.everyMs);
+    }
+    done.abort();
+    return outage;
   }
 
-  /** Formats the leader's process ID and generation, if they are known. */
-  #describeLeader(leader: string, now: Leadership | undefined): string {
-    const child = this.#options.nodes().find(({ plan }) => plan.id === leader);
-    const parts = [
+  #announce(leader: string, { generation }: Leadership, why: string): void {
+    this.leader = leader;
+    const child = this.#running.workers.find(({ plan }) => plan.id === leader);
+    const facts = [
       ...(child?.running ? [`process ${child.pid}`] : []),
-      ...(now?.generation === undefined ? [] : [`generation ${now.generation}`]),
+      ...(generation === undefined ? [] : [`generation ${generation}`]),
     ];
-    return parts.length === 0 ? "" : ` (${parts.join(", ")})`;
-  }
-
-  #otherNode(leader: string): { id: string; address: string } | undefined {
-    const others = this.#options.nodes().filter(({ plan }) => plan.id !== leader);
-    return others.find(({ running, frozen }) => running && !frozen)?.plan;
+    const known = facts.length === 0 ? "" : ` (${facts.join(", ")})`;
+    printLine(`${colors.green(leader)} is now the leader${known}: ${why}.`);
   }
 
   /** Also starts watching any process that was restarted since the last call. */
   #look(): Promise<Leadership | undefined> {
-    for (const node of this.#options.nodes()) {
+    for (const node of this.#running.workers) {
       if (this.#watched.has(node) || !node.running) continue;
       this.#watched.add(node);
       void this.#watchEnd(node);
     }
-    return this.#options.findLeader(this.#leader);
+    return this.#findLeader(this.leader);
   }
 }

@@ -1,7 +1,10 @@
 /** Finds the leader of a local group by querying its nodes. */
+
 import type { StatusAnswer } from "../../api/status.ts";
 import { isSamePlace } from "../../base/loopback.ts";
-import { transport } from "../../cli/access/transport.ts";
+import { ignoreFailure } from "../../cli/nodes/errors.ts";
+import { NodeClient } from "../../cli/nodes/node-client.ts";
+import { leaderAmong } from "../../diagnosis/group.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { LeaderFinder } from "./failover-watch.ts";
 import type { RunningCluster } from "./running-cluster.ts";
@@ -16,24 +19,17 @@ export interface SeenProcess {
   readonly status: StatusAnswer | undefined;
 }
 
-/** Queries all nodes in parallel. */
 export function lookAtGroup(nodes: readonly ChildNode[]): Promise<readonly SeenProcess[]> {
   return Promise.all(nodes.map(async (node) => ({ node, status: await statusOf(node) })));
 }
 
-/** Returns the leader. If several nodes claim the role, the highest epoch wins. */
-export function leaderAmong(seen: readonly SeenProcess[]): SeenProcess | undefined {
-  const leading = seen.filter(({ status }) => status?.role === "leader");
-  return leading.toSorted((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))[0];
-}
-
 /** Queries only the known leader for as long as it remains the leader. */
-export function groupLeaderFinder(nodes: () => readonly ChildNode[]): LeaderFinder {
+export function groupLeaderFinder(running: RunningCluster): LeaderFinder {
   return async (known) => {
-    const before = nodes().find(({ plan }) => plan.id === known);
+    const before = running.nodes.find(({ plan }) => plan.id === known);
     const own = before && { node: before, status: await statusOf(before) };
     const stays = own?.status?.role === "leader";
-    const leader = stays ? own : leaderAmong(await lookAtGroup(nodes()));
+    const leader = stays ? own : leaderAmong(await lookAtGroup(running.nodes));
     const id = leader?.node.plan.id;
     const silent = own !== undefined && own.status === undefined;
     return {
@@ -48,13 +44,7 @@ export function groupLeaderFinder(nodes: () => readonly ChildNode[]): LeaderFind
 
 async function statusOf({ running, plan }: ChildNode): Promise<StatusAnswer | undefined> {
   if (!running) return undefined;
-  try {
-    const signal = AbortSignal.timeout(ASK_TIMEOUT_MS);
-    const answer = await transport().send(`${plan.address}/status?data=false`, { signal });
-    return answer.ok ? ((await answer.json()) as StatusAnswer) : undefined;
-  } catch {
-    return undefined;
-  }
+  return new NodeClient(plan.address, ASK_TIMEOUT_MS).status().catch(ignoreFailure);
 }
 
 /** A started group as it is now. Its stored data may have overridden the settings. */

@@ -1,6 +1,8 @@
 /** Formats the nodes' log lines for the terminal: shortened, and prefixed with the node's name. */
+
 import { showField } from "../../base/log-output.ts";
 import { colors, printable } from "../../cli/output.ts";
+import { parseObject } from "../../client/exchange.ts";
 
 const LEVELS: Readonly<Record<number, string>> = {
   10: "trace",
@@ -36,7 +38,7 @@ const LEFT_OUT = new Set([
 export function showLogLine(node: string, line: string, shown: Shown): string | undefined {
   if (line.trim() === "") return undefined;
   const name = colors.dim(`${node} |`);
-  const record = parseRecord(line);
+  const record = parseObject(line);
   if (record === undefined) return `${name} ${printable(line)}`;
   const level = levelOf(record.level);
   if (shown !== "everything" && !SHOWN[shown].has(level)) return undefined;
@@ -57,36 +59,11 @@ const PLANNED = new Set(["leader.lost", "leader.deposed"]);
 /** Like showLogLine, but also shows the controller's decisions. */
 export function showPartitionedLine(node: string, line: string, shown: Shown): string | undefined {
   if (shown === "everything") return showLogLine(node, line, shown);
-  const record = parseRecord(line);
+  const record = parseObject(line);
   const event = String(record?.event ?? record?.msg ?? "");
   if (PLANNED.has(event)) return undefined;
   if (shown === "errors" || !NOTABLE_EVENTS.test(event)) return showLogLine(node, line, shown);
   return `${colors.dim(`${node} |`)} ${printable(String(record?.message ?? event))}`;
-}
-
-/** Splits a stream into lines and passes each to `take` as it arrives. */
-export async function forEachLine(
-  stream: ReadableStream<Uint8Array>,
-  take: (line: string) => void,
-): Promise<void> {
-  const decoder = new TextDecoder();
-  let rest = "";
-  for await (const chunk of stream) {
-    const lines = (rest + decoder.decode(chunk, { stream: true })).split("\n");
-    rest = lines.pop() ?? "";
-    for (const line of lines) take(line);
-  }
-  if (rest !== "") take(rest);
-}
-
-/** Parses a JSON log line. Returns undefined for any other line. */
-function parseRecord(line: string): Record<string, unknown> | undefined {
-  if (!line.startsWith("{")) return undefined;
-  try {
-    return JSON.parse(line) as Record<string, unknown>;
-  } catch {
-    return undefined;
-  }
 }
 
 function levelOf(level: unknown): string {

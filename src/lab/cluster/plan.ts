@@ -1,76 +1,164 @@
-/**
- * Plans a local group: a leader and its followers. All settings are validated here, before any
- * process starts.
- */
+/** Plans a local cluster. All settings are validated here, before any process starts. */
 
+import { join } from "node:path";
 import { formatDuration } from "../../base/duration.ts";
 import { UsageError } from "../../base/exit-code.ts";
-import { defaultAddress, FOLLOWERS_MAX } from "../../config/address.ts";
+import { invariant } from "../../base/invariant.ts";
+import { defaultAddress } from "../../config/address.ts";
 import { GROUP_ROLES } from "../../config/row.ts";
-import type { GroupNodeSettings } from "../../config/settings.ts";
+import type { Environment } from "../../config/setting.ts";
+import type {
+  ControllerSettings,
+  GroupNodeSettings,
+  WorkerSettings,
+} from "../../config/settings.ts";
+import { concerns, settingNames } from "../../config/table.ts";
 import {
-  type Environment,
+  addressOf,
+  directoryOf,
   type NodePlan,
   planNode,
   readPlanned,
-  refusePortsOutside,
   sharedEnvironment,
-  withRedisPorts,
 } from "./node-plan.ts";
 
 export interface ClusterOptions {
-  readonly followers: number;
-  /** The leader's port. The followers use the following ports. */
-  readonly port: number;
   readonly host: string;
-  /**
-   * Settings for all nodes from the command's flags, by variable name. DATA_DIR is the cluster's
-   * directory, in which each node gets a subdirectory.
-   */
-  readonly settings: Environment;
+  /** The port of the leader, gateway or controller. The other nodes use the following ports. */
+  readonly port: number;
+  /** Settings for all nodes from the command's flags, by variable name. */
+  readonly flags: Environment;
+  readonly environment: Environment;
 }
 
-export interface ClusterPlan {
-  readonly leader: NodePlan;
-  readonly followers: readonly NodePlan[];
-  /** The leader's parsed settings. */
-  readonly settings: GroupNodeSettings;
+export interface ClusterPlan extends ClusterOptions {
+  readonly kind: "group" | "auto-failover" | "partitioned";
+  /** The first one is the controller or the first leader. */
+  readonly nodes: readonly [NodePlan, ...NodePlan[]];
+  /** The parsed settings of the first node that stores keys. */
+  readonly settings: GroupNodeSettings | WorkerSettings;
+  readonly controller?: ControllerSettings;
+  /** The cluster's DATA_DIR, in which each node gets a subdirectory. */
+  readonly directory: string | undefined;
 }
 
+/** For `--auto-failover`: a leader and five followers, three of which must confirm a write. */
+export const FAILOVER_GROUP = { replicas: 6, writeQuorum: 4 } as const;
+/** A subdirectory that separates that group's data from that of a cluster with a controller. */
+export const GROUP_DIRECTORY = "group";
+
+const DEFAULT_FAILOVER = "2s";
+/** The minimum FAILOVER_TIMEOUT that a node accepts. */
+const FAILOVER_MS_MIN = 1_000;
 const DEFAULT_MIN_MS = 0.1;
 const DEFAULT_MAX_MS = 1;
+/** Settings for only one of the roles. The other role would warn about them. */
+const CONTROLLERS_OWN = ["CHECK_INTERVAL", "REBALANCE_PARTITIONS"];
+const WORKERS_OWN = ["MIN_DELAY", "MAX_DELAY", "LINK_QUEUE_BYTES", "REBALANCE_RATE"];
 
-/** Plans a cluster. Throws SettingError or CommandError if the options are invalid. */
-export function planCluster(options: ClusterOptions, environment: Environment): ClusterPlan {
-  const { host, port, followers } = options;
-  refusePortsOutside(
-    port,
-    followers,
-    `A leader on port ${port} and ${followers} followers after it`,
-  );
-  if (followers > FOLLOWERS_MAX) {
-    throw new UsageError(`--followers must be at most ${FOLLOWERS_MAX}.`);
-  }
-  const addresses = Array.from({ length: followers + 1 }, (_, index) =>
-    defaultAddress(host, port + index),
-  );
-  const shared = withDelays(sharedEnvironment(options.settings, environment));
+export function planGroup(options: ClusterOptions, followers: number): ClusterPlan {
+  const { host, port } = options;
+  const ports = portsAfter(port, followers, `A leader on port ${port} and ${followers} followers`);
+  const shared = withDelays(sharedEnvironment(options));
+  const MEMBERS = [port, ...ports].map((one) => defaultAddress(host, one)).join(",");
   // The stored data may come from a run on different ports.
-  const common = shared.DATA_DIR ? { ...shared, MEMBERS: addresses.join(",") } : shared;
-  const follower = (index: number): NodePlan =>
-    planNode(`follower${index + 1}`, { host, port: port + 1 + index, role: "follower" }, common);
-  const followerPlans = Array.from({ length: followers }, (_, index) => follower(index));
-  const first = planNode(
-    "leader",
-    { host, port, role: "leader" },
-    {
-      ...common,
-      FOLLOWERS: followerPlans.map(({ address }) => address).join(","),
-    },
+  const common = shared.DATA_DIR ? { ...shared, MEMBERS } : shared;
+  const FOLLOWERS = ports.map((one) => addressOf({ host, port: one }, common)).join(",");
+  const leader = planNode("leader", { host, port, role: "leader" }, { ...common, FOLLOWERS });
+  const others = ports.map((port, at) =>
+    planNode(`follower${at + 1}`, { host, port, role: "follower" }, common),
   );
-  const [leader = first, ...others] = withRedisPorts([first, ...followerPlans], options.settings);
-  for (const { env } of others) readPlanned(env, GROUP_ROLES);
-  return { leader, followers: others, settings: readPlanned(leader.env, GROUP_ROLES) };
+  return toPlan("group", options, [leader, ...others]);
+}
+
+/** For compatibility, the flags mean the same as in a cluster with a controller. */
+export function planAutoFailover(options: ClusterOptions): ClusterPlan {
+  const { host, port } = options;
+  const { replicas } = FAILOVER_GROUP;
+  const ports = portsAfter(port, replicas, `A gateway on port ${port} and ${replicas} nodes`);
+  const shared = sharedEnvironment(options);
+  const directory = directoryOf(shared);
+  const foreign = settingNames().filter((name) => !concerns(name, "leader"));
+  const common = withDelays({
+    ...without(shared, foreign),
+    ...failoverSettings(shared, options.flags),
+    // The same default as for workers, since a client may write to one node and read from another.
+    READ_LEVEL: shared.READ_LEVEL ?? "linearizable",
+    ...(directory && { DATA_DIR: join(directory, GROUP_DIRECTORY) }),
+    MEMBERS: ports.map((one) => defaultAddress(host, one)).join(","),
+  });
+  const nodes = ports.map((port, at) =>
+    planNode(`worker${at + 1}`, { host, port, role: at === 0 ? "leader" : "follower" }, common),
+  );
+  return toPlan("auto-failover", options, nodes);
+}
+
+/** Without DATA_DIR, the controller still needs a directory, and uses `temporary`. */
+export function planPartitioned(
+  options: ClusterOptions,
+  workers: number,
+  temporary: string,
+): ClusterPlan {
+  const { host, port } = options;
+  const ports = portsAfter(port, workers, `A controller on port ${port} and ${workers} workers`);
+  const shared = sharedEnvironment(options);
+  // A single worker could never reach the default quorum.
+  if (workers === 1) shared.WRITE_QUORUM ??= "1";
+  const common = { ...without(shared, CONTROLLERS_OWN), CONTROLLER: addressOf(options, shared) };
+  const nodes = ports.map((port, at) =>
+    planNode(`worker${at + 1}`, { host, port, role: "worker" }, common),
+  );
+  const plan = toPlan("partitioned", options, nodes);
+  const { writeQuorum = 0 } = plan.settings;
+  if (writeQuorum > workers) {
+    throw new UsageError(
+      `WRITE_QUORUM is ${writeQuorum}, which requires at least that many workers. ` +
+        `Use --workers ${writeQuorum}.`,
+    );
+  }
+  const WORKERS = nodes.map(({ address }) => address).join(",");
+  const own = { DATA_DIR: temporary, ...without(shared, WORKERS_OWN), WORKERS };
+  const first = planNode("controller", { host, port, role: "controller" }, own);
+  const controller = readPlanned(first.env, ["controller"]);
+  return { ...plan, nodes: [first, ...plan.nodes], controller };
+}
+
+/** Gives the nodes that store keys their Redis ports, and validates their settings. */
+function toPlan(
+  kind: ClusterPlan["kind"],
+  options: ClusterOptions,
+  planned: NodePlan[],
+): ClusterPlan {
+  const [first, ...others] = withRedisPorts(planned, options.flags);
+  invariant(first !== undefined, "a cluster has a node that stores keys");
+  const read = ({ env }: NodePlan) => readPlanned(env, [...GROUP_ROLES, "worker"]);
+  others.forEach(read);
+  const directory = directoryOf(sharedEnvironment(options));
+  return { ...options, kind, nodes: [first, ...others], settings: read(first), directory };
+}
+
+/** Gives the nodes consecutive Redis ports, starting at `--redis-port` if that is set. */
+function withRedisPorts(nodes: NodePlan[], { REDIS_PORT }: Environment): NodePlan[] {
+  if (REDIS_PORT === undefined) return nodes;
+  const first = Number(REDIS_PORT);
+  checkLastPort(
+    first + nodes.length - 1,
+    `${nodes.length} nodes starting at --redis-port ${first}`,
+  );
+  return nodes.map((node, index) => {
+    const redisPort = first + index;
+    return { ...node, redisPort, env: { ...node.env, REDIS_PORT: String(redisPort) } };
+  });
+}
+
+/** The `amount` ports that follow `port`. */
+function portsAfter(port: number, amount: number, what: string): number[] {
+  checkLastPort(port + amount, `${what} after it`);
+  return Array.from({ length: amount }, (_, index) => port + 1 + index);
+}
+
+function checkLastPort(lastPort: number, what: string): void {
+  if (lastPort > 65_535) throw new UsageError(`${what} do not fit in the port range 1 to 65535.`);
 }
 
 /** Fills in the default delays. If only one limit is set, the other is adjusted to fit it. */
@@ -85,4 +173,33 @@ export function withDelays(shared: Record<string, string>): Record<string, strin
     MIN_DELAY: formatDuration(max === undefined ? minMs : Math.min(minMs, maxMs)),
     MAX_DELAY: formatDuration(min === undefined ? maxMs : Math.max(minMs, maxMs)),
   };
+}
+
+/** Translates a controller's settings into those of a group without one. */
+function failoverSettings(shared: Environment, flags: Environment): Record<string, string> {
+  // The default interval is short enough that it never conflicts with a short timeout.
+  const { HEARTBEAT_INTERVAL = "100ms", HEARTBEAT_TIMEOUT, CHECK_INTERVAL, WRITE_QUORUM } = shared;
+  const { writeQuorum = FAILOVER_GROUP.writeQuorum, heartbeatTimeoutMs } = readPlanned(
+    {
+      ROLE: "controller",
+      REPLICAS: String(FAILOVER_GROUP.replicas),
+      HEARTBEAT_INTERVAL,
+      HEARTBEAT_TIMEOUT,
+      CHECK_INTERVAL,
+      WRITE_QUORUM,
+    },
+    ["controller"],
+  );
+  const told = formatDuration(Math.max(FAILOVER_MS_MIN, heartbeatTimeoutMs));
+  const byEnvironment = HEARTBEAT_TIMEOUT === undefined ? DEFAULT_FAILOVER : told;
+  return {
+    // The flag counts the leader, but a group's quorum counts only followers.
+    WRITE_QUORUM: String(writeQuorum - 1),
+    FAILOVER_TIMEOUT:
+      flags.HEARTBEAT_TIMEOUT === undefined ? (shared.FAILOVER_TIMEOUT ?? byEnvironment) : told,
+  };
+}
+
+function without(environment: Readonly<Record<string, string>>, names: readonly string[]) {
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !names.includes(name)));
 }

@@ -1,10 +1,12 @@
 /** Detects that a controller permanently rejects the workers of its own cluster. */
+
 import { formatDuration } from "../../base/duration.ts";
-import { CommandError } from "../../base/exit-code.ts";
-import { NodeClient } from "../../cli/node-client.ts";
+import { readCluster } from "../../cli/nodes/discovery.ts";
+import { ignoreFailure } from "../../cli/nodes/errors.ts";
+import { NodeClient } from "../../cli/nodes/node-client.ts";
 import { printNote } from "../../cli/output.ts";
-import { readCluster } from "../../cli/partitioned/cluster-status.ts";
-import type { PartitionedPlan } from "./plan-partitioned.ts";
+import type { ControllerSettings } from "../../config/settings.ts";
+import type { ClusterPlan } from "./plan.ts";
 
 const ASK_TIMEOUT_MS = 1_000;
 /** How long a rejection must persist. A brief one may concern a process that has already exited. */
@@ -13,14 +15,14 @@ const PERSISTS_MS = 1_500;
 const MARGIN_MS = 5_000;
 
 /** Returns a function to poll, which resolves to the rejection once it is clearly permanent. */
-export function refusalWatch(plan: PartitionedPlan): () => Promise<string | undefined> {
-  const controller = new NodeClient(plan.controller.address, ASK_TIMEOUT_MS);
-  const addresses = new Set(plan.workers.map(({ address }) => address));
+export function refusalWatch(plan: ClusterPlan, settings: ControllerSettings) {
+  const addresses = new Set(plan.nodes.map(({ address }) => address));
   // After this long without heartbeats from its old address, a worker counts as moved.
-  const movedMs = plan.settings.heartbeatTimeoutMs + plan.settings.checkIntervalMs;
+  const movedMs = settings.heartbeatTimeoutMs + settings.checkIntervalMs;
   let sinceMs: number | undefined;
-  return async () => {
-    const refused = (await refusals(controller)).find(({ address }) => addresses.has(address));
+  return async (): Promise<string | undefined> => {
+    const status = await controllerStatus(plan);
+    const refused = status?.refused.find(({ address }) => addresses.has(address));
     if (refused === undefined) {
       sinceMs = undefined;
       return undefined;
@@ -39,12 +41,7 @@ export function refusalWatch(plan: PartitionedPlan): () => Promise<string | unde
   };
 }
 
-/** Returns an empty list while the controller is not responding. */
-async function refusals(controller: NodeClient) {
-  try {
-    return (await readCluster(controller)).status.refused;
-  } catch (error) {
-    if (error instanceof CommandError) return [];
-    throw error;
-  }
+/** Undefined while the controller is not responding. */
+export async function controllerStatus({ nodes: [{ address }] }: ClusterPlan) {
+  return (await readCluster(new NodeClient(address, ASK_TIMEOUT_MS)).catch(ignoreFailure))?.status;
 }

@@ -1,21 +1,23 @@
 /** The lifecycle of a local cluster: starts all nodes and runs until the last one exits. */
 
 import type { LinkRule } from "../../api/link-rules.ts";
-import { maxOf } from "../../base/arrays.ts";
 import { formatDuration } from "../../base/duration.ts";
-import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
+import { CommandError, UsageError } from "../../base/exit-code.ts";
 import { invariant } from "../../base/invariant.ts";
 import { stopSignals } from "../../base/stop-signals.ts";
-import { transport } from "../../cli/access/transport.ts";
-import { UntrustedError } from "../../cli/call-errors.ts";
+import { UntrustedError } from "../../cli/nodes/errors.ts";
+import { NodeClient } from "../../cli/nodes/node-client.ts";
 import { colors, printNote } from "../../cli/output.ts";
-import { commandForUser } from "../../cli/self-command.ts";
-import { type ChildEnd, ChildNode } from "./child-node.ts";
-import { showLogLine } from "./log-lines.ts";
-import { type NodePlan, settingsOf, warmUpMsOf } from "./node-plan.ts";
+import { commandForUser } from "../../cli/process.ts";
+import { ChildNode } from "./child-node.ts";
+import { showLogLine, showPartitionedLine } from "./log-lines.ts";
+import { type NodePlan, settingsOf } from "./node-plan.ts";
+import type { ClusterPlan } from "./plan.ts";
 import { findTakenPorts, holdersOf, showHolder } from "./ports.ts";
+import { refusalWatch } from "./refusal-watch.ts";
 
 const READY_POLL_MS = 20;
+export const READY_TIMEOUT_MS = 15_000;
 const ASK_TIMEOUT_MS = 1_000;
 const STOP_TIMEOUT_MS = 5_000;
 const HOPELESS_POLL_MS = 500;
@@ -25,29 +27,19 @@ const STARTUP_NOISE = [
 ];
 
 export interface RunningClusterOptions {
-  /** In display order. */
-  readonly nodes: readonly NodePlan[];
-  /** The node to start last, because it connects to the others immediately. */
-  readonly last?: NodePlan;
-  /** The cluster is usable once `/ready` succeeds on all of these nodes. */
-  readonly awaited: readonly NodePlan[];
-  readonly readyTimeoutMs: number;
   /** Whether to show all log lines of the nodes, not only warnings and errors. */
   readonly verbose: boolean;
   /** Whether faults can be injected into the links between the nodes. */
-  readonly breakable?: boolean;
-  /** Polled until the cluster is ready. Returns a reason if it can never become ready. */
-  readonly fatalReason?: () => Promise<string | undefined>;
-  /** Formats the nodes' log lines once the cluster is ready. The default is showLogLine. */
-  readonly showLine?: typeof showLogLine;
+  readonly breakable: boolean;
 }
 
 /** The constructor starts the nodes. */
 export class RunningCluster {
+  readonly plan: ClusterPlan;
   readonly #options: RunningClusterOptions;
   /** The current process of each node. */
   readonly #children = new Map<NodePlan, ChildNode>();
-  readonly #takeLine: (node: string, line: string) => void;
+
   /** Nodes that were stopped on purpose and may be restarted. */
   readonly #kept = new Set<NodePlan>();
   readonly #allEnded = Promise.withResolvers<void>();
@@ -55,28 +47,23 @@ export class RunningCluster {
   #stopping = false;
   #ready = false;
 
-  constructor(options: RunningClusterOptions) {
+  constructor(plan: ClusterPlan, options: RunningClusterOptions) {
+    this.plan = plan;
     this.#options = options;
     this.#stopAsked = this.#catchSignals();
-    this.#takeLine = (node, line) => {
-      // During shutdown, warnings about lost connections are expected.
-      const shown = options.verbose ? "everything" : this.#stopping ? "errors" : "warnings";
-      // During startup, so are warnings about nodes that are not up yet or that have moved.
-      if (!this.#ready && !options.verbose && STARTUP_NOISE.some((one) => one.test(line))) {
-        return;
-      }
-      const show = (this.#ready ? options.showLine : undefined) ?? showLogLine;
-      const text = show(node, line, shown);
-      if (text !== undefined) process.stderr.write(`${text}\n`);
-    };
-    const { nodes, last } = options;
-    const order = last === undefined ? nodes : [...nodes.filter((node) => node !== last), last];
-    for (const plan of order) this.#start(plan);
+    const [first, ...others] = plan.nodes;
+    // A leader is ready sooner if its followers are already listening.
+    for (const node of plan.kind === "group" ? [...others, first] : plan.nodes) this.#start(node);
   }
 
   /** The current process of each node, in display order. */
   get nodes(): readonly ChildNode[] {
-    return this.#options.nodes.flatMap((plan) => this.#children.get(plan) ?? []);
+    return this.plan.nodes.flatMap((plan) => this.#children.get(plan) ?? []);
+  }
+
+  /** All nodes but the controller. */
+  get workers(): readonly ChildNode[] {
+    return this.nodes.slice(this.plan.controller ? 1 : 0);
   }
 
   /** Restarts an exited node with its original settings and the given link rules. */
@@ -98,11 +85,22 @@ export class RunningCluster {
   }
 
   #start(plan: NodePlan, rules: readonly LinkRule[] = []): ChildNode {
-    const { breakable = false } = this.#options;
-    const child = new ChildNode(plan, this.#takeLine, breakable ? rules : undefined);
+    const takeLine = (line: string) => this.#show(plan.id, line);
+    const child = new ChildNode(plan, takeLine, this.#options.breakable ? rules : undefined);
     this.#children.set(plan, child);
     void this.#announceEnd(child);
     return child;
+  }
+
+  #show(node: string, line: string): void {
+    const { verbose } = this.#options;
+    // During shutdown, warnings about lost connections are expected.
+    const shown = verbose ? "everything" : this.#stopping ? "errors" : "warnings";
+    // During startup, so are warnings about nodes that are not up yet or that have moved.
+    if (!this.#ready && !verbose && STARTUP_NOISE.some((one) => one.test(line))) return;
+    const show = this.#ready && this.plan.controller ? showPartitionedLine : showLogLine;
+    const text = show(node, line, shown);
+    if (text !== undefined) process.stderr.write(`${text}\n`);
   }
 
   /** Whether a shutdown has been requested. */
@@ -119,12 +117,11 @@ export class RunningCluster {
     void this.#awaitReady()
       .then((ready) => ready && whenReady())
       .catch((error) => this.#stopping || printNote(`kvnode cluster: ${error.message}`));
-    const first = await Promise.race([
-      this.#stopAsked.then(() => ({ why: "stop" }) as const),
-      this.#allEnded.promise.then(() => ({ why: "ended" }) as const),
-      this.#awaitFatal().then((reason) => ({ why: "hopeless", reason }) as const),
+    const fatalReason = await Promise.race([
+      this.#stopAsked,
+      this.#allEnded.promise.then(() => Promise.reject(new CommandError("All nodes have exited."))),
+      this.#awaitFatal(),
     ]);
-    if (first.why === "ended") throw new CommandError("All nodes have exited.", EXIT.no);
     this.#stopping = true;
     const killer = setTimeout(() => this.#signalAll("SIGKILL"), STOP_TIMEOUT_MS);
     this.#signalAll("SIGTERM");
@@ -132,7 +129,7 @@ export class RunningCluster {
     for (const node of this.nodes) node.thaw();
     await Promise.all(this.nodes.map(({ ended }) => ended));
     clearTimeout(killer);
-    if (first.why === "hopeless") throw new UsageError(first.reason);
+    if (fatalReason) throw new UsageError(fatalReason);
     this.#reportLeftovers();
   }
 
@@ -162,10 +159,13 @@ export class RunningCluster {
    * Resolves with the reason if the cluster can never become ready. Otherwise it never resolves.
    */
   async #awaitFatal(): Promise<string> {
-    const { fatalReason } = this.#options;
-    while (fatalReason !== undefined && !this.#ready && !this.#stopping) {
+    const { controller } = this.plan;
+    const refusal = controller && refusalWatch(this.plan, controller);
+    while (refusal !== undefined && !this.#ready && !this.#stopping) {
       await Bun.sleep(HOPELESS_POLL_MS);
-      const reason = await fatalReason();
+      const reason = this.nodes[0]?.running
+        ? await refusal()
+        : "The controller has exited, so the cluster can't start.";
       if (reason !== undefined && !this.#ready) return reason;
     }
     return new Promise(() => {});
@@ -189,13 +189,14 @@ export class RunningCluster {
 
   /** Resolves to false if a node exits or a shutdown starts before the cluster is ready. */
   async #awaitReady(): Promise<boolean> {
-    const warmUpMs = maxOf(this.#options.awaited.map(warmUpMsOf), 0);
+    const { warmUpMs } = this.plan.settings;
     if (warmUpMs > 0) {
       printNote(
         `kvnode cluster: the nodes are warming up for ${formatDuration(warmUpMs)} (WARM_UP).`,
       );
     }
-    const deadline = performance.now() + warmUpMs + this.#options.readyTimeoutMs;
+    const limitMs = warmUpMs + READY_TIMEOUT_MS + (this.plan.controller?.heartbeatTimeoutMs ?? 0);
+    const deadline = performance.now() + limitMs;
     let told = false;
     while (!this.#stopping && this.#awaited().every(({ running }) => running)) {
       const reasons = await Promise.all(this.#awaited().map(({ plan }) => whyNotReady(plan)));
@@ -206,7 +207,7 @@ export class RunningCluster {
       }
       if (!told && performance.now() > deadline) {
         told = true;
-        const { id } = this.#options.awaited[late] ?? { id: "a node" };
+        const id = this.#awaited()[late]?.plan.id;
         printNote(`kvnode cluster: ${id} is not ready yet (${reasons[late]}). Still waiting.`);
       }
       await Bun.sleep(READY_POLL_MS);
@@ -214,8 +215,9 @@ export class RunningCluster {
     return false;
   }
 
+  /** The cluster is usable once these nodes are ready. */
   #awaited(): readonly ChildNode[] {
-    return this.nodes.filter(({ plan }) => this.#options.awaited.includes(plan));
+    return this.plan.kind === "group" ? this.nodes.slice(0, 1) : this.workers;
   }
 
   async #announceEnd(node: ChildNode): Promise<void> {
@@ -226,31 +228,24 @@ export class RunningCluster {
     if (this.#stopping) return;
     const name = `${colors.yellow(node.plan.id)} (process ${node.pid})`;
     if (this.#kept.has(node.plan)) {
-      printNote(`${name} exited ${showEnd(end)}, as requested in the console.`);
+      printNote(`${name} exited ${end}, as requested in the console.`);
       return;
     }
     const others = this.#ready ? " The other nodes keep running." : "";
     const again = `${commandForUser()} serve --node-id ${node.plan.id}`;
     printNote(
-      `${name} exited ${showEnd(end)}.${others} To start it again: ${settingsOf(node.plan)} ` +
-        `${again}`,
+      `${name} exited ${end}.${others} To start it again: ${settingsOf(node.plan)} ` + `${again}`,
     );
   }
-}
-
-function showEnd({ code, signal }: ChildEnd): string {
-  return signal === null ? `with code ${code}` : `on ${signal}`;
 }
 
 /** Returns why a node is not ready, or undefined if it is. */
 async function whyNotReady({ address }: NodePlan): Promise<string | undefined> {
   try {
-    const signal = AbortSignal.timeout(ASK_TIMEOUT_MS);
-    const reply = await transport().send(`${address}/ready`, { signal });
-    if (reply.ok) return undefined;
-    const reason = String(((await reply.json()) as { reason?: unknown }).reason ?? reply.status);
+    const reply = await new NodeClient(address, ASK_TIMEOUT_MS).request({ path: "/ready" });
+    const reason = String(reply.body.reason ?? reply.status);
     // A removed node never becomes ready, and has said so in its log.
-    return reason.startsWith("This node was removed") ? undefined : reason;
+    return reply.ok || reason.startsWith("This node was removed") ? undefined : reason;
   } catch (error) {
     return error instanceof UntrustedError ? error.message : "it is not responding";
   }

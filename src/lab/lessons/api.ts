@@ -1,11 +1,18 @@
 /** The lesson endpoints of the console. */
+
 import type { LessonsAnswer } from "../../api/lessons.ts";
-import type { LabHandler } from "../faults/lab-handler.ts";
-import { bodyOf, LabRequestError, refused } from "../faults/lab-request.ts";
+import { UsageError } from "../../base/exit-code.ts";
+import { type LabRoutes, withBody } from "../faults/lab-api.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
-import { LESSONS } from "./all.ts";
-import { LessonError } from "./lesson-error.ts";
+import { costOfAWrite } from "./cost-of-a-write.ts";
+import { lag } from "./lag.ts";
+import type { Lesson } from "./lesson.ts";
+import { lostWrite } from "./lost-write.ts";
+import { monotonicReads } from "./monotonic-reads.ts";
+import { ownWrites } from "./own-writes.ts";
 import { LessonRunner } from "./runner.ts";
+import { splitBrain } from "./split-brain.ts";
+import { staleLeader } from "./stale-leader.ts";
 
 export interface LessonsOptions {
   /** Whether the cluster stores its data on disk. */
@@ -13,6 +20,17 @@ export interface LessonsOptions {
   /** Aborted when the cluster shuts down. After that, nothing is restored. */
   readonly ended: AbortSignal;
 }
+
+/** Each builds on the previous ones. */
+const LESSONS: readonly Lesson[] = [
+  costOfAWrite,
+  lag,
+  ownWrites,
+  monotonicReads,
+  lostWrite,
+  splitBrain,
+  staleLeader,
+];
 
 const KEEPS_DATA =
   "Some lessons lose data on purpose, so lessons are disabled with --data-dir. Start " +
@@ -22,51 +40,27 @@ const NO_LEADER =
   "Lessons need a single group with manual failover. Start one by running kvnode cluster " +
   "without flags.";
 
-/**
- * - `GET /lab/lessons` returns all lessons and the current run. With `?after=` set to `changes`
- *   from an earlier response, it waits for the next change.
- * - `POST /lab/lessons/run` starts the lesson whose ID is `lesson`.
- * - `POST /lab/lessons/stop` stops it and responds once the cluster is restored.
- */
-export function lessonsApi(lab: LocalLab, { keepsData, ended }: LessonsOptions): LabHandler {
+export function lessonRoutes(lab: LocalLab, { keepsData, ended }: LessonsOptions): LabRoutes {
   const runner = new LessonRunner(lab, ended);
-  const refusal = lab.partitioned ? NO_LEADER : keepsData ? KEEPS_DATA : null;
+  const refused = lab.partitioned ? NO_LEADER : keepsData ? KEEPS_DATA : null;
   const lessons = LESSONS.map(({ play: _, correctChoice: __, ...view }) => view);
-  const answer = (): Response => {
-    const { run, changes } = runner;
-    const body: LessonsAnswer = { lessons, run, changes, refused: refusal };
-    return Response.json(body);
+  const answer = (): LessonsAnswer => {
+    return { lessons, run: runner.run, changes: runner.changes, refused };
   };
-  const start = (id: unknown): void => {
-    if (refusal !== null) throw new LabRequestError(refusal);
-    const lesson = LESSONS.find((one) => one.id === id);
-    if (lesson === undefined) {
-      throw new LabRequestError(
-        `"lesson" must be one of ${LESSONS.map((one) => one.id).join(", ")}.`,
-      );
-    }
-    runner.start(lesson);
-  };
-  return async (request) => {
-    const { pathname, searchParams } = new URL(request.url);
-    const call = `${request.method} ${pathname}`;
-    if (call === "GET /lab/lessons") {
-      const after = searchParams.get("after");
-      if (after !== null) await runner.changeAfter(Number(after));
+  return {
+    // With `after` set to `changes` from an earlier response, it waits for the next change.
+    "GET /lab/lessons": async (_, query) => {
+      if (query.has("after")) await runner.changeAfter(Number(query.get("after")));
       return answer();
-    }
-    if (call === "POST /lab/lessons/stop") {
-      await runner.stop();
+    },
+    "POST /lab/lessons/run": withBody(async (body) => {
+      const lesson = LESSONS.find(({ id }) => id === body.lesson);
+      const unknown = `"lesson" must be one of ${LESSONS.map(({ id }) => id).join(", ")}.`;
+      if (refused !== null || lesson === undefined) throw new UsageError(refused ?? unknown);
+      runner.start(lesson);
       return answer();
-    }
-    if (call !== "POST /lab/lessons/run") return undefined;
-    try {
-      start((await bodyOf(request)).lesson);
-      return answer();
-    } catch (error) {
-      if (error instanceof LabRequestError || error instanceof LessonError)
-        return refused(error.message);
-      throw error;
-    }
+    }),
+    // Responds once the cluster is restored.
+    "POST /lab/lessons/stop": () => runner.stop().then(answer),
   };
 }

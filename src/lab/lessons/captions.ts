@@ -1,7 +1,7 @@
 /** Describes a node's response: briefly as a step's outcome, and in sentences as its caption. */
 import { count, duration, list } from "../../base/words.ts";
-import type { Answer } from "./node-calls.ts";
 import type { ObservedAnswer } from "./observer.ts";
+import type { Answer } from "./requests.ts";
 
 export function writeOutcome({ ok, status, body, ms }: Answer): string {
   if (!ok) return `${status} ${body.error}: ${body.outcome}, after ${duration(ms)}`;

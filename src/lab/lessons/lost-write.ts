@@ -2,8 +2,7 @@
 import { duration, list } from "../../base/words.ts";
 import type { LabNode } from "../faults/local-lab.ts";
 import { BOOK, type Lesson } from "./lesson.ts";
-import { LessonError } from "./lesson-error.ts";
-import type { Answer } from "./node-calls.ts";
+import { type Answer, LessonError } from "./requests.ts";
 import type { Stage } from "./stage.ts";
 
 export const lostWrite: Lesson = {

@@ -1,7 +1,7 @@
 /** Derives the messages of a step from its response, its write trace and the nodes' states. */
 import type { SceneMessage, SceneNode, SceneState } from "../../api/lessons.ts";
 import type { SeenWrite } from "../../api/write-trace.ts";
-import type { Answer } from "./node-calls.ts";
+import type { Answer } from "./requests.ts";
 
 const CLIENT = "client";
 

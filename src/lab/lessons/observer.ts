@@ -1,10 +1,11 @@
 /** Records the scene of a step: it looks at every node before and after, and traces writes. */
+
 import type { LessonScene, SceneNode, SceneState } from "../../api/lessons.ts";
 import type { SeenWrite } from "../../api/write-trace.ts";
+import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";
-import { statusOf } from "./cluster-before.ts";
 import { changeMessages, clientMessages, leaderOf, tracedMessages } from "./messages.ts";
-import { type Answer, askNode } from "./node-calls.ts";
+import { type Answer, askNode, statusOf } from "./requests.ts";
 
 /**
  * How long a step waits for messages in flight. After that, its scene shows the nodes as they are.
@@ -102,8 +103,8 @@ export class Observer {
     return { ...answer, scene: { before, after, messages, required: null } };
   }
 
-  async #trace({ url }: LabNode): Promise<SeenWrite | undefined> {
-    const { body } = await askNode(url, { path: "/lab/write", signal: this.#signal });
+  async #trace(node: LabNode): Promise<SeenWrite | undefined> {
+    const { body } = await askNode(node, { path: "/lab/write", signal: this.#signal });
     const write = body.write as SeenWrite | null | undefined;
     return write?.key === this.#key ? write : undefined;
   }
@@ -144,26 +145,20 @@ export class Observer {
   }
 
   async #look(): Promise<SceneState> {
-    const all = this.#lab.nodes;
-    const nodes = await Promise.all(all.map((node) => this.#lookAt(node)));
-    const links = all.flatMap(({ name: from }) =>
-      all.flatMap(({ name: to }) => {
-        const fault = this.#lab.faultOf(from, to);
-        return fault === undefined ? [] : [{ from, to, ...fault }];
-      }),
-    );
-    return { nodes, links };
+    const nodes = await Promise.all(this.#lab.nodes.map((node) => this.#lookAt(node)));
+    return { nodes, links: this.#lab.links };
   }
 
-  async #lookAt({ name, url, state }: LabNode): Promise<SceneNode> {
+  async #lookAt(node: LabNode): Promise<SceneNode> {
+    const { name, state } = node;
     if (state !== "running") {
       const unknown = { role: null, epoch: null, value: null, version: null };
       return { name, state, ...unknown, standing: "current" };
     }
-    const path = `/kv/${encodeURIComponent(this.#key)}?level=local`;
+    const path = keyPath(this.#key, { level: "local" });
     const [{ role, epoch }, { ok, body }] = await Promise.all([
-      statusOf(url),
-      askNode(url, { path, signal: this.#signal }),
+      statusOf(node),
+      askNode(node, { path, signal: this.#signal }),
     ]);
     const value = ok ? JSON.stringify(body.value) : null;
     const version = ok ? String(body.version) : null;

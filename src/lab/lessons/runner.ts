@@ -1,9 +1,12 @@
 /** Runs one lesson at a time, and always restores the cluster afterward. */
+
+import { setTimeout as sleep } from "node:timers/promises";
 import type { LessonRun, LessonStep } from "../../api/lessons.ts";
+import { UnreachableError } from "../../cli/nodes/errors.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
 import { type ClusterBefore, recordCluster, restoreCluster } from "./cluster-before.ts";
 import type { Lesson } from "./lesson.ts";
-import { LessonError } from "./lesson-error.ts";
+import { LessonError } from "./requests.ts";
 import { Stage } from "./stage.ts";
 
 /** The long-poll timeout. It is shorter than the page's request timeout. */
@@ -12,10 +15,13 @@ const WAIT_MS = 10_000;
 export class LessonRunner {
   readonly #lab: LocalLab;
   readonly #clusterEnded: AbortSignal;
-  #run: LessonRun | null = null;
+  /** The current run, or else the last one. */
+  run: LessonRun | null = null;
+  /** A counter that increases whenever the run changes. */
+  changes = 0;
   #stop = new AbortController();
   #ended: Promise<void> = Promise.resolve();
-  #changes = 0;
+
   #changed = Promise.withResolvers<void>();
 
   constructor(lab: LocalLab, clusterEnded: AbortSignal) {
@@ -23,34 +29,18 @@ export class LessonRunner {
     this.#clusterEnded = clusterEnded;
   }
 
-  /** The current run, or else the last one. */
-  get run(): LessonRun | null {
-    return this.#run;
-  }
-
-  get busy(): boolean {
-    return this.#run?.state === "running" || this.#run?.state === "tidying";
-  }
-
-  /** A counter that increases whenever the run changes. */
-  get changes(): number {
-    return this.#changes;
-  }
-
   /** Resolves when the counter differs from `changes`, or after a timeout. */
   async changeAfter(changes: number): Promise<void> {
-    if (this.#changes !== changes) return;
-    const late = Promise.withResolvers<void>();
-    const timer = setTimeout(late.resolve, WAIT_MS);
+    if (this.changes !== changes) return;
     // A pending poll must not keep the process alive.
-    timer.unref();
-    await Promise.race([this.#changed.promise, late.promise]);
-    clearTimeout(timer);
+    await Promise.race([this.#changed.promise, sleep(WAIT_MS, undefined, { ref: false })]);
   }
 
   /** Starts a lesson. Throws LessonError if another one is running. */
   start(lesson: Lesson): void {
-    if (this.busy) throw new LessonError("A lesson is already running. Wait for it or stop it.");
+    if (this.run?.state === "running" || this.run?.state === "tidying") {
+      throw new LessonError("A lesson is already running. Wait for it or stop it.");
+    }
     this.#show({
       lesson: lesson.id,
       state: "running",
@@ -76,7 +66,7 @@ export class LessonRunner {
     try {
       before = await recordCluster(this.#lab, signal);
       const report = (step: LessonStep): void => {
-        this.#change({ steps: [...(this.#run?.steps ?? []), step] });
+        this.#change({ steps: [...(this.run?.steps ?? []), step] });
       };
       const stage = new Stage({ lab: this.#lab, before, lesson: lesson.id, signal, report });
       const finding = await lesson.play(stage);
@@ -97,17 +87,17 @@ export class LessonRunner {
       await restoreCluster(this.#lab, before, this.#clusterEnded);
     } catch (error) {
       const problem = `The cluster could not be fully restored. ${sentenceOf(error)}`;
-      this.#change({ problem: [this.#run?.problem, problem].filter(Boolean).join(" ") });
+      this.#change({ problem: [this.run?.problem, problem].filter(Boolean).join(" ") });
     }
   }
 
   #change(change: Partial<LessonRun>): void {
-    if (this.#run !== null) this.#show({ ...this.#run, ...change });
+    if (this.run !== null) this.#show({ ...this.run, ...change });
   }
 
   #show(run: LessonRun): void {
-    this.#run = run;
-    this.#changes += 1;
+    this.run = run;
+    this.changes += 1;
     this.#changed.resolve();
     this.#changed = Promise.withResolvers();
   }
@@ -121,5 +111,6 @@ function surprise({ choices }: Lesson, answer: number): string {
 
 function sentenceOf(error: unknown): string {
   if (error instanceof LessonError) return error.message;
-  return `A node did not respond: ${error instanceof Error ? error.message : error}`;
+  const reason = error instanceof UnreachableError ? error.reason : (error as Error).message;
+  return `A node did not respond: ${reason}`;
 }

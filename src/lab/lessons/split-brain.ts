@@ -1,8 +1,7 @@
 /** Split brain and fencing: the old leader is cut off but keeps running. */
 import { duration } from "../../base/words.ts";
 import { BOOK, type Lesson } from "./lesson.ts";
-import { LessonError } from "./lesson-error.ts";
-import type { Answer } from "./node-calls.ts";
+import { type Answer, LessonError } from "./requests.ts";
 
 export const splitBrain: Lesson = {
   id: "split-brain",

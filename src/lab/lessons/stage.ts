@@ -2,14 +2,22 @@
  * The operations that a lesson performs on the real cluster. An operation can be reported to the
  * page as a step, together with its result.
  */
+
 import type { LessonStep } from "../../api/lessons.ts";
 import { duration, list } from "../../base/words.ts";
-import type { LabNode, LinkFault, LocalLab, NodeAction } from "../faults/local-lab.ts";
+import { keyPath } from "../../cli/nodes/node-client.ts";
+import type { NodeRequest } from "../../client/exchange.ts";
+import {
+  type LabNode,
+  type LinkFault,
+  type LocalLab,
+  NO_FAULT,
+  type NodeAction,
+} from "../faults/local-lab.ts";
 import { readCaption, readOutcome, writeCaption, writeOutcome } from "./captions.ts";
-import { type ClusterBefore, isHealthy, LESSON_KEYS, statusOf, until } from "./cluster-before.ts";
-import { LessonError } from "./lesson-error.ts";
-import { type Answer, askNode, type NodeCall } from "./node-calls.ts";
+import { type ClusterBefore, LESSON_KEYS } from "./cluster-before.ts";
 import { type Observation, type ObservedAnswer, Observer } from "./observer.ts";
+import { type Answer, askNode, isHealthy, LessonError, statusOf, until } from "./requests.ts";
 
 /** How long a read with `atleast` is left waiting, so that the wait shows in its latency. */
 const READ_WAITS_MS = 200;
@@ -18,7 +26,6 @@ const READ_WAITS_MS = 200;
 const COMES_WITHIN_MS = 20_000;
 
 const CUT: LinkFault = { cut: true, delayMs: 0 };
-const NO_FAULT: LinkFault = { cut: false, delayMs: 0 };
 
 export interface StageParts {
   readonly lab: LocalLab;
@@ -52,7 +59,7 @@ export class Stage {
     this.leader = parts.before.leader;
     this.followers = parts.before.followers;
     const key = LESSON_KEYS + parts.lesson;
-    this.#path = `/kv/${encodeURIComponent(key)}`;
+    this.#path = keyPath(key);
     this.#observer = new Observer(parts.lab, key, parts.signal);
   }
 
@@ -79,7 +86,7 @@ export class Stage {
   async write(node: LabNode, value: unknown, step?: StepReport): Promise<ObservedAnswer> {
     const json = JSON.stringify(value);
     const answer = await this.#observer.write(node, json, () =>
-      this.ask(node, { method: "PUT", path: this.#path, body: { value } }),
+      this.#ask(node, { method: "PUT", path: this.#path, body: { value } }),
     );
     if (step === undefined) return answer;
     const { intro = `The client writes ${json}.` } = step;
@@ -132,15 +139,14 @@ export class Stage {
 
   /** Sets how many followers must confirm a write. */
   async setQuorum(writeQuorum: number, leader = this.leader): Promise<void> {
-    await this.#must(leader, { method: "PATCH", path: "/config", body: { writeQuorum } });
+    await this.#configure(leader, { writeQuorum });
     // A follower that is promoted before it learns the new quorum would use the old one.
     await this.whole(leader);
   }
 
   /** Turns off the leader's simulated delay, so that only the link delays count. */
   async noDelay(): Promise<void> {
-    const body = { minDelay: 0, maxDelay: 0 };
-    await this.#must(this.leader, { method: "PATCH", path: "/config", body });
+    await this.#configure(this.leader, { minDelay: 0, maxDelay: 0 });
   }
 
   /** Writes the initial value of the lesson's key to all nodes. */
@@ -161,7 +167,7 @@ export class Stage {
 
   /** Drops all messages from `from` to these nodes. */
   async cutOff(from: LabNode, to: readonly LabNode[]): Promise<void> {
-    const { scene } = await this.observe(() => this.#cut(from, to));
+    const { scene } = await this.observe(() => this.#setLinks(from, to, CUT));
     const isAll = to.length === this.followers.length;
     const names = isAll ? "its followers" : list(to.map(({ name }) => name));
     const outcome = `nothing reaches ${names}`;
@@ -187,10 +193,7 @@ export class Stage {
     const { leader, followers } = this;
     const [successor = leader] = followers;
     await this.setQuorum(1);
-    const cut = await this.observe(async () => {
-      await this.#cut(leader, followers);
-      await Promise.all(followers.map((node) => this.#cut(node, [leader])));
-    });
+    const cut = await this.observe(() => this.#setAllLinks(leader, CUT));
     const links = `${leader.name} and its followers can't reach each other`;
     this.report({
       node: "",
@@ -201,10 +204,8 @@ export class Stage {
     });
     const { ok, body, ms, scene } = await this.promote(successor);
     if (!ok) throw new LessonError(`${successor.name} could not be promoted: ${body.message}`);
-    await this.until(
-      `${successor.name} to accept writes`,
-      async () => (await statusOf(successor.url)).ready,
-    );
+    const isReady = async () => (await statusOf(successor)).ready;
+    await this.until(`${successor.name} to accept writes`, isReady);
     const outcome = `it is the leader in epoch ${body.epoch}, but ${leader.name} is unaware`;
     this.report({
       node: successor.name,
@@ -220,8 +221,7 @@ export class Stage {
 
   /** Restores the node's links to the followers in both directions. */
   async restoreAll(node: LabNode): Promise<void> {
-    await this.restore(node, this.followers);
-    await Promise.all(this.followers.map((other) => this.restore(other, [node])));
+    await this.#setAllLinks(node, NO_FAULT);
   }
 
   /** Like `write`, but throws LessonError if the write is not acknowledged. */
@@ -234,7 +234,7 @@ export class Stage {
   /** Requests a promotion, which the node may refuse. */
   async promote(node: LabNode, force = false): Promise<ObservedAnswer> {
     return this.#observer.request(node, { label: force ? "force promotion" : "promote" }, () =>
-      this.ask(node, { method: "POST", path: "/admin/promote", body: { force } }),
+      this.#ask(node, { method: "POST", path: "/admin/promote", body: { force } }),
     );
   }
 
@@ -251,20 +251,18 @@ export class Stage {
     return until(what, AbortSignal.any([signal, timeout]), look);
   }
 
-  async ask(node: LabNode, call: Omit<NodeCall, "signal">): Promise<Answer> {
+  async #ask(node: LabNode, request: NodeRequest): Promise<Answer> {
     const { signal } = this.#parts;
     signal.throwIfAborted();
-    if (call.method === undefined) return askNode(node.url, { ...call, signal });
     // Do not abort a change. The node would still apply it, possibly after the cleanup.
-    const answer = await askNode(node.url, { ...call, signal: new AbortController().signal });
+    const answer = await askNode(node, request.method ? request : { ...request, signal });
     signal.throwIfAborted();
     return answer;
   }
 
-  async #must(node: LabNode, call: Omit<NodeCall, "signal">): Promise<Answer> {
-    const answer = await this.ask(node, call);
-    if (answer.ok) return answer;
-    throw new LessonError(`${node.name} refused ${call.path}: ${answer.body.message}`);
+  async #configure(node: LabNode, body: object): Promise<void> {
+    const answer = await this.#ask(node, { method: "PATCH", path: "/config", body });
+    if (!answer.ok) throw new LessonError(`${node.name} refused /config: ${answer.body.message}`);
   }
 
   async #setLinks(from: LabNode, to: readonly LabNode[], fault: LinkFault): Promise<void> {
@@ -272,12 +270,13 @@ export class Stage {
     await Promise.all(to.map(({ name }) => this.#parts.lab.setLink(from.name, name, fault)));
   }
 
-  #cut(from: LabNode, to: readonly LabNode[]): Promise<void> {
-    return this.#setLinks(from, to, CUT);
+  async #setAllLinks(node: LabNode, fault: LinkFault): Promise<void> {
+    await this.#setLinks(node, this.followers, fault);
+    await Promise.all(this.followers.map((other) => this.#setLinks(other, [node], fault)));
   }
 
   #get(node: LabNode, query: string): Promise<Answer> {
-    return this.ask(node, { path: this.#path + query });
+    return this.#ask(node, { path: this.#path + query });
   }
 
   #reportRead(node: LabNode, step: StepReport, answer: ObservedAnswer): void {

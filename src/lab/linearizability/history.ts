@@ -31,13 +31,7 @@ export interface Operation {
 
 /** The operations of each key, in the order in which the keys first occur. */
 export function byKey(history: readonly Operation[]): Map<string, Operation[]> {
-  const keys = new Map<string, Operation[]>();
-  for (const operation of history) {
-    const operations = keys.get(operation.key);
-    if (operations === undefined) keys.set(operation.key, [operation]);
-    else operations.push(operation);
-  }
-  return keys;
+  return Map.groupBy(history, ({ key }) => key);
 }
 
 /**

@@ -3,13 +3,14 @@
  * all nodes are up to date again, and a node is never killed if that could lose acknowledged
  * writes.
  */
-import { CommandError, EXIT } from "../../base/exit-code.ts";
+
+import { CommandError } from "../../base/exit-code.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
-import { DeniedError } from "../../cli/call-errors.ts";
-import { isDenial, refusal } from "../../cli/node-client.ts";
+import type { FoundNodes, ReachedMember } from "../../cli/nodes/discovery.ts";
+import { ignoreFailure } from "../../cli/nodes/errors.ts";
+import { isDenial, refusal } from "../../cli/nodes/replies.ts";
 import { pause } from "../../client/time.ts";
-import { missingOf, toleratesKill } from "./health.ts";
-import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
+import { toleratesKill, untilHealthy } from "./health.ts";
 
 /** Each fault's label and the action that undoes it. Only clients can reach an isolated node. */
 const FAULTS = {
@@ -26,11 +27,11 @@ export interface FaultInjector {
   /** The supported faults. Never empty. */
   readonly faults: readonly Fault[];
   /** Fault targets besides the nodes that serve clients, namely the controller. */
-  readonly others?: readonly TestedNode[];
+  readonly others?: readonly ReachedMember[];
   /** Called before the run. Throws CommandError if the injector can't control this node. */
-  check(node: TestedNode): void;
+  check(node: ReachedMember): void;
   /** Resolves when the action is complete. Throws CommandError if it fails. */
-  act(node: TestedNode, deed: FaultAction): Promise<void>;
+  act(node: ReachedMember, deed: FaultAction): Promise<void>;
 }
 
 /** A fault or a promotion. Times are in ms on the same clock as the history. */
@@ -43,7 +44,7 @@ export interface Incident {
 }
 
 export interface FaultOptions {
-  readonly nodes: TestedNodes;
+  readonly nodes: FoundNodes;
   readonly injector: FaultInjector;
   readonly random: Random;
   readonly onIncident: (incident: Incident) => void;
@@ -52,8 +53,6 @@ export interface FaultOptions {
 const CALM_MS = 1_000;
 const FAULT_MS_LEAST = 1_000;
 const FAULT_MS_MORE = 3_000;
-const LOOK_EVERY_MS = 200;
-const RECOVERY_MS_MAX = 60_000;
 const RESTORE_TRIES = 3;
 const PROMOTE_MS = 10_000;
 
@@ -67,16 +66,16 @@ export async function makeFaults(options: FaultOptions, signal: AbortSignal): Pr
 }
 
 /** Every second fault targets the leader, where the most can go wrong. */
-function victimOf({ nodes, injector, random }: FaultOptions, number: number): TestedNode {
+function victimOf({ nodes, injector, random }: FaultOptions, number: number): ReachedMember {
   const { leader } = nodes;
   const all = [...nodes.all, ...(injector.others ?? [])];
-  const any = all[randomBelow(random, all.length)] as TestedNode;
+  const any = all[randomBelow(random, all.length)] as ReachedMember;
   return number % 2 === 0 ? (leader ?? any) : any;
 }
 
 async function makeFault(
   options: FaultOptions,
-  node: TestedNode,
+  node: ReachedMember,
   signal: AbortSignal,
 ): Promise<void> {
   const { nodes, injector, random, onIncident } = options;
@@ -85,7 +84,7 @@ async function makeFault(
   const fault = allowed[randomBelow(random, allowed.length)];
   if (fault === undefined) {
     const why = "it stores data only in memory, and the write quorum requires no other replica";
-    throw new CommandError(`Refusing to kill ${node.id}: ${why}.`, EXIT.no);
+    throw new CommandError(`Refusing to kill ${node.id}: ${why}.`);
   }
   const led = nodes.leader === node;
   const [what, undo] = FAULTS[fault];
@@ -103,22 +102,17 @@ async function makeFault(
 }
 
 /** Acts as the operator, because a group without a controller may need a manual promotion. */
-async function promoteAnother({ nodes, onIncident }: FaultOptions, gone: TestedNode) {
+async function promoteAnother({ nodes, onIncident }: FaultOptions, gone: ReachedMember) {
   for (const node of nodes.all) {
     if (node === gone) continue;
-    try {
-      const client = node.client.within(PROMOTE_MS);
-      const body = JSON.stringify({ force: false });
-      const reply = await client.request({ method: "POST", path: "/admin/promote", body });
-      if (isDenial(reply)) throw refusal(reply);
-      if (!reply.ok) continue;
-      nodes.leads(node);
-      const atMs = performance.now();
-      onIncident({ node: node.id, what: "promoted", fromMs: atMs, untilMs: atMs });
-      return;
-    } catch (error) {
-      if (!(error instanceof CommandError) || error instanceof DeniedError) throw error;
-    }
+    const client = node.client.within(PROMOTE_MS);
+    const reply = await client.post("/admin/promote", { force: false }).catch(ignoreFailure);
+    if (reply && isDenial(reply)) throw refusal(reply);
+    if (!reply?.ok) continue;
+    nodes.leader = node;
+    const atMs = performance.now();
+    onIncident({ node: node.id, what: "promoted", fromMs: atMs, untilMs: atMs });
+    return;
   }
 }
 
@@ -130,16 +124,5 @@ async function restore(act: () => Promise<void>): Promise<void> {
       if (!(error instanceof CommandError) || tries === RESTORE_TRIES) throw error;
       await pause(CALM_MS);
     }
-  }
-}
-
-/** Resolves when all nodes are running and up to date. */
-export async function untilHealthy(nodes: TestedNodes, timeoutMs = RECOVERY_MS_MAX): Promise<void> {
-  const deadlineMs = performance.now() + timeoutMs;
-  for (;;) {
-    const missing = await missingOf(nodes);
-    if (missing === undefined) return;
-    if (performance.now() > deadlineMs) throw new CommandError(missing, EXIT.no);
-    await pause(LOOK_EVERY_MS);
   }
 }

@@ -1,38 +1,64 @@
-/** Statistics of a history. */
-import type { Operation, OperationOutcome } from "../linearizability/history.ts";
+/** The verdict and the statistics of a run, for the terminal and the report. */
+import { count, duration } from "../../base/words.ts";
+import type { Operation } from "../linearizability/history.ts";
+import type { Incident } from "./faults.ts";
+import type { Trial } from "./trial.ts";
 
-/** The outcomes and latency of one kind of operation. */
-export interface KindFigures {
-  readonly kind: "write" | "read" | "delete";
-  readonly outcomes: Readonly<Record<OperationOutcome, number>>;
-  /** The latency of successful operations in ms. Undefined if there were none. */
-  readonly latency:
-    | { readonly half: number; readonly most: number; readonly all: number }
-    | undefined;
+export interface Judgement {
+  readonly kept: boolean | undefined;
+  /** A one-line summary. */
+  readonly text: string;
 }
 
-/** An interval in which no write was acknowledged. */
-export interface Gap {
-  readonly fromMs: number;
-  readonly untilMs: number;
+/** Decides whether the run shows that the guarantees held, were violated, or neither. */
+export function judgementOf({ history, verdict }: Trial): Judgement {
+  const isWritten = history.some(({ kind, outcome }) => kind === "write" && outcome === "ok");
+  if (!isWritten) return { kept: undefined, text: "Inconclusive: no write was acknowledged." };
+  if (verdict.linearizable === undefined) {
+    return { kept: undefined, text: `Inconclusive: ${verdict.explanation}.` };
+  }
+  if (!verdict.linearizable) {
+    const text = `Guarantee violated: the results for ${verdict.key} are not linearizable.`;
+    return { kept: false, text };
+  }
+  const answers = count(history.filter(({ outcome }) => outcome === "ok").length, "operation");
+  const text = `All guarantees held: ${answers} are linearizable, and no write was lost.`;
+  return { kept: true, text };
 }
 
-const KINDS = ["write", "read", "delete"] as const;
+/** For example, `follower2 killed`, followed by the recovery time if it is known. */
+export function incidentText({ node, what, fromMs, untilMs }: Incident): string {
+  if (what === "promoted") return `${node} promoted, because the leader was down`;
+  const back =
+    untilMs === undefined ? "" : `, up to date again after ${duration(untilMs - fromMs)}`;
+  return `${node} ${what}${back}`;
+}
 
-/** Returns the statistics for writes, reads and deletes. */
-export function figuresOf(history: readonly Operation[]): readonly KindFigures[] {
-  return KINDS.map((kind) => {
-    const operations = history.filter((each) => each.kind === kind);
-    const amount = (outcome: OperationOutcome) => {
-      return operations.filter((each) => each.outcome === outcome).length;
-    };
-    const outcomes = { ok: amount("ok"), refused: amount("refused"), unknown: amount("unknown") };
-    return { kind, outcomes, latency: latencyOf(operations) };
+const OUTCOMES = ["ok", "refused", "unknown"];
+/** The latencies of successful operations, as quantiles. */
+const LATENCIES = { median: 0.5, p99: 0.99, max: 1 };
+
+/** The names of the `cells` that `figuresOf` returns. */
+export const FIGURES = [...OUTCOMES, ...Object.keys(LATENCIES)];
+
+export function figuresOf(history: readonly Operation[]) {
+  return ["write", "read", "delete"].map((kind) => {
+    const having = (outcome: string) =>
+      history.filter((one) => one.kind === kind && one.outcome === outcome);
+    const times = having("ok")
+      .map(({ invokedAtMs, returnedAtMs = invokedAtMs }) => returnedAtMs - invokedAtMs)
+      .sort((one, other) => one - other);
+    const amounts = OUTCOMES.map((outcome) => having(outcome).length.toLocaleString("en"));
+    const latencies = Object.values(LATENCIES).map((share) => {
+      const ms = times[Math.ceil(share * times.length) - 1];
+      return ms === undefined ? "" : duration(ms);
+    });
+    return { kind, cells: [...amounts, ...latencies] };
   });
 }
 
-/** Finds the longest gap between `fromMs` and `untilMs`, on the history's clock. */
-export function longestGap(history: readonly Operation[], { fromMs, untilMs }: Gap): Gap {
+/** The longest interval in which no write was acknowledged. */
+export function longestGap({ history, fromMs, untilMs }: Trial) {
   const moments = [...acknowledgedAt(history), untilMs].sort((one, other) => one - other);
   let longest = { fromMs, untilMs: fromMs };
   let last = fromMs;
@@ -50,13 +76,4 @@ export function acknowledgedAt(history: readonly Operation[]): readonly number[]
   return history.flatMap(({ kind, outcome, returnedAtMs }) => {
     return kind === "write" && outcome === "ok" && returnedAtMs !== undefined ? [returnedAtMs] : [];
   });
-}
-
-function latencyOf(operations: readonly Operation[]): KindFigures["latency"] {
-  const times = operations
-    .filter(({ outcome }) => outcome === "ok")
-    .map(({ invokedAtMs, returnedAtMs = invokedAtMs }) => returnedAtMs - invokedAtMs)
-    .sort((one, other) => one - other);
-  const at = (share: number) => times[Math.ceil(share * times.length) - 1] ?? 0;
-  return times.length === 0 ? undefined : { half: at(0.5), most: at(0.99), all: at(1) };
 }

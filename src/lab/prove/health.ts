@@ -1,14 +1,19 @@
 /** Checks whether all nodes are up to date, and whether the cluster can tolerate killing one. */
+
 import { votingFollowers } from "../../api/quorum-risk.ts";
 import type { StatusAnswer, WorkerStatus } from "../../api/status.ts";
 import { CommandError } from "../../base/exit-code.ts";
 import { list } from "../../base/words.ts";
-import type { NodeClient } from "../../cli/node-client.ts";
-import { readCluster } from "../../cli/partitioned/cluster-status.ts";
-import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
+import { type FoundNodes, type ReachedMember, readCluster } from "../../cli/nodes/discovery.ts";
+import { ignoreFailure } from "../../cli/nodes/errors.ts";
+import type { NodeClient } from "../../cli/nodes/node-client.ts";
+import { pause } from "../../client/time.ts";
+
+const LOOK_EVERY_MS = 200;
+const RECOVERY_MS_MAX = 60_000;
 
 /** Returns a sentence that lists what is not up to date, or undefined if everything is. */
-export async function missingOf(nodes: TestedNodes): Promise<string | undefined> {
+export async function missingOf(nodes: FoundNodes): Promise<string | undefined> {
   const { controller } = nodes;
   const late =
     controller === undefined ? await lateNodes(nodes) : await lateParts(controller, nodes);
@@ -19,10 +24,9 @@ export async function missingOf(nodes: TestedNodes): Promise<string | undefined>
  * Whether killing the node loses no acknowledged write: either it stores its data on disk, or the
  * quorum puts every write on another node too.
  */
-export async function toleratesKill(nodes: TestedNodes, node: TestedNode): Promise<boolean> {
-  const { durable, cluster, writeQuorum } = (await node.client.get(
-    "/status?data=false",
-  )) as unknown as Partial<WorkerStatus & StatusAnswer>;
+export async function toleratesKill(nodes: FoundNodes, node: ReachedMember): Promise<boolean> {
+  const { durable, cluster, writeQuorum } =
+    await node.client.status<Partial<WorkerStatus & StatusAnswer>>();
   if (durable === true) return true;
   // In a partitioned cluster, the quorum includes the primary.
   if (nodes.controller !== undefined) return (cluster?.writeQuorum ?? 0) > 1;
@@ -30,8 +34,8 @@ export async function toleratesKill(nodes: TestedNodes, node: TestedNode): Promi
 }
 
 /** The members that are not up to date, according to their own status or the leader's. */
-async function lateNodes({ all }: TestedNodes): Promise<readonly string[]> {
-  const views = await Promise.all(all.map(statusOf));
+async function lateNodes({ all }: FoundNodes): Promise<readonly string[]> {
+  const views = await Promise.all(all.map(({ client }) => client.status().catch(ignoreFailure)));
   const leader = views.find((view) => view?.role === "leader" && view.ready);
   if (leader === undefined) return ["the leader"];
   const late = all.filter((_, index) => {
@@ -42,19 +46,12 @@ async function lateNodes({ all }: TestedNodes): Promise<readonly string[]> {
   return [...new Set([...late.map(({ id }) => id), ...behind.map(({ node }) => node)])];
 }
 
-async function statusOf<Status = StatusAnswer>({ client }: TestedNode) {
-  try {
-    return (await client.get("/status?data=false")) as unknown as Status;
-  } catch (error) {
-    if (error instanceof CommandError) return undefined;
-    throw error;
-  }
-}
-
 /** The workers that are down or incomplete, and the partitions that lack a replica. */
-async function lateParts(controller: NodeClient, { all }: TestedNodes): Promise<readonly string[]> {
+async function lateParts(controller: NodeClient, { all }: FoundNodes): Promise<readonly string[]> {
   const { status } = await readCluster(controller);
-  const views = await Promise.all(all.map((node) => statusOf<WorkerStatus>(node)));
+  const statusOf = ({ client }: ReachedMember) =>
+    client.status<WorkerStatus>().catch(ignoreFailure);
+  const views = await Promise.all(all.map(statusOf));
   const late = all.filter(({ id }, index) => {
     const seen = status.workers.find((worker) => worker.id === id);
     const view = views[index];
@@ -66,4 +63,15 @@ async function lateParts(controller: NodeClient, { all }: TestedNodes): Promise<
   // A partition that is only being rebalanced still has all its replicas.
   const parts = status.partitions.filter(({ state }) => state !== "ok" && state !== "moving");
   return [...late.map(({ id }) => id), ...parts.map(({ partition }) => `partition ${partition}`)];
+}
+
+/** Resolves when all nodes are running and up to date. */
+export async function untilHealthy(nodes: FoundNodes): Promise<void> {
+  const deadlineMs = performance.now() + RECOVERY_MS_MAX;
+  for (;;) {
+    const missing = await missingOf(nodes);
+    if (missing === undefined) return;
+    if (performance.now() > deadlineMs) throw new CommandError(missing);
+    await pause(LOOK_EVERY_MS);
+  }
 }

@@ -6,15 +6,16 @@
 
 import { CommandError } from "../../base/exit-code.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
-import { NeverSentError } from "../../cli/call-errors.ts";
-import { type NodeRequest, pathOfKey, type Reply } from "../../cli/node-client.ts";
+import type { FoundNodes, ReachedMember } from "../../cli/nodes/discovery.ts";
+import { asFailure, NeverSentError } from "../../cli/nodes/errors.ts";
+import { keyPath } from "../../cli/nodes/node-client.ts";
+import type { NodeRequest } from "../../client/exchange.ts";
 import { pause } from "../../client/time.ts";
-import { type Answer, type Question, toOperation } from "../linearizability/answered-call.ts";
 import type { Operation } from "../linearizability/history.ts";
-import type { TestedNode, TestedNodes } from "./tested-nodes.ts";
+import { type Question, toOperation } from "../linearizability/http-operation.ts";
 
 export interface LoadOptions {
-  readonly nodes: TestedNodes;
+  readonly nodes: FoundNodes;
   readonly keys: readonly string[];
   /** The TTL of each value, so that the keys disappear even if this process is killed. */
   readonly ttlMs: number;
@@ -31,7 +32,7 @@ const PACE_MS = 10;
 /** The pause after a refusal, which gives the group time to regain a leader or a quorum. */
 const REFUSED_PACE_MS = 50;
 
-const METHODS = { write: "PUT", read: "GET", delete: "DELETE" } as const;
+const REMOVE = { forMs: 10_000, everyMs: 100 };
 
 export class Load {
   /** In order of completion. */
@@ -60,12 +61,34 @@ export class Load {
     }
   }
 
-  async #work(client: number, signal: AbortSignal): Promise<void> {
+  /** Deletes the keys. Returns false if one is left at the timeout. */
+  async removeAll(): Promise<boolean> {
+    const deadlineMs = performance.now() + REMOVE.forMs;
+    const removed = this.#options.keys.map(async (key) => {
+      for (; ; await pause(REMOVE.everyMs)) {
+        const reply = await this.#send(this.#choose(true), {
+          method: "DELETE",
+          path: keyPath(key),
+        });
+        if (!(reply instanceof CommandError) && reply.ok) return true;
+        if (performance.now() > deadlineMs) return false;
+      }
+    });
+    return (await Promise.all(removed)).every(Boolean);
+  }
+
+  /** Picks the node for the next request. If no leader is known, any node can report it. */
+  #choose(isWrite: boolean): ReachedMember {
     const { nodes, random } = this.#options;
+    const any = nodes.all[randomBelow(random, nodes.all.length)] as ReachedMember;
+    return isWrite && nodes.controller === undefined ? (nodes.leader ?? any) : any;
+  }
+
+  async #work(client: number, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const question = this.#nextQuestion(client);
       const began = performance.now();
-      const outcome = await this.#ask(nodes.choose(question.kind !== "read", random), question);
+      const outcome = await this.#ask(this.#choose(question.kind !== "read"), question);
       const paceMs = outcome === "refused" ? REFUSED_PACE_MS : PACE_MS;
       await pause(began + paceMs - performance.now(), signal);
     }
@@ -81,32 +104,35 @@ export class Load {
     return { client, key, kind: "write", value: JSON.stringify(`value-${this.#written}`) };
   }
 
-  async #ask(node: TestedNode, question: Question): Promise<Operation["outcome"]> {
+  async #ask(node: ReachedMember, question: Question): Promise<Operation["outcome"]> {
     const invokedAtMs = performance.now();
-    const [reply, answer] = await this.#send(node, question);
+    const reply = await this.#send(node, this.#toRequest(question), this.#options.timeoutMs);
+    const answer =
+      reply instanceof CommandError
+        ? { status: 0, body: "", neverSent: reply instanceof NeverSentError }
+        : { status: reply.status, body: reply.text, neverSent: false };
     const asked = { ...question, node: node.id };
     const operation = toOperation(asked, answer, [invokedAtMs, performance.now()]);
-    this.#options.nodes.observe(node, reply);
     this.history.push(operation);
     return operation.outcome;
   }
 
-  async #send(node: TestedNode, question: Question): Promise<[Reply | undefined, Answer]> {
-    try {
-      const client = node.client.within(this.#options.timeoutMs);
-      const reply = await client.request(this.#toRequest(question));
-      return [reply, { status: reply.status, body: reply.text, neverSent: false }];
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      return [undefined, { status: 0, body: "", neverSent: error instanceof NeverSentError }];
+  /** Also updates the known leader. */
+  async #send(node: ReachedMember, request: NodeRequest, timeoutMs = node.client.timeoutMs) {
+    const { nodes } = this.#options;
+    const reply = await node.client.within(timeoutMs).request(request).catch(asFailure);
+    if (reply instanceof CommandError) {
+      if (node === nodes.leader) nodes.leader = undefined;
+    } else if (reply.body.error === "not_leader") {
+      nodes.leader = nodes.all.find(({ address }) => address === reply.body.leader);
     }
+    return reply;
   }
 
   #toRequest({ kind, key, value }: Question): NodeRequest {
-    const path = pathOfKey(key);
+    const path = keyPath(key);
     if (kind === "read") return { path: `${path}?level=linearizable` };
-    if (value === undefined) return { method: METHODS[kind], path };
-    const body = `{"value":${value},"ttl":"${this.#options.ttlMs}ms"}`;
-    return { method: METHODS[kind], path, body };
+    if (value === undefined) return { method: "DELETE", path };
+    return { method: "PUT", path, body: `{"value":${value},"ttl":"${this.#options.ttlMs}ms"}` };
   }
 }

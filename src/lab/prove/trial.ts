@@ -1,15 +1,16 @@
 /**
  * One complete run: applies load and faults, restores the nodes, then reads and deletes the keys.
  */
-import { CommandError } from "../../base/exit-code.ts";
+
 import { randomId, systemRandom } from "../../base/random.ts";
+import type { FoundNodes } from "../../cli/nodes/discovery.ts";
+import { asFailure } from "../../cli/nodes/errors.ts";
 import { pause } from "../../client/time.ts";
 import { checkLinearizable, type Verdict } from "../linearizability/check.ts";
 import type { Operation } from "../linearizability/history.ts";
-import { type FaultInjector, type Incident, makeFaults, untilHealthy } from "./faults.ts";
+import { type FaultInjector, type Incident, makeFaults } from "./faults.ts";
+import { untilHealthy } from "./health.ts";
 import { Load } from "./load.ts";
-import { removeKeys } from "./remove-keys.ts";
-import type { TestedNodes } from "./tested-nodes.ts";
 
 export interface Trial {
   readonly nodes: readonly string[];
@@ -25,7 +26,7 @@ export interface Trial {
 }
 
 export interface TrialOptions {
-  readonly nodes: TestedNodes;
+  readonly nodes: FoundNodes;
   readonly forMs: number;
   /** The timeout of each request. */
   readonly timeoutMs: number;
@@ -55,8 +56,7 @@ export async function runTrial(options: TrialOptions, signal: AbortSignal): Prom
   const ended = new AbortController();
   const note = (error: unknown) => {
     ended.abort();
-    if (!(error instanceof CommandError)) throw error;
-    problems.push(error.message);
+    problems.push(asFailure(error).message);
   };
   const faults =
     injector === undefined
@@ -69,8 +69,7 @@ export async function runTrial(options: TrialOptions, signal: AbortSignal): Prom
   await Promise.all([loaded, faults]);
   if (injector !== undefined && problems.length === 0) await untilHealthy(nodes).catch(note);
   await load.readAll();
-  const left = await removeKeys(nodes, keys);
-  if (left.length > 0) {
+  if (!(await load.removeAll())) {
     problems.push(`Keys with the prefix ${prefix} could not be deleted. They will expire.`);
   }
   const { history } = load;

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { NodeClient } from "../../../src/cli/node-client.ts";
+import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
 import { BulkWriter, IN_FLIGHT_MAX } from "../../../src/cli/transfer/bulk-writer.ts";
 
 /** Writes 1,000 keys to a worker with 64 partitions, which responds to each batch with `answer`. */

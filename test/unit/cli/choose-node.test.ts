@@ -1,10 +1,9 @@
 /** Which of several nodes a command uses. */
 import { afterAll, expect, test } from "bun:test";
-import type { CommandError } from "../../../src/base/exit-code.ts";
-import { ClientTransport } from "../../../src/cli/access/transport.ts";
-import { chooseNode } from "../../../src/cli/choose-node.ts";
-import { NodeClient } from "../../../src/cli/node-client.ts";
-import { parseNodes } from "../../../src/cli/node-url.ts";
+import { parseNodes } from "../../../src/cli/client-options.ts";
+import { chooseNode } from "../../../src/cli/nodes/choose-node.ts";
+import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
+import { ClientTransport } from "../../../src/cli/nodes/transport.ts";
 import { startScriptedNode } from "../../support/scripted-node.ts";
 
 const HOUR_MS = 3_600_000;
@@ -37,11 +36,12 @@ test.each<[string, Name | undefined, boolean]>([
   ["stranger loading", "loading", false],
   ["stranger", undefined, false],
 ])("among %s, it chooses %s (a controller will do: %p)", async (list, best, acceptsController) => {
-  const nodes = list.split(" ").map((name) => new NodeClient(NODES[name as Name].url, HOUR_MS));
+  const urls = list.split(" ").map((name) => NODES[name as Name].url);
+  const nodes = urls.map((url) => new NodeClient(url, HOUR_MS));
   const patienceMs = { ready: HOUR_MS, unready: HOUR_MS };
-  const failures = new Map<string, CommandError>();
-  const chosen = await chooseNode(nodes, failures, { acceptsController, patienceMs });
-  expect(chosen?.url).toBe(best && NODES[best].url);
+  const chosen = chooseNode(nodes, new Map(), { acceptsController, patienceMs });
+  if (best === undefined) await expect(chosen).rejects.toThrow("None of the nodes can be reached");
+  else expect(await chosen).toBe(NODES[best].url);
 });
 
 test("an invalid address in a list is identified by its position", () => {

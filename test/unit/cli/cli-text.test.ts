@@ -1,8 +1,7 @@
 /** How commands parse their arguments and display what nodes return. */
 import { describe, expect, test } from "bun:test";
-import { asOption } from "../../../src/cli/client-options.ts";
-import { pathOfKey } from "../../../src/cli/node-client.ts";
-import { DEFAULT_NODE, parseNode } from "../../../src/cli/node-url.ts";
+import { asOption, DEFAULT_NODE, parseNode } from "../../../src/cli/client-options.ts";
+import { keyPath } from "../../../src/cli/nodes/node-client.ts";
 import { printable, showKey } from "../../../src/cli/output.ts";
 import { toJsonText } from "../../../src/cli/put.ts";
 import { showLogLine } from "../../../src/lab/cluster/log-lines.ts";
@@ -59,11 +58,11 @@ describe("a key on the command line", () => {
     ["😀", "/kv/%F0%9F%98%80"],
     ["?key=x#y", "/kv/%3Fkey%3Dx%23y"],
   ])("%p maps to %p", (key, path) => {
-    expect(pathOfKey(key)).toBe(path);
+    expect(keyPath(key)).toBe(path);
   });
 
   test("is refused when it is empty", () => {
-    expect(() => pathOfKey("")).toThrow("The key is empty.");
+    expect(() => keyPath("")).toThrow("The key is empty.");
   });
 });
 

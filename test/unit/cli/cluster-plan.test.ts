@@ -2,12 +2,17 @@
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
-import { planCluster } from "../../../src/lab/cluster/plan.ts";
+import { planGroup } from "../../../src/lab/cluster/plan.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 
 function plan(settings: Texts = {}, environment: Texts = {}, followers = 5) {
-  return planCluster({ followers, port: 5000, host: "127.0.0.1", settings }, environment);
+  const options = { port: 5000, host: "127.0.0.1", flags: settings, environment };
+  const {
+    nodes: [leader, ...others],
+    settings: parsed,
+  } = planGroup(options, followers);
+  return { leader, followers: others, settings: parsed };
 }
 
 describe("the plan of a local cluster", () => {
@@ -22,7 +27,7 @@ describe("the plan of a local cluster", () => {
       "follower5:5005",
     ]);
     expect(settings).toMatchObject({ writeQuorum: 3, minDelayMs: 0.1, maxDelayMs: 1 });
-    expect(settings.followers).toEqual(followers.map(({ address }) => address));
+    expect(settings).toMatchObject({ followers: followers.map(({ address }) => address) });
   });
 
   test("prefers flags to the environment, and passes environment settings to every node", () => {
@@ -64,8 +69,8 @@ describe("the plan of a local cluster", () => {
   });
 
   test("rejects ports that are out of range", () => {
-    const options = { followers: 5, port: 65_533, host: "127.0.0.1", settings: {} };
-    expect(() => planCluster(options, {})).toThrow("port range 1 to 65535");
+    const options = { port: 65_533, host: "127.0.0.1", flags: {}, environment: {} };
+    expect(() => planGroup(options, 5)).toThrow("port range 1 to 65535");
   });
 
   test("gives each node its own subdirectory", () => {

@@ -1,7 +1,7 @@
 /** How `kvnode check` classifies keys as missing, extra and stale. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { compareDumps, countDifferences, type Dump } from "../../../src/cli/compare-dumps.ts";
+import { compareDumps, countDifferences, type Dump } from "../../../src/cli/check/compare.ts";
 
 const one = { value: 1, version: 1 };
 

@@ -1,6 +1,6 @@
 /** A node's name is substituted into a shell command only if that is safe. */
 import { describe, expect, test } from "bun:test";
-import { fill } from "../../../src/lab/prove/fault-commands.ts";
+import { fill } from "../../../src/lab/prove/injectors.ts";
 
 describe("a fault command of kvnode prove", () => {
   test("substitutes the node's name, host and port", () => {

@@ -1,9 +1,8 @@
 /** How commands discover a group's members from any one node. */
 import { afterEach, describe, expect, test } from "bun:test";
-import { requestAtLeader } from "../../../src/cli/at-leader.ts";
-import { findGroup } from "../../../src/cli/group.ts";
-import { NodeClient } from "../../../src/cli/node-client.ts";
-import { candidateUrls } from "../../../src/cli/reach.ts";
+import { findGroup } from "../../../src/cli/nodes/discovery.ts";
+import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
+import { candidateUrls, requestAtLeader } from "../../../src/cli/nodes/reach.ts";
 import type { Group } from "../../../src/diagnosis/group.ts";
 import { type ScriptedNode, startScriptedNode, statusOf } from "../../support/scripted-node.ts";
 
@@ -47,7 +46,7 @@ describe("a group", () => {
     const near = node({ node: "near", leader: far.url });
     const group = await findGroup(new NodeClient(near.url, 1_000));
     expect(urls(group)).toEqual([near.url, far.url, gone]);
-    expect(group.members[2]).toMatchObject({ status: undefined });
+    expect(group.members[2]?.status).toBeUndefined();
     expect(group.members[2]?.problem).toContain("Can't connect to");
   });
 
@@ -90,7 +89,8 @@ describe("a group", () => {
     const group = await findGroup(new NodeClient(follower.url, 1_000));
     expect(urls(group)).toEqual([leader.url, follower.url, lost]);
     expect(group.leader).toMatchObject({ address });
-    expect(group.members[2]).toMatchObject({ status: undefined, isHostUnknown: true });
+    expect(group.members[2]).toMatchObject({ isHostUnknown: true });
+    expect(group.members[2]?.status).toBeUndefined();
   });
 
   test("lists a follower once even if it reports its own address as 127.0.0.1", async () => {

@@ -1,12 +1,21 @@
 /** The nodes that `kvnode cluster --auto-failover` plans to start. */
+
 import { describe, expect, test } from "bun:test";
+import type { GroupNodeSettings } from "../../../src/config/settings.ts";
 import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
-import { planAutoFailover } from "../../../src/lab/cluster/plan-auto-failover.ts";
+import { planAutoFailover } from "../../../src/lab/cluster/plan.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 
-const plan = (settings: Texts = {}, environment: Texts = {}) =>
-  planAutoFailover({ host: "127.0.0.1", port: 8000, settings }, environment);
+function plan(flags: Texts = {}, environment: Texts = {}) {
+  const { nodes, settings } = planAutoFailover({
+    host: "127.0.0.1",
+    port: 8000,
+    flags,
+    environment,
+  });
+  return { nodes, settings: settings as GroupNodeSettings };
+}
 
 describe("the plan of a group with automatic failover", () => {
   test("has six nodes behind one shared port", () => {

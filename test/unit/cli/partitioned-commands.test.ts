@@ -1,10 +1,10 @@
 /** Tests the commands for a partitioned cluster against scripted nodes. */
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test";
 import type { ControllerStatus } from "../../../src/api/status.ts";
-import { NodeClient } from "../../../src/cli/node-client.ts";
-import { checkCluster } from "../../../src/cli/partitioned/check-cluster.ts";
-import { findPartitioned } from "../../../src/cli/partitioned/cluster-status.ts";
-import { showCluster, summaryOf } from "../../../src/cli/partitioned/show-status.ts";
+import { checkCluster } from "../../../src/cli/check/check-cluster.ts";
+import { findPartitioned } from "../../../src/cli/nodes/discovery.ts";
+import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
+import { showCluster, summaryOf } from "../../../src/cli/status/show-cluster.ts";
 
 const NO_REPORTS = { statuses: new Map(), loading: [] };
 

@@ -1,17 +1,23 @@
 /** The nodes that `kvnode cluster --partitioned` and `--auto-failover` plan to start. */
+
 import { describe, expect, test } from "bun:test";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { WorkerSettings } from "../../../src/config/settings.ts";
+import { planWithController } from "../../../src/lab/cluster/legacy/controller-failover.ts";
 import { settingsOf } from "../../../src/lab/cluster/node-plan.ts";
-import {
-  LAB,
-  type PartitionedOptions,
-  planPartitioned,
-} from "../../../src/lab/cluster/plan-partitioned.ts";
+import { planPartitioned } from "../../../src/lab/cluster/plan.ts";
+import { commandLine } from "../../support/command-line.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
 
-function plan(change: Partial<PartitionedOptions> = {}, environment: Texts = {}) {
-  const usual = { workers: 4, port: 8000, host: "127.0.0.1", lab: false, settings: {} };
-  return planPartitioned({ ...usual, controllerDirectory: "/tmp/none", ...change }, environment);
+function plan({ workers = 4, port = 8000, settings = {} as Texts } = {}, environment: Texts = {}) {
+  const options = { port, host: "127.0.0.1", flags: settings, environment };
+  const planned = planPartitioned(options, workers, "/tmp/none");
+  const [controller, ...others] = planned.nodes;
+  const worker = planned.settings as WorkerSettings;
+  return { controller, workers: others, worker, settings: planned.controller! };
 }
 
 describe("the plan of a local partitioned cluster", () => {
@@ -33,9 +39,8 @@ describe("the plan of a local partitioned cluster", () => {
     expect(workers[3]?.env).toMatchObject({ ROLE: "worker", CONTROLLER: controller.address });
   });
 
-  test("has no network delay, except in the lab configuration", () => {
+  test("has no network delay", () => {
     expect(plan().worker).toMatchObject({ minDelayMs: 0, maxDelayMs: 0 });
-    expect(plan({ lab: true }).worker).toMatchObject({ minDelayMs: 0.1, maxDelayMs: 1 });
   });
 
   test("keeps the controller's state on disk and the workers' replicas in memory", () => {
@@ -82,9 +87,10 @@ describe("the plan of a local partitioned cluster", () => {
     expect(() => plan({ settings: { WRITE_QUORUM: "4" } })).toThrow("from 1 to 3");
   });
 
-  test("rejects ports that are out of range, and too many workers", () => {
+  test("rejects ports that are out of range, and too many workers", async () => {
     expect(() => plan({ port: 65_533 })).toThrow("port range 1 to 65535");
-    expect(() => plan({ workers: 31 })).toThrow("--workers must be from 1 to 30.");
+    const parsed = commandLine().parseAsync(["cluster", "--workers", "31"], { from: "user" });
+    await expect(parsed).rejects.toThrow("from 1 to 30");
   });
 
   test("gives the settings to restart a worker manually", () => {
@@ -93,14 +99,17 @@ describe("the plan of a local partitioned cluster", () => {
     );
   });
 
-  test("is a group of six with one partition, in which three followers confirm each write", () => {
-    const settings = {
-      REPLICAS: String(LAB.replicas),
-      PARTITIONS: String(LAB.partitions),
-      WRITE_QUORUM: String(LAB.writeQuorum),
-    };
-    const { worker, settings: own } = plan({ workers: LAB.workers, lab: true, settings });
-    expect(worker).toMatchObject({ partitions: 1, replicas: 6, writeQuorum: 4 });
-    expect(own).toMatchObject({ partitions: 1, replicas: 6, writeQuorum: 4 });
+  test("is a group of six with delays if --auto-failover finds the data of a controller", () => {
+    const DATA_DIR = mkdtempSync(join(tmpdir(), "kvnode-plan-"));
+    using _ = { [Symbol.dispose]: () => rmSync(DATA_DIR, { recursive: true }) };
+    const flags = { DATA_DIR, WRITE_QUORUM: "4" };
+    const options = { port: 8000, host: "127.0.0.1", flags, environment: { REPLICAS: "2" } };
+    expect(planWithController(options)).toBeUndefined();
+    mkdirSync(join(DATA_DIR, "controller"));
+    const six = { partitions: 1, replicas: 6, writeQuorum: 4 };
+    expect(planWithController(options)).toMatchObject({
+      controller: six,
+      settings: { ...six, minDelayMs: 0.1, maxDelayMs: 1 },
+    });
   });
 });

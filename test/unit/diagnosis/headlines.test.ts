@@ -1,9 +1,9 @@
 /** The one-line health summary of a cluster or a group. */
 import { describe, expect, test } from "bun:test";
 import type { ControllerStatus, StatusAnswer } from "../../../src/api/status.ts";
-import { clusterHeadline } from "../../../src/diagnosis/cluster-headline.ts";
+import { clusterHeadline } from "../../../src/diagnosis/cluster-overview.ts";
 import { groupOf, type Member } from "../../../src/diagnosis/group.ts";
-import { groupHeadline } from "../../../src/diagnosis/group-headline.ts";
+import { groupHeadline } from "../../../src/diagnosis/group-overview.ts";
 
 const CLUSTER = { name: "kvnode", partitions: 2, replicas: 3, writeQuorum: 2 };
 

@@ -144,10 +144,7 @@ export class RedisConnection {
     if (!(reply instanceof Error)) return reply;
     const advice = ADVICE.find(([start]) => start.test(reply.message))?.[1];
     const problem = `${this.name} replied "${reply.message.slice(0, 200)}"`;
-    throw new CommandError(
-      advice === undefined ? `${problem}.` : `${problem}; ${advice}.`,
-      EXIT.no,
-    );
+    throw new CommandError(advice === undefined ? `${problem}.` : `${problem}; ${advice}.`);
   }
 
   close(): void {
@@ -168,7 +165,7 @@ export class RedisConnection {
         const problem = /without any password|no password is set/.test(reply.message)
           ? "needs no password; remove it from the URL and from REDISCLI_AUTH"
           : `rejected the credentials; ${CREDENTIALS}`;
-        throw new CommandError(`${this.name} ${problem}.`, EXIT.no);
+        throw new CommandError(`${this.name} ${problem}.`);
       }
     }
     if (database) await this.call("select", String(database));
@@ -181,7 +178,7 @@ export class RedisConnection {
     if (/RESP type|Protocol error/.test(message)) cause = "the reply is not in the Redis protocol";
     if (this.#hasReplied) {
       const lost = `The connection to ${this.name} was lost (${cause})`;
-      return new CommandError(`${lost}; run the import again.`, EXIT.no);
+      return new CommandError(`${lost}; run the import again.`);
     }
     const advice = this.#target.usesTls
       ? "check the address, that the port uses TLS, and --from-ca, --from-cert and --from-key"

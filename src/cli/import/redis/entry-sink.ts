@@ -81,11 +81,31 @@ export class EntrySink {
 
 export type ScannedCollection = Extract<ScannedKey, { readonly kind: "collection" }>;
 
-/** Without a sink, it only reads. A collection that can't be completed is not left in part. */
+export type Copied = PreviewEntry | "gone" | "too-large";
+
+/** Without a sink, it only reads. */
+export async function copyString(
+  { key, stored, expiresAtMs }: ScannedKey & { kind: "string" },
+  sink: EntrySink | undefined,
+): Promise<Copied> {
+  const ttl = ttlUntil(expiresAtMs);
+  if (ttl === null) return "gone";
+  const entry = { key: key.toString(), ...stored, ...(ttl && { ttl }) };
+  return (await sink?.add(entry)) === false ? "too-large" : entry;
+}
+
+/** The TTL that is left. Null if the key has expired. */
+function ttlUntil(expiresAtMs: number | undefined): string | null | undefined {
+  if (expiresAtMs === undefined) return undefined;
+  const leftMs = Math.ceil(expiresAtMs - performance.now());
+  return leftMs > 0 ? `${leftMs}ms` : null;
+}
+
+/** Like `copyString`. A collection that can't be completed is not left in part. */
 export async function copyCollection(
   scanned: ScannedCollection,
   sink: EntrySink | undefined,
-): Promise<PreviewEntry | "gone" | "too-large"> {
+): Promise<Copied> {
   const { type, lastId, expiresAtMs } = scanned;
   const key = scanned.key.toString();
   let [isFirst, size] = [true, 0];
@@ -96,9 +116,9 @@ export async function copyCollection(
   };
   for await (const { members, isLast } of chunksIn(scanned)) {
     size += members.length;
-    const leftMs = Math.ceil((expiresAtMs ?? Number.POSITIVE_INFINITY) - performance.now());
-    if (leftMs <= 0 || (isLast && size === 0 && !hasIds(type))) return giveUp("gone");
-    ttl = expiresAtMs === undefined ? undefined : `${leftMs}ms`;
+    const left = ttlUntil(expiresAtMs);
+    if (left === null || (isLast && size === 0 && !hasIds(type))) return giveUp("gone");
+    ttl = left;
     const chunk = { members, isFirst, ...(isLast && { ttl, lastId }) };
     const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;
     if (!isWritten) return giveUp("too-large");

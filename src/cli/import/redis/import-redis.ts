@@ -1,10 +1,10 @@
 /** Imports the keys of a running Redis, writing while it scans. */
-import { CommandError, EXIT, UsageError } from "../../../base/exit-code.ts";
+
+import { CommandError, UsageError } from "../../../base/exit-code.ts";
 import { type ClientOptions, clientOf } from "../../client-options.ts";
 import { readBytes } from "../../input.ts";
 import { count, Progress, printNote } from "../../output.ts";
 import { BulkWriter } from "../../transfer/bulk-writer.ts";
-import type { StoredEntry } from "../../transfer/operations.ts";
 import { SkippedKeys } from "../input-file.ts";
 import {
   PREVIEW_ENTRIES,
@@ -14,7 +14,7 @@ import {
   printPreview,
 } from "../report.ts";
 import { parseRedisUrl, type RedisTarget, showAddress } from "./connection.ts";
-import { copyCollection, EntrySink, type ScannedCollection } from "./entry-sink.ts";
+import { type Copied, copyCollection, copyString, EntrySink } from "./entry-sink.ts";
 import { type ScannedKey, scanKeys, VALUE_TOO_LARGE } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
 
@@ -69,7 +69,6 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
   if (skipped.total > 0 && !options.skipUnsupported) {
     throw new CommandError(
       `${count(skipped.total, "key")} cannot be imported; use --skip-unsupported to accept that.`,
-      EXIT.no,
     );
   }
 }
@@ -93,40 +92,19 @@ async function copy(
 }
 
 async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined, tally: Tally) {
-  if (scanned.kind === "unsupported") return tally.skipped.add(scanned.key, scanned.reason);
-  if (scanned.kind === "collection") return tallyCollection(scanned, sink, tally);
-  const entry = scanned.kind === "gone" ? undefined : entryOf(scanned);
-  if (entry === undefined) {
-    tally.gone += 1;
-  } else if (sink !== undefined && !(await sink.add(entry))) {
-    tally.skipped.add(scanned.key, VALUE_TOO_LARGE);
-  } else {
-    tally.entries += 1;
-    if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(entry);
-  }
-}
-
-async function tallyCollection(
-  scanned: ScannedCollection,
-  sink: EntrySink | undefined,
-  tally: Tally,
-): Promise<void> {
-  const copied = await copyCollection(scanned, sink);
+  const { kind, key } = scanned;
+  if (kind === "unsupported") return tally.skipped.add(key, scanned.reason);
+  let copied: Copied = "gone";
+  if (kind === "string") copied = await copyString(scanned, sink);
+  if (kind === "collection") copied = await copyCollection(scanned, sink);
+  const tooLarge = kind === "string" ? VALUE_TOO_LARGE : MEMBER_TOO_LARGE;
   if (copied === "gone") tally.gone += 1;
-  else if (copied === "too-large") tally.skipped.add(scanned.key, MEMBER_TOO_LARGE);
+  else if (copied === "too-large") tally.skipped.add(key, tooLarge);
   else {
     tally.entries += 1;
     if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(copied);
-    if (scanned.hasConsumerGroups) tally.skipped.add(scanned.key, CONSUMER_GROUPS);
+    if (kind === "collection" && scanned.hasConsumerGroups) tally.skipped.add(key, CONSUMER_GROUPS);
   }
-}
-
-/** Returns the entry with its remaining TTL, or undefined if it has expired. */
-function entryOf({ key, stored, expiresAtMs }: ScannedKey & { kind: "string" }) {
-  const entry: StoredEntry = { key: key.toString(), ...stored };
-  if (expiresAtMs === undefined) return entry;
-  const leftMs = Math.ceil(expiresAtMs - performance.now());
-  return leftMs > 0 ? { ...entry, ttl: `${leftMs}ms` } : undefined;
 }
 
 async function targetOf(text: string, options: RedisImportOptions): Promise<RedisTarget> {

@@ -1,5 +1,5 @@
 /** Finds the servers that hold the keys: the one in the URL, or every primary of its cluster. */
-import { CommandError, EXIT, UsageError } from "../../../base/exit-code.ts";
+import { CommandError, UsageError } from "../../../base/exit-code.ts";
 import { count } from "../../output.ts";
 import { type RedisAddress, RedisConnection, type RedisTarget, showAddress } from "./connection.ts";
 
@@ -46,7 +46,6 @@ export async function openServers(target: RedisTarget): Promise<RedisServers> {
       if (now.layout === cluster.layout) return;
       throw new CommandError(
         "The Redis cluster moved slots during the import, so keys may be missing; run it again.",
-        EXIT.no,
       );
     };
     const notes = cluster === undefined ? notesOf(info.text, target) : [];
@@ -72,7 +71,7 @@ async function readCluster(connection: RedisConnection, target: RedisTarget) {
   const [reply] = await connection.pipeline([["cluster", "slots"]]);
   if (reply instanceof Error && reply.message.startsWith("NOPERM")) {
     const message = `${connection.name} is a cluster; add the ACL rule +cluster|slots to the user.`;
-    throw new CommandError(message, EXIT.no);
+    throw new CommandError(message);
   }
   const primaries = new Map<string, RedisAddress>();
   const ranges: string[] = [];
@@ -87,7 +86,6 @@ async function readCluster(connection: RedisConnection, target: RedisTarget) {
   if (slots < CLUSTER_SLOTS) {
     throw new CommandError(
       `The Redis cluster serves only ${slots} of ${CLUSTER_SLOTS} slots; repair it first.`,
-      EXIT.no,
     );
   }
   return { primaries: [...primaries.values()], layout: ranges.sort().join() };

@@ -8,12 +8,6 @@ import type { Violation } from "../../linearizability/check.ts";
 import { endOf, type Operation } from "../../linearizability/history.ts";
 import type { Trial } from "../trial.ts";
 
-/** A set of related operations, labeled with a letter. */
-interface Party {
-  readonly letter: string;
-  readonly operations: readonly Operation[];
-}
-
 const LONGEST_SHOWN = 6;
 const STUCK_SHOWN = 6;
 
@@ -21,28 +15,24 @@ const STUCK_SHOWN = 6;
 export function contradictionView(violation: Violation, { fromMs }: Trial): string {
   const { key, apart, longest, stuck } = violation;
   const [one = [], other = []] = apart;
-  const parties: readonly Party[] =
+  const parties =
     apart.length > 0
-      ? [
-          { letter: "A", operations: evidenceOf(one) },
-          { letter: "B", operations: evidenceOf(other) },
-        ]
-      : [
-          { letter: "A", operations: longest.slice(-LONGEST_SHOWN) },
-          { letter: "B", operations: stuck.slice(0, STUCK_SHOWN) },
-        ];
-  const rows = parties
-    .flatMap(({ letter, operations }) => operations.map((operation) => ({ letter, operation })))
+      ? { A: evidenceOf(one), B: evidenceOf(other) }
+      : { A: longest.slice(-LONGEST_SHOWN), B: stuck.slice(0, STUCK_SHOWN) };
+  const rows = Object.entries(parties)
+    .flatMap(([letter, operations]) => operations.map((operation) => ({ letter, operation })))
     .sort((a, b) => a.operation.invokedAtMs - b.operation.invokedAtMs);
   const place = placesOf(rows.map(({ operation }) => operation));
   const lines = rows.map(({ letter, operation }) => {
     return `<li class="${letter}"><p><b>${letter}</b> ${textOf(operation, fromMs)}</p>
 <div><i style="${place(operation)}"></i></div></li>`;
   });
-  return `<p>These operations all concern the key <code>${Bun.escapeHTML(key)}</code>.
+  return `<section><h2>Conflicting operations</h2>
+<p>These operations all concern the key <code>${Bun.escapeHTML(key)}</code>.
 ${reasonOf(violation)}</p>
 <ol class="operations">${lines.join("\n")}</ol>
-<p class="quiet">Each bar spans request to response. Time runs left to right, not to scale.</p>`;
+<p class="quiet">Each bar spans request to response. Time runs left to right, not to scale.</p>
+</section>`;
 }
 
 function reasonOf({ apart }: Violation): string {

@@ -1,24 +1,11 @@
 /** Renders the report of a run as a self-contained HTML page. */
+
 import { count, duration } from "../../../base/words.ts";
-import type { Violation } from "../../linearizability/check.ts";
-import { figuresOf, type KindFigures, longestGap } from "../figures.ts";
+import { FIGURES, figuresOf, judgementOf, longestGap } from "../figures.ts";
 import type { Trial } from "../trial.ts";
-import { judgementOf } from "../words.ts";
 import { contradictionView } from "./contradiction.ts";
 import styles from "./report.css" with { type: "text" };
 import { timelineView } from "./timeline.ts";
-
-const OUTCOMES = [
-  ["ok", "ok"],
-  ["refused", "refused"],
-  ["unknown", "unknown"],
-] as const;
-
-const LATENCIES = [
-  ["half", "median"],
-  ["most", "p99"],
-  ["all", "max"],
-] as const;
 
 export function reportOf(trial: Trial, at = new Date()): string {
   const { kept, text } = judgementOf(trial);
@@ -27,7 +14,7 @@ export function reportOf(trial: Trial, at = new Date()): string {
   const when = `${at.toISOString().slice(0, 16).replace("T", " ")} UTC`;
   const took = duration(trial.untilMs - trial.fromMs);
   const about = `${count(nodes.length, "node")}, ${took}, ${when}`;
-  const violation = verdict.linearizable === false ? contradictionSection(verdict, trial) : "";
+  const violation = verdict.linearizable === false ? contradictionView(verdict, trial) : "";
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -49,26 +36,14 @@ ${violation}
 `;
 }
 
-function contradictionSection(violation: Violation, trial: Trial): string {
-  return `<section><h2>Conflicting operations</h2>
-${contradictionView(violation, trial)}</section>`;
-}
-
-function figuresView({ history, fromMs, untilMs }: Trial): string {
-  const kinds = figuresOf(history);
-  const row = (title: string, textOf: (figures: KindFigures) => string) => {
-    const cells = kinds.map((kind) => `<td>${textOf(kind)}</td>`).join("");
-    return `<tr><th scope="row">${title}</th>${cells}</tr>`;
-  };
-  const rows = [
-    ...OUTCOMES.map(([outcome, title]) => {
-      return row(title, ({ outcomes }) => outcomes[outcome].toLocaleString("en"));
-    }),
-    ...LATENCIES.map(([share, title]) => {
-      return row(title, ({ latency }) => (latency === undefined ? "" : duration(latency[share])));
-    }),
-  ];
-  const gap = longestGap(history, { fromMs, untilMs });
+function figuresView(trial: Trial): string {
+  const kinds = figuresOf(trial.history);
+  const rows = FIGURES.map((name, at) => {
+    const cells = kinds.map(({ cells }) => `<td>${cells[at]}</td>`).join("");
+    return `<tr><th scope="row">${name}</th>${cells}</tr>`;
+  });
+  const { fromMs } = trial;
+  const gap = longestGap(trial);
   const headings = kinds.map(({ kind }) => `<th scope="col">${kind}s</th>`).join("");
   return `<table>
 <thead><tr><td></td>${headings}</tr></thead>

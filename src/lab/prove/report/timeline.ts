@@ -1,9 +1,8 @@
 /** Draws acknowledged writes and faults on a shared time axis. */
 import { maxOf } from "../../../base/arrays.ts";
 import { duration } from "../../../base/words.ts";
-import { acknowledgedAt } from "../figures.ts";
+import { acknowledgedAt, incidentText } from "../figures.ts";
 import type { Trial } from "../trial.ts";
-import { incidentText } from "../words.ts";
 
 const BUCKETS = 120;
 const HEIGHT = 60;
