@@ -2,7 +2,7 @@
 import type { KvService } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
 import { pathOf } from "../request/path.ts";
-import { PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
+import { leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 
 /** Responds with `here`, or with the leader's response if `here` fails with `not_leader`. */
 export type LeaderFallback = (request: Request, here: () => Promise<Response>) => Promise<Response>;
@@ -30,9 +30,8 @@ export function createLeaderFallback(service: KvService, proxy: ProxyRequest): L
       const { role, leader: address } = service.status();
       if (role === "leader") return here();
       if (address === null) throw error;
-      const unreachable = "leader_unreachable";
-      const target = { address, name: "The leader", details: {}, unreachable } as const;
-      return proxy(request, target, pathOf(request.url).slice(1)).catch(() => {
+
+      return proxy(request, leaderAt(address), pathOf(request.url).slice(1)).catch(() => {
         throw error;
       });
     }

@@ -4,10 +4,11 @@
  */
 import type { MemberChange, MemberList } from "../../api/members.ts";
 import { errorIn, KvError, refusal } from "../../base/errors.ts";
+import { onBehalfOf } from "../../base/http-relay.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOf } from "../request/path.ts";
 import { jsonOf } from "../response/answers.ts";
-import { createProxy, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
+import { createProxy, leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 
 const RETRY_MS = 50;
 /** Beyond its waits for a quorum, a leader may need this long to probe a node or to hand over. */
@@ -64,20 +65,16 @@ function isNoLeader(error: unknown): error is KvError {
 /** Returns the leader's answer, or throws its error. */
 async function ask(
   proxy: ProxyRequest,
-  { url, method, headers }: Request,
+  client: Request,
   leader: string,
   body?: object,
 ): Promise<object> {
-  const authorization = headers.get("authorization");
-  const request = new Request(url, {
-    method: method === "HEAD" ? "GET" : method,
-    headers: authorization === null ? {} : { authorization },
+  const request = onBehalfOf(client, {
+    method: client.method === "HEAD" ? "GET" : client.method,
     body: body === undefined ? null : JSON.stringify(body),
   });
   const details = { leader };
-  const unreachable = "leader_unreachable";
-  const target = { address: leader, name: "The leader", details, unreachable } as const;
-  const response = await proxy(request, target, pathOf(url).slice(1));
+  const response = await proxy(request, leaderAt(leader), pathOf(client.url).slice(1));
   const answer: unknown = await response.json().catch(() => undefined);
   if (response.ok && answer instanceof Object) return answer;
   const error = errorIn(answer);

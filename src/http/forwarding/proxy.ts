@@ -1,15 +1,23 @@
 /** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
+
 import { FORMAT_HEADER } from "../../api/backup.ts";
 import { DialBackoff, tlsFor } from "../../base/dial.ts";
-import { KvError } from "../../base/errors.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import { relay } from "../../base/http-relay.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;
 
 const REQUEST_HEADERS = [
-  ...["content-type", "content-encoding", "if-match", "if-none-match", "accept", "last-event-id"],
+  "content-type",
+  "content-encoding",
+  "if-match",
+  "if-none-match",
+  "accept",
+  "last-event-id",
+  "idempotency-key",
   // The target checks the client's token. A proxied request gets none of this node's privileges.
-  ...["idempotency-key", "authorization"],
+  "authorization",
 ];
 const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control", FORMAT_HEADER];
 
@@ -20,11 +28,6 @@ const BODY_MS_MAX = 120_000;
 
 /** Marks a proxied request so that it is not proxied again. It grants no privileges. */
 export const PROXIED_HEADER = "x-kvnode-passed-on";
-
-export interface ProxyOptions {
-  /** Time limit for a response body. Null means for as long as the client keeps waiting. */
-  readonly bodyMsMax: number | null;
-}
 
 /** The node that receives the request. */
 export interface Target {
@@ -43,10 +46,11 @@ export type ProxyRequest = (request: Request, target: Target, path: string) => P
 /**
  * The proxy has a timeout and follows no redirects. A request that never reached the target is
  * refused. A write that was sent but got no response fails with `forward_lost` (indeterminate).
+ * If `bodyMsMax` is null, the response may take as long as the client keeps waiting.
  */
 export function createProxy(
   forwardTimeoutMs: number,
-  { bodyMsMax }: ProxyOptions = { bodyMsMax: BODY_MS_MAX },
+  { bodyMsMax = BODY_MS_MAX }: { readonly bodyMsMax?: number | null } = {},
 ): ProxyRequest {
   const ways = new Map<string, DialBackoff>();
   const locate = (address: string) => {
@@ -61,36 +65,23 @@ export function createProxy(
     const headers = chosen(request.headers, REQUEST_HEADERS);
     headers.set("host", new URL(target.address).host);
     headers.set(PROXIED_HEADER, "1");
-    const abort = new AbortController();
-    if (bodyMsMax === null) request.signal.addEventListener("abort", () => abort.abort());
-    const timer = setTimeout(() => abort.abort(), forwardTimeoutMs + MARGIN_MS);
-    try {
-      const answer = await fetch(`${location}/${path}`, {
-        method,
-        headers,
-        body: method === "GET" ? null : request.body,
-        redirect: "manual",
-        // If a reused connection closes, the runtime resends the request automatically, which could
-        // apply a write twice.
-        keepalive: false,
-        signal: abort.signal,
-        tls: (tlsFor(target.address) ?? {}) as BunFetchRequestInitTLS,
-      });
-      clearTimeout(timer);
-      return new Response(
-        bodyMsMax === null
-          ? relayed(answer.body)
-          : bounded(answer.body, bodyMsMax, () => abort.abort()),
-        {
-          status: answer.status,
-          // Workers of earlier releases send no Cache-Control.
-          headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),
-        },
-      );
-    } catch (error) {
-      clearTimeout(timer);
-      throw noAnswer(target, method, error);
-    }
+    const connection = new AbortController();
+    const abort = () => connection.abort();
+    if (bodyMsMax === null) request.signal.addEventListener("abort", abort);
+    const timer = setTimeout(abort, forwardTimeoutMs + MARGIN_MS);
+    const { signal } = connection;
+    const sent = { method, headers, body: method === "GET" ? null : request.body, signal };
+    const answer = await relay(`${location}/${path}`, sent, tlsFor(target.address));
+    clearTimeout(timer);
+    if (answer === "lost" && method !== "GET") throw lost(target);
+    if (typeof answer === "string") throw notReached(target, method);
+    const limit = bodyMsMax === null ? undefined : setTimeout(abort, bodyMsMax).unref();
+    const body = answer.body && relayed(answer.body, () => clearTimeout(limit));
+    return new Response(body, {
+      status: answer.status,
+      // Workers of earlier releases send no Cache-Control.
+      headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),
+    });
   };
 }
 
@@ -103,21 +94,9 @@ function chosen(headers: Headers, names: readonly string[], byDefault = {}): Hea
   return picked;
 }
 
-/** The runtime's error codes for a connection that was never established. */
-const NOT_REACHED = new Set(["ECONNREFUSED", "ConnectionRefused", "ENOTFOUND", "EHOSTUNREACH"]);
-
-/** A request that never reached the target changed nothing. Any other write is indeterminate. */
-function noAnswer(target: Target, method: string, error: unknown): KvError {
-  const { name, address, details } = target;
-  if (method === "GET" || NOT_REACHED.has(String((error as { code?: unknown } | null)?.code))) {
-    return notReached(target, method);
-  }
-  return new KvError({
-    code: "forward_lost",
-    message: `${name} at ${address} did not respond; it may have applied the request.`,
-    outcome: "indeterminate",
-    details,
-  });
+function lost({ name, address, details }: Target): KvError {
+  const message = `${name} at ${address} did not respond; it may have applied the request.`;
+  return new KvError({ code: "forward_lost", message, outcome: "indeterminate", details });
 }
 
 function notReached({ name, address, details, unreachable }: Target, method: string): KvError {
@@ -130,9 +109,9 @@ function notReached({ name, address, details, unreachable }: Target, method: str
 }
 
 /** Streams the body at the client's pace, and aborts it if the target does. */
-function relayed(body: Response["body"]): Response["body"] {
-  if (body === null) return null;
+function relayed(body: ReadableStream<Uint8Array>, onEnd: () => void): ReadableStream {
   const reader = body.getReader();
+  void reader.closed.then(onEnd, onEnd);
   return new ReadableStream({
     async pull(controller) {
       const read = await reader.read().catch(() => undefined);
@@ -145,13 +124,17 @@ function relayed(body: Response["body"]): Response["body"] {
   });
 }
 
-/** Streams the body, and aborts it after `msMax`. */
-function bounded(body: Response["body"], msMax: number, abort: () => void): Response["body"] {
-  if (body === null) return null;
-  const timer = setTimeout(abort, msMax);
-  timer.unref();
-  const end = () => clearTimeout(timer);
-  // `cancel` is called when either side aborts. The type definitions don't include it yet.
-  const ends: Transformer & { cancel(): void } = { flush: end, cancel: end };
-  return body.pipeThrough(new TransformStream(ends));
+/** Any other node, which `details` identify in an error. */
+export function nodeAt(address: string, name: string, details: Target["details"] = {}): Target {
+  return { address, name, details: { ...details, address }, unreachable: "worker_unreachable" };
+}
+
+export function leaderAt(leader: string): Target {
+  const unreachable = "leader_unreachable";
+  return { address: leader, name: "The leader", details: { leader }, unreachable };
+}
+
+/** The error of a group member that can't name a leader. */
+export function noLeader() {
+  return refusal("recovering", "This node currently knows of no leader; try again soon.");
 }

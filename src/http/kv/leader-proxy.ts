@@ -5,10 +5,9 @@
 
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
-import { createProxy } from "../forwarding/proxy.ts";
+import { createProxy, leaderAt, noLeader } from "../forwarding/proxy.ts";
 import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
 import { DATABASE_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
-import { leaderAt, noLeader } from "../overview/directories.ts";
 import type { HttpParts } from "../parts.ts";
 import { keyOfPath } from "../request/path.ts";
 import { rawRoute } from "../route.ts";

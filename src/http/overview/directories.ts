@@ -1,9 +1,10 @@
 /** How each kind of server finds the other nodes, for `/overview` and `/via/{node}`. */
+
 import type { Overview } from "../../api/overview.ts";
 import type { PartitionedService } from "../../api/service.ts";
 import { refusal } from "../../base/errors.ts";
 import { ownStatus } from "../admin/status.ts";
-import { PROXIED_HEADER, type Target } from "../forwarding/proxy.ts";
+import { leaderAt, nodeAt, noLeader, PROXIED_HEADER } from "../forwarding/proxy.ts";
 import type { Destination, ViaTargets } from "../forwarding/via.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import type { Look } from "./overview.ts";
@@ -75,11 +76,8 @@ export function controllerDirectory({ service }: ControllerParts): Directory {
       const isAlias = name === "any" && service.addressOf(name) === undefined;
       const worker = (isAlias && service.workers().find(isLive)?.id) || name;
       const address = service.addressOf(worker);
-      if (address !== undefined) {
-        const details = { worker, address };
-        const unreachable = "worker_unreachable";
-        return { target: { address, name: `The worker ${worker}`, details, unreachable } };
-      }
+      if (address !== undefined)
+        return { target: nodeAt(address, `The worker ${worker}`, { worker }) };
       if (name === service.nodeId) return "here";
       if (isAlias) throw noWorker();
       throw refusal("not_found", `There is no worker ${quoted(name)}; GET /workers lists them.`);
@@ -136,26 +134,12 @@ async function named(
   if (address === undefined) {
     throw refusal("not_found", `There is no node ${quoted(name)}; GET /overview lists them.`);
   }
-  const details = { node: name, address };
-  return {
-    target: { address, name: `The node ${name}`, details, unreachable: "worker_unreachable" },
-  };
+  return { target: nodeAt(address, `The node ${name}`, { node: name }) };
 }
 
 /** `id:leader` is the node with that ID, and not the current leader. */
 function idOf(name: string): string {
   return name.replace(/^id:/, "");
-}
-
-/** The leader as the target of a proxied request. */
-export function leaderAt(leader: string): Target {
-  const unreachable = "leader_unreachable";
-  return { address: leader, name: "The leader", details: { leader }, unreachable };
-}
-
-/** The error of a group member that can't name a leader. */
-export function noLeader() {
-  return refusal("recovering", "This node currently knows of no leader; try again soon.");
 }
 
 function noWorker() {

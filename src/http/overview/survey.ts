@@ -1,4 +1,5 @@
 /** Asks the nodes of a group or cluster for their status, with the token of the client. */
+
 import type { Overview } from "../../api/overview.ts";
 import type {
   ControllerName,
@@ -6,22 +7,15 @@ import type {
   StatusAnswer,
   WorkerStatus,
 } from "../../api/status.ts";
+import { onBehalfOf } from "../../base/http-relay.ts";
 import { clusterOverview } from "../../diagnosis/cluster-overview.ts";
-import { addressesOf, groupOf, type Member } from "../../diagnosis/group.ts";
+import { groupOf, type Member } from "../../diagnosis/group.ts";
 import { groupOverview } from "../../diagnosis/group-overview.ts";
-import { MEMBERS_MAX } from "../../entries/membership.ts";
-import { createProxy } from "../forwarding/proxy.ts";
+import { type Report, surveyGroup, surveyWorkers } from "../../diagnosis/survey.ts";
+import { createProxy, nodeAt } from "../forwarding/proxy.ts";
 
 /** A slower node counts as silent, so that it does not hold up the picture of the others. */
 const TIMEOUT_MS = 800;
-
-/** A node's response. It has a status only if it is a kvnode that has finished loading. */
-interface Answer<Status> {
-  readonly status: Status | undefined;
-  readonly isLoading: boolean;
-}
-
-const SILENT = { status: undefined, isLoading: false } as const;
 
 export class Survey {
   readonly #proxy = createProxy(0, { bodyMsMax: null });
@@ -30,25 +24,17 @@ export class Survey {
 
   /** Surveys the group of `own`, or of whichever nodes at `addresses` respond. */
   async group(request: Request, start: { own?: StatusAnswer; addresses?: readonly string[] }) {
-    const { own, addresses = [] } = start;
-    const found = new Map<string, Member>();
-    const add = (address: string, answer: Answer<StatusAnswer>) => {
+    const { own, addresses } = start;
+    const known = (address: string) => {
       const lastName = this.last?.nodes.find((node) => node.address === address)?.name;
-      const unknown = { problem: undefined, isHostUnknown: false, follower: undefined };
-      found.set(address, { address, url: address, lastName, ...unknown, ...answer });
+      return { address, url: address, lastName };
     };
-    if (own !== undefined) add(own.address ?? "", { status: own, isLoading: false });
-    let next = [...addresses, ...[...found.values()].flatMap(addressesOf)];
-    // A second round finds the members that only some of the nodes know yet.
-    for (let round = 0; round < 2; round++) {
-      const asked = [...new Set(next)].filter((one) => !found.has(one)).slice(0, MEMBERS_MAX);
-      const answers = await Promise.all(asked.map((one) => this.#ask<StatusAnswer>(request, one)));
-      for (const [index, address] of asked.entries()) add(address, answers[index] ?? SILENT);
-      next = [...found.values()].flatMap(addressesOf);
-    }
-    const nodes = withoutAliases([...found.values()]);
-    const [first] = nodes;
-    const entry = own ? first : nodes.find(({ status }) => status && !status.removed);
+    const ask = async (address: string) => {
+      return { ...known(address), ...(await this.#ask<StatusAnswer>(request, address)) };
+    };
+    const self = own ? [{ ...known(own.address ?? ""), status: own }] : [];
+    const nodes = withoutAliases(await surveyGroup(ask, self, addresses));
+    const entry = own ? nodes[0] : nodes.find(({ status }) => status && !status.removed);
     this.last = groupOverview(groupOf(entry, nodes));
     return this.last;
   }
@@ -69,15 +55,9 @@ export class Survey {
       return { id: node.name, address: node.address };
     });
     const workers = status?.workers ?? (lastWorkers.length > 0 ? lastWorkers : start.workers) ?? [];
-    const answers = await Promise.all(
-      workers.map(async ({ id, address }) => {
-        return { id, ...(await this.#ask<StatusAnswer<WorkerStatus>>(request, address)) };
-      }),
-    );
-    const reports = {
-      statuses: new Map(answers.flatMap(({ id, status }) => (status ? [[id, status]] : []))),
-      loading: answers.filter(({ isLoading }) => isLoading).map(({ id }) => id),
-    };
+    const ask = (worker: ControllerName) =>
+      this.#ask<StatusAnswer<WorkerStatus>>(request, worker.address);
+    const reports = await surveyWorkers(ask, workers);
     const controller = status
       ? (status.election?.leader ?? { id: status.node, address })
       : (lastController ?? start.controller);
@@ -85,24 +65,16 @@ export class Survey {
     return this.last;
   }
 
-  async #ask<Status>({ url, headers }: Request, address: string): Promise<Answer<Status>> {
-    const authorization = headers.get("authorization");
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
-    const request = new Request(url, { signal, headers: authorization ? { authorization } : {} });
-    const target = {
-      address,
-      name: "The node",
-      details: {},
-      unreachable: "worker_unreachable",
-    } as const;
+  async #ask<Status>(client: Request, address: string): Promise<Report<Status>> {
+    const request = onBehalfOf(client, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     try {
-      const response = await this.#proxy(request, target, "status?data=false");
+      const response = await this.#proxy(request, nodeAt(address, "The node"), "status?data=false");
       // Among themselves, nodes write addresses with http:// even if they use TLS.
       const body = JSON.parse((await response.text()).replaceAll("https://", "http://"));
-      if (response.ok && typeof body.role === "string") return { status: body, isLoading: false };
-      return { status: undefined, isLoading: body.loading !== undefined };
+      if (response.ok && typeof body.role === "string") return { status: body };
+      return { isLoading: body.loading !== undefined };
     } catch {
-      return SILENT;
+      return {};
     }
   }
 }
