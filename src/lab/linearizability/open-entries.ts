@@ -1,91 +1,110 @@
 /**
- * The calls and returns of the open (not yet linearized) operations in time order, as Lowe's doubly
- * linked list. Removing an operation and putting it back take constant time.
- *
- * Any operation that is called before the first return in the list may be linearized next, because
- * no open operation ended before it began.
+ * The open (not yet linearized) operations, in Lowe's doubly linked lists. Taking one out and
+ * putting it back take constant time, if operations are put back in reverse order.
  */
+import type { RegisterHistory } from "./register-history.ts";
 
-/** The sentinel at both ends of the list. */
-const HEAD = 0;
-
-/** Operations are identified by their index. */
-export class OpenEntries {
-  readonly #count: number;
+/** Circular lists of numbered entries. Each entry starts as a list of its own. */
+class Lists {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  readonly #hasReturn: readonly boolean[];
+
+  constructor(entries: number) {
+    this.#next = new Int32Array(entries).map((_, entry) => entry);
+    this.#previous = this.#next.slice();
+  }
+
+  after(entry: number): number {
+    return this.#next[entry]!;
+  }
+
+  /** Adds the entry at the end of the list whose sentinel is `head`. */
+  append(head: number, entry: number): void {
+    this.#previous[entry] = this.#previous[head]!;
+    this.#next[entry] = head;
+    this.relink(entry);
+  }
+
+  /** Does nothing for an entry that was never appended. */
+  unlink(entry: number): void {
+    this.#next[this.#previous[entry]!] = this.#next[entry]!;
+    this.#previous[this.#next[entry]!] = this.#previous[entry]!;
+  }
+
+  relink(entry: number): void {
+    this.#next[this.#previous[entry]!] = entry;
+    this.#previous[this.#next[entry]!] = entry;
+  }
+}
+
+/**
+ * The invocations and returns in time order. Any operation that is invoked before the first return
+ * in the list may be linearized next, because no open operation ended before it began.
+ */
+export class OpenEntries {
+  readonly #count: number;
+  /** The entries are the invocations, then the returns, and then the sentinel. */
+  readonly #list: Lists;
 
   /** Takes each operation's times. One that ends at Infinity has no return and is optional. */
   constructor(starts: readonly number[], ends: readonly number[]) {
+    const times = [...starts, ...ends];
     this.#count = starts.length;
-    this.#next = new Int32Array(2 * starts.length + 1);
-    this.#previous = new Int32Array(2 * starts.length + 1);
-    this.#hasReturn = ends.map((end) => end !== Number.POSITIVE_INFINITY);
-    const calls = starts.map((at, index) => ({ entry: this.#callOf(index), at }));
-    const returns = ends
-      .map((at, index) => ({ entry: this.#returnOf(index), at }))
-      .filter((_, index) => this.#hasReturn[index]);
-    // The sort is stable, so calls precede returns at the same time. Operations that touch count as
-    // concurrent, so that a coarse clock causes no false violations.
-    const entries = [...calls, ...returns].sort((one, other) => one.at - other.at);
-    let last = HEAD;
-    for (const { entry } of entries) {
-      this.#link(last, entry);
-      last = entry;
+    this.#list = new Lists(times.length + 1);
+    // The sort is stable, so invocations precede returns at the same time. Operations that touch
+    // count as concurrent, so that a coarse clock causes no false violations.
+    const entries = [...times.keys()].filter((entry) => times[entry] !== Infinity);
+    entries.sort((one, other) => times[one]! - times[other]!);
+    for (const entry of entries) this.#list.append(times.length, entry);
+  }
+
+  /** The indexes of the operations whose times allow them to come next. */
+  available(): number[] {
+    const available: number[] = [];
+    const list = this.#list;
+    for (let entry = list.after(2 * this.#count); entry < this.#count; entry = list.after(entry)) {
+      available.push(entry);
     }
-    this.#link(last, HEAD);
+    return available;
   }
 
-  /** The first candidate to be linearized next, or undefined. */
-  first(): number | undefined {
-    return this.#callAt(this.#next[HEAD] as number);
-  }
-
-  /** The candidate after this one, or undefined. */
-  after(index: number): number | undefined {
-    return this.#callAt(this.#next[this.#callOf(index)] as number);
-  }
-
-  /** Marks the operation as linearized. */
   take(index: number): void {
-    this.#unlink(this.#callOf(index));
-    if (this.#hasReturn[index]) this.#unlink(this.#returnOf(index));
+    this.#list.unlink(index);
+    this.#list.unlink(this.#count + index);
   }
 
-  /** Undoes a `take`. Calls must come in reverse order. */
   putBack(index: number): void {
-    if (this.#hasReturn[index]) this.#relink(this.#returnOf(index));
-    this.#relink(this.#callOf(index));
+    this.#list.relink(this.#count + index);
+    this.#list.relink(index);
+  }
+}
+
+/** The open reads or writes of each value, sorted by `ranks`. */
+export class FirstOpen {
+  readonly #count: number;
+  /** The entries are the operations, and then a sentinel for each value. */
+  readonly #lists: Lists;
+
+  constructor(history: RegisterHistory, kind: "reads" | "writes", ranks: readonly number[]) {
+    const { values, valueCount, isRead } = history;
+    this.#count = values.length;
+    this.#lists = new Lists(values.length + valueCount);
+    const chosen = [...values.keys()].filter((index) => isRead[index] === (kind === "reads"));
+    chosen.sort((one, other) => ranks[one]! - ranks[other]!);
+    for (const index of chosen) this.#lists.append(this.#count + values[index]!, index);
   }
 
-  #callAt(entry: number): number | undefined {
-    return entry === HEAD || this.#isReturn(entry) ? undefined : entry - 1;
+  /** The index of the first open operation with this value, or undefined. */
+  of(value: number): number | undefined {
+    const entry = this.#lists.after(this.#count + value);
+    return entry < this.#count ? entry : undefined;
   }
 
-  #callOf(index: number): number {
-    return index + 1;
+  take(index: number): void {
+    this.#lists.unlink(index);
   }
 
-  #returnOf(index: number): number {
-    return this.#count + index + 1;
-  }
-
-  #isReturn(entry: number): boolean {
-    return entry > this.#count;
-  }
-
-  #link(from: number, to: number): void {
-    this.#next[from] = to;
-    this.#previous[to] = from;
-  }
-
-  #unlink(entry: number): void {
-    this.#link(this.#previous[entry] as number, this.#next[entry] as number);
-  }
-
-  #relink(entry: number): void {
-    this.#next[this.#previous[entry] as number] = entry;
-    this.#previous[this.#next[entry] as number] = entry;
+  putBack(index: number): void {
+    this.#lists.relink(index);
   }
 }

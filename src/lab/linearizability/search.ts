@@ -23,9 +23,8 @@
  *    tried, because they can be swapped in any order that starts with the other.
  */
 import { findContradiction } from "./blocks.ts";
-import { FirstOpen } from "./first-open.ts";
 import type { Operation } from "./history.ts";
-import { OpenEntries } from "./open-entries.ts";
+import { FirstOpen, OpenEntries } from "./open-entries.ts";
 import { ABSENT, type RegisterHistory, toRegisterHistory } from "./register-history.ts";
 
 export type SearchResult =
@@ -80,19 +79,14 @@ class Search {
   #stuck: readonly number[] | undefined;
 
   constructor(history: RegisterHistory) {
-    const { starts, ends, isRead, values, required, valueCount } = history;
+    const { starts, ends, required } = history;
     this.#history = history;
     this.#open = new OpenEntries(starts, ends);
     this.#taken = new Uint8Array(starts.length);
     this.#requiredLeft = required.filter(Boolean).length;
-    const group = (reads: boolean, ranks: readonly number[]) => {
-      const all = values.map((value, index) => ({ index, group: value, rank: ranks[index] ?? 0 }));
-      const chosen = all.filter(({ index }) => isRead[index] === reads);
-      return new FirstOpen(chosen, { groups: valueCount, indexes: values.length });
-    };
-    this.#readsByStart = group(true, starts);
-    this.#readsByEnd = group(true, ends);
-    this.#writersByStart = group(false, starts);
+    this.#readsByStart = new FirstOpen(history, "reads", starts);
+    this.#readsByEnd = new FirstOpen(history, "reads", ends);
+    this.#writersByStart = new FirstOpen(history, "writes", starts);
   }
 
   run(stepsMax: number): SearchResult {
@@ -100,12 +94,8 @@ class Search {
     for (let steps = 0; this.#requiredLeft > 0; ) {
       const place = places.at(-1);
       if (place === undefined) {
-        return {
-          found: false,
-          apart: [],
-          longest: this.#name(this.#longest),
-          stuck: this.#name(this.#stuck ?? []),
-        };
+        const [longest, stuck] = [this.#name(this.#longest), this.#name(this.#stuck ?? [])];
+        return { found: false, apart: [], longest, stuck };
       }
       if (place.tried > 0) this.#undo();
       const choice = place.choices[place.tried];
@@ -124,7 +114,7 @@ class Search {
 
   /** The candidates for the next position. There are none if this configuration is a dead end. */
   #nextPlace(): Place {
-    const available = this.#available();
+    const available = this.#open.available();
     const choices = this.#choices(available);
     const isLonger = this.#stuck === undefined || this.#order.length > this.#longest.length;
     if (choices.length === 0 && isLonger) {
@@ -175,15 +165,6 @@ class Search {
     if (read === undefined) return false;
     const writer = this.#writersByStart.of(this.#value);
     return writer === undefined || starts[writer]! > ends[read]!;
-  }
-
-  /** The operations whose times allow them to come next. */
-  #available(): number[] {
-    const available: number[] = [];
-    for (let index = this.#open.first(); index !== undefined; index = this.#open.after(index)) {
-      available.push(index);
-    }
-    return available;
   }
 
   #take(index: number): void {
