@@ -105,7 +105,6 @@ export async function locate(url: string, signal: AbortSignal): Promise<string> 
   return `${overTls(socket) ? "https" : "http"}://${host}:${remotePort}`;
 }
 
-/** Whether the connection is encrypted. */
 export function overTls(socket: Socket): boolean {
   return (socket as { encrypted?: boolean }).encrypted === true;
 }

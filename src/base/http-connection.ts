@@ -6,11 +6,8 @@
  * may have been executed. This class sends a request at most once. The result is a response,
  * `unsent` or `lost`.
  */
-
 import type { Socket } from "node:net";
-import { Chunks } from "./http-chunks.ts";
 
-/** The result of one request. */
 export type Exchange =
   | {
       readonly kind: "answer";
@@ -33,7 +30,6 @@ export interface HttpRequest {
 
 const encoder = new TextEncoder();
 
-/** Encodes a request to the node at this URL. */
 export function requestTo(to: string, { method, path, headers, body }: HttpRequest): Uint8Array {
   const lines = [`${method} ${path} HTTP/1.1`, `host: ${new URL(to).host}`, ...headers];
   if (body !== undefined) {
@@ -61,7 +57,6 @@ export function writeRequest(socket: Socket, request: Uint8Array): void {
   socket.write(Buffer.concat([request.subarray(0, second), line, request.subarray(second)]));
 }
 
-/** Finds the value of a header in a response head. */
 export function headerIn(head: string, name: string): string | undefined {
   return new RegExp(`\r\n${name}: *(.*?) *\r\n`, "i").exec(head)?.[1];
 }
@@ -231,5 +226,47 @@ export class HttpConnection {
       clearTimeout(inFlight.timer);
       inFlight.finish(exchange);
     }
+  }
+}
+
+const LINE_END = "\r\n";
+
+/** Decodes chunked encoding (RFC 9112, 7.1): `hex length · CRLF · bytes · CRLF`, until length 0. */
+export class Chunks {
+  #rest = Buffer.alloc(0);
+  /** Bytes left in the current chunk, including its CRLF. 0 means that a length comes next. */
+  #left = 0;
+  #ended = false;
+
+  get ended(): boolean {
+    return this.#ended;
+  }
+
+  /** Consumes received bytes and returns the body data in them. */
+  take(bytes: Buffer): Buffer {
+    let rest = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes]);
+    const parts: Buffer[] = [];
+    while (rest.length > 0 && !this.#ended) {
+      if (this.#left === 0) {
+        const end = rest.indexOf(LINE_END);
+        if (end < 0) {
+          break;
+        }
+        const length = Number.parseInt(rest.toString("latin1", 0, end), 16);
+        if (Number.isNaN(length)) {
+          throw new Error("the stream has a chunk without a length");
+        }
+        this.#ended = length === 0;
+        this.#left = length + LINE_END.length;
+        rest = rest.subarray(end + LINE_END.length);
+        continue;
+      }
+      const taken = Math.min(this.#left, rest.length);
+      parts.push(rest.subarray(0, Math.min(taken, Math.max(0, this.#left - LINE_END.length))));
+      this.#left -= taken;
+      rest = rest.subarray(taken);
+    }
+    this.#rest = Buffer.from(rest);
+    return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);
   }
 }

@@ -53,7 +53,6 @@ export class HttpPool {
     return this.#peers.get(address)?.backoff.refusal;
   }
 
-  /** Stops the pool and closes its idle connections. */
   close(): void {
     clearInterval(this.#timer);
     for (const peer of this.#peers.values()) {

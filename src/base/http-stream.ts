@@ -5,8 +5,7 @@
 
 import type { Socket } from "node:net";
 import { dial } from "./dial.ts";
-import { Chunks } from "./http-chunks.ts";
-import { type HttpRequest, requestTo, writeRequest } from "./http-connection.ts";
+import { Chunks, type HttpRequest, requestTo, writeRequest } from "./http-connection.ts";
 
 const LINE_END = "\r\n";
 const HEAD_END = "\r\n\r\n";

@@ -47,13 +47,10 @@ async function add(key: string, by: number, options: ClientOptions & WriteOption
   const { idempotencyKey = randomUUID(), ttl } = options;
   const body = { add: by, ttl: ttlText(ttl) };
   const headers = headersOf({ idempotencyKey });
-  const reply = await sendWrite(
-    options,
-    { method: "PATCH", path: keyPath(key), body, headers },
-    key,
-  );
+  const request = { method: "PATCH", path: keyPath(key), body, headers } as const;
+  const answer = await sendWrite(options, request, key);
   if (options.json) return;
-  const { value, version, ttl: left } = reply.body;
+  const { value, version, ttl: left } = answer;
   const expiry = typeof left === "string" ? `, ${showTtl(left)} left` : "";
-  printLine(`${showKey(key)} = ${value}  version ${version}${expiry}, ${confirmation(reply)}`);
+  printLine(`${showKey(key)} = ${value}  version ${version}${expiry}, ${confirmation(answer)}`);
 }

@@ -41,12 +41,12 @@ async function batch(file: string, options: ClientOptions & WriteOptions): Promi
   const { idempotencyKey = randomUUID() } = options;
   const headers = headersOf({ idempotencyKey });
   const request = { method: "POST", path: "/batch", body, headers } as const;
-  const reply = await sendWrite(options, request, key);
+  const answer = await sendWrite(options, request, key);
   if (options.json) return;
-  printEntries(reply.body.results as readonly ShownEntry[]);
-  const { version } = reply.body;
+  printEntries(answer.results as readonly ShownEntry[]);
+  const { version } = answer;
   if (version === null) printLine("done  nothing was written");
-  else printLine(`done  version ${version}, ${confirmation(reply)}`);
+  else printLine(`done  version ${version}, ${confirmation(answer)}`);
 }
 
 /** Returns the file's text, and a key that identifies the partition that can settle the batch. */

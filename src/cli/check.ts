@@ -1,6 +1,5 @@
 /** `kvnode check`: verifies that all nodes hold the same keys, values and versions. */
-
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
 import { leaderAmong, type Member, nameOf } from "../diagnosis/group.ts";
 import { checkCluster } from "./check/check-cluster.ts";
@@ -14,7 +13,7 @@ import {
   type Replica,
   showCounts,
 } from "./check/compare.ts";
-import { addClientOptions, type ClientOptions, clientOf, parseWait } from "./client-options.ts";
+import { addClientOptions, type ClientOptions, clientOf, waitOption } from "./client-options.ts";
 import { findGroup, findPartitioned } from "./nodes/discovery.ts";
 import type { NodeClient } from "./nodes/node-client.ts";
 import { pollUntil } from "./nodes/retry.ts";
@@ -44,11 +43,7 @@ export function addCheck(program: Command): void {
         "writes show up as differences. In a partitioned cluster, it gets the placement from " +
         "the controller or any worker and compares the replicas of each partition.",
     )
-    .addOption(
-      new Option("--wait <duration>", "how long to wait for the nodes to respond and converge")
-        .argParser(parseWait)
-        .default(5_000, "5s"),
-    )
+    .addOption(waitOption("how long to wait for the nodes to respond and converge", "5s"))
     .action(check);
   const examples = [
     "kvnode check",

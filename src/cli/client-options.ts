@@ -1,5 +1,4 @@
 /** The options shared by all commands that connect to a node. */
-
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { EXIT_HELP, UsageError } from "../base/exit-code.ts";
@@ -21,6 +20,7 @@ export interface ClientOptions extends TlsFlags {
   readonly json?: boolean;
 }
 
+export const DEFAULT_NODE = "http://127.0.0.1:5000";
 const WAIT_MS_MAX = 3_600_000;
 
 /** Adds --node, --timeout, --json and the TLS options, plus examples and exit codes in the help. */
@@ -56,7 +56,6 @@ export function addNodeOptions(
   });
 }
 
-/** Appends the examples and the exit codes to the help. */
 export function addExamples(command: Command, examples: readonly string[]): Command {
   return command.addHelpText("after", exampleHelp(examples) + EXIT_HELP);
 }
@@ -95,10 +94,14 @@ export function timeoutOption(byDefaultMs: number): Option {
     .default(byDefaultMs, formatDuration(byDefaultMs));
 }
 
-/** Parses a duration to milliseconds. A number without a unit means seconds. */
-export const parseWait = asOption(parseTimeout(0, WAIT_MS_MAX));
+/** The --wait option. Its value is in ms, and a number without a unit means seconds. */
+export function waitOption(meaning: string, byDefault: string): Option {
+  const parse = asOption(parseTimeout(0, WAIT_MS_MAX));
+  return new Option("--wait <duration>", meaning)
+    .argParser(parse)
+    .default(parse(byDefault), byDefault);
+}
 
-/** Parses an integer from `least` to `most`. */
 export function parseCount(least: number, most: number): (text: string) => number {
   return asOption(parseWhole(least, most));
 }
@@ -122,8 +125,6 @@ export function asOption<T>(parse: (text: string) => T): (typed: string) => T {
 export function exampleHelp(examples: readonly string[]): string {
   return `\nExamples:\n${examples.map((example) => `  ${example}`).join("\n")}\n`;
 }
-
-export const DEFAULT_NODE = "http://127.0.0.1:5000";
 
 /** Accepts `host:port`, `http://host:port/`, `https://proxy/path`, or the port of a local node. */
 export function parseNode(typed: string): string {

@@ -1,9 +1,8 @@
 /** `kvnode completion`: prints a tab completion script for a shell. */
 import { Argument, type Command } from "commander";
 import { exampleHelp } from "./client-options.ts";
-import { bashScript } from "./completion/bash.ts";
 import { describeCommands } from "./completion/commands.ts";
-import { zshScript } from "./completion/zsh.ts";
+import { bashScript, zshScript } from "./completion/scripts.ts";
 import { printLine } from "./output.ts";
 
 const SCRIPTS = { bash: bashScript, zsh: zshScript };

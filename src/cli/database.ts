@@ -10,7 +10,6 @@ export function selectedDatabase(): number {
   return selected;
 }
 
-/** Adds the option to a command on keys. */
 export function addDatabaseOption(command: Command): Command {
   // Scripts pass unset variables on as empty strings.
   if (process.env.KVNODE_DB?.trim() === "") delete process.env.KVNODE_DB;

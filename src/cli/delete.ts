@@ -4,7 +4,7 @@ import { createInterface } from "node:readline";
 import type { Command } from "commander";
 import { CommandError, UsageError } from "../base/exit-code.ts";
 import { count, size } from "../base/words.ts";
-import type { Answer, NodeRequest, Reply } from "../client/exchange.ts";
+import type { Answer, Reply } from "../client/exchange.ts";
 import { pathWith } from "../client/keys.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { selectedDatabase } from "./database.ts";
@@ -57,7 +57,6 @@ export function addDelete(program: Command): void {
 
 function run(key: string | undefined, options: DeleteOptions): Promise<void> {
   const isPrefix = options.prefix !== undefined || options.all === true;
-
   if (key === undefined) {
     if (!isPrefix) throw new UsageError("The key is missing: specify a key, or --prefix.");
     if (!hasWriteOptions(options)) return deletePrefix(options);
@@ -73,38 +72,28 @@ function run(key: string | undefined, options: DeleteOptions): Promise<void> {
 }
 
 async function remove(key: string, options: DeleteOptions): Promise<void> {
-  const answerOf = ({ body }: Reply) =>
-    hasWriteOptions(options) ? answerOfBatch(key, body) : body;
-  const reply = await sendWrite(options, requestFor(key, options), key, (done) =>
-    JSON.stringify(answerOf(done)),
-  );
-  const { existed, version } = answerOf(reply);
-  if (existed === false) {
-    throw new CommandError(`There was no key ${showKey(key)}.`);
-  }
+  const request = { method: "DELETE", path: keyPath(key) } as const;
+  const answer = await (hasWriteOptions(options)
+    ? removeInBatch(key, options)
+    : sendWrite(options, request, key));
+  if (answer.existed === false) throw new CommandError(`There was no key ${showKey(key)}.`);
   if (options.json) return;
-  printLine(`${showKey(key)} deleted  version ${version}, ${confirmation(reply)}`);
+  printLine(`${showKey(key)} deleted  version ${answer.version}, ${confirmation(answer)}`);
 }
 
-/**
- * An older node would ignore the conditions of a DELETE. It rejects a batch, so that is sent
- * instead.
- */
-function requestFor(key: string, options: DeleteOptions): NodeRequest {
-  const path = keyPath(key);
-  if (!hasWriteOptions(options)) return { method: "DELETE", path };
+/** An older node would ignore the conditions of a DELETE, but rejects a batch. */
+function removeInBatch(key: string, options: DeleteOptions): Promise<Answer> {
   const { ifVersion: version, idempotencyKey } = options;
   const body = { if: version === undefined ? [] : [{ key, version }], do: [{ delete: key }] };
-  return { method: "POST", path: "/batch", body, headers: headersOf({ idempotencyKey }) };
+  const headers = headersOf({ idempotencyKey });
+  const request = { method: "POST", path: "/batch", body, headers } as const;
+  // The response gets the format of `DELETE /kv/{key}`.
+  return sendWrite(options, request, key, ({ version, results, acks, required, node }) => {
+    return { key, version, existed: (results as Answer[])[0]?.existed, acks, required, node };
+  });
 }
 
-/** Converts a batch response to the format of `DELETE /kv/{key}`. */
-function answerOfBatch(key: string, { version, results, acks, required, node }: Answer) {
-  const [result] = results as readonly { readonly existed?: boolean }[];
-  return { key, version, existed: result?.existed, acks, required, node };
-}
-
-export async function deletePrefix(options: DeleteOptions): Promise<void> {
+async function deletePrefix(options: DeleteOptions): Promise<void> {
   checkOptions(options);
   const { prefix = "", yes, dryRun, json } = options;
   const client = clientOf(options);

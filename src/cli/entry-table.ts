@@ -3,7 +3,6 @@ import type { CollectionInfo } from "../api/answers.ts";
 import { describeCollection } from "../base/collection-types.ts";
 import { count, printable, printTable, showKey, showTtl } from "./output.ts";
 
-/** One entry, as returned by a node. */
 export interface ShownEntry extends CollectionInfo {
   readonly key: string;
   readonly value?: unknown;

@@ -1,5 +1,4 @@
 /** Replaces files atomically, so that no reader sees a partial one, and explains write errors. */
-
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -176,7 +175,6 @@ export function writeError(target: string, error: unknown): CommandError {
   return new CommandError(`Can't write to ${target}: ${REASONS[code] ?? message}.`);
 }
 
-/** Whether a write failed for lack of space. */
-export function isDiskFull(error: unknown): boolean {
+function isDiskFull(error: unknown): boolean {
   return /^(ENOSPC|EDQUOT|EFBIG)$/.test((error as NodeJS.ErrnoException).code ?? "");
 }

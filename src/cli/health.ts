@@ -1,5 +1,4 @@
 /** `kvnode health`: a health check for containers, so that the image does not need curl. */
-
 import type { Command } from "commander";
 import { CommandEnd, EXIT } from "../base/exit-code.ts";
 import { withHttps } from "../base/loopback.ts";
@@ -44,15 +43,6 @@ export function addHealth(program: Command): void {
   addTlsOptions(command);
 }
 
-/** What a check of one node found. */
-interface Finding {
-  readonly url: string;
-  readonly ok: boolean;
-  readonly sentence: string;
-  /** The node's response, if there was one. */
-  readonly json: string;
-}
-
 async function health(options: HealthOptions): Promise<void> {
   const nodes = options.node ?? [ownNode(process.env)];
   const tls = (options.node === undefined ? ownTls : readTls)(options, process.env);
@@ -72,7 +62,8 @@ async function health(options: HealthOptions): Promise<void> {
   if (failed.length > 0) throw new CommandEnd(EXIT.no);
 }
 
-async function checkNode(url: string, { ready, timeout }: HealthOptions): Promise<Finding> {
+/** `json` is the node's response, if there was one. */
+async function checkNode(url: string, { ready, timeout }: HealthOptions) {
   const state = ready ? "ready" : "healthy";
   try {
     await refuseEndpointUrl(url, timeout);

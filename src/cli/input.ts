@@ -1,5 +1,4 @@
 /** Reads files, standard input and streams. */
-
 import { type CommandError, UsageError } from "../base/exit-code.ts";
 
 /** Decodes the bytes and removes a trailing line break. `source` names the input in the error. */
@@ -42,7 +41,6 @@ export async function readBytes(file: string): Promise<Uint8Array> {
   }
 }
 
-/** The error for a file that cannot be read. */
 export function unreadable(file: string, error: unknown): CommandError {
   const { code, message } = error as NodeJS.ErrnoException;
   return new UsageError(`${file} can't be read: ${REASONS[code ?? ""] ?? message}.`);
@@ -105,4 +103,11 @@ export function whyNotJson(text: string): string | undefined {
   } catch (error) {
     return (error as Error).message.replace(/^JSON Parse error: /, "");
   }
+}
+
+export function compressionByMagic(start: Buffer): "gzip" | "zstd" | undefined {
+  const magic = start.toString("hex", 0, 4);
+  if (magic.startsWith("1f8b")) return "gzip";
+  // A zstd file may start with a skippable frame, as those of pzstd do.
+  return /^(28b52ffd|5.2a4d18)/.test(magic) ? "zstd" : undefined;
 }

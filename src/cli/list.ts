@@ -1,13 +1,13 @@
 /** `kvnode list`: keys and values in key order. */
 
 import type { Command } from "commander";
-import { memberTexts } from "../base/json-text.ts";
+import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { isPlainWord } from "../base/words.ts";
-import { inKeyOrder, pathWith, type Query } from "../client/keys.ts";
+import type { Reply } from "../client/exchange.ts";
+import { inKeyOrder } from "../client/keys.ts";
 import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
-import { type NodeClient, requestKeys } from "./nodes/node-client.ts";
-import { errorOfReply } from "./nodes/replies.ts";
+import { listPages } from "./nodes/node-client.ts";
 import { count, onClosedOutput, printLine, printNote, showKey } from "./output.ts";
 import { delimiterOption } from "./usage.ts";
 
@@ -18,14 +18,6 @@ interface ListOptions extends ClientOptions {
   readonly all?: boolean;
   readonly delimiter?: readonly string[];
   readonly keysOnly?: boolean;
-}
-
-interface Page {
-  readonly items: readonly ShownEntry[];
-  readonly prefixes: readonly string[];
-  /** The JSON text of the items without the enclosing brackets. It preserves values as written. */
-  readonly itemsText: string;
-  readonly next: string | null;
 }
 
 export function addList(program: Command): void {
@@ -52,24 +44,23 @@ export function addList(program: Command): void {
 }
 
 async function list(options: ListOptions): Promise<void> {
-  const client = clientOf(options);
   const { limit, prefix, delimiter, keysOnly } = options;
   const query = { limit, prefix: prefix || null, delimiter, values: keysOnly ? false : null };
-  const pages: Page[] = [];
-  let after: string | null = options.after ?? null;
-  do {
-    const page = await readPage(client, { ...query, after });
+  const pages: Reply[] = [];
+  for await (const page of listPages(clientOf(options), { ...query, after: options.after })) {
     pages.push(page);
-    after = page.next;
-  } while (options.all && after !== null);
-  const prefixes = pages.flatMap((page) => page.prefixes);
+    if (!options.all) break;
+  }
+  const after = pages.at(-1)?.body.next as string | null;
+  const prefixes = pages.flatMap(({ body }) => (body.prefixes ?? []) as string[]);
   if (options.json) {
     onClosedOutput("fail");
-    const texts = pages.map(({ itemsText }) => itemsText).filter((text) => text !== "");
+    // As text, the values stay as they were written.
+    const texts = pages.flatMap(({ text }) => elementTexts(memberTexts(text).get("items") ?? "[]"));
     const groups = options.delimiter ? `,"prefixes":${JSON.stringify(prefixes)}` : "";
     return printLine(`{"items":[${texts.join(",")}]${groups},"next":${JSON.stringify(after)}}`);
   }
-  const items = pages.flatMap((page) => page.items);
+  const items = pages.flatMap(({ body }) => body.items as ShownEntry[]);
   const rows = inKeyOrder(items, prefixes).map((row) =>
     "prefix" in row ? { key: row.prefix, version: "(prefix)" } : row,
   );
@@ -79,13 +70,4 @@ async function list(options: ListOptions): Promise<void> {
   const more =
     after === null ? "" : `; more: ${isPlainWord(after) ? `--after ${after} or ` : ""}--all`;
   printNote(`${count(items.length, "key")}${groups}${more}`);
-}
-
-async function readPage(client: NodeClient, query: Query): Promise<Page> {
-  const path = pathWith("/kv", query);
-  const reply = await requestKeys(client, { path });
-  if (!reply.ok) throw errorOfReply(reply, path);
-  const { items, prefixes = [], next } = reply.body as unknown as Page;
-  const itemsText = memberTexts(reply.text).get("items") ?? "[]";
-  return { items, prefixes, next, itemsText: itemsText.slice(1, -1).trim() };
 }

@@ -128,7 +128,6 @@ async function waitFor(
   if (signal.aborted) return undefined;
   const nodes = new NodeOrder([client.url]);
   const holder = `${hostname()} (process ${process.pid})`;
-
   // The specified node may go down while the command runs.
   await discoverNodes(nodes, client);
   return takeLock({ client, nodes, name, ttlMs, holder }, wait || 0, signal);
@@ -138,7 +137,7 @@ async function waitFor(
 const LEFTOVER_MS = 1_000;
 
 /** The command's exit code, or that of a lost lock. Throws if the command does not start. */
-export async function runHeld(
+async function runHeld(
   words: readonly string[],
   { guard, held, name }: { readonly guard: Guard; readonly held: HeldLock; readonly name: string },
 ): Promise<number> {

@@ -1,5 +1,5 @@
 /** `kvnode member`: lists, adds, removes and replaces the members of a group. */
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import type { MemberList, MemberStatus } from "../api/members.ts";
 import { count, duration } from "../base/words.ts";
 import { parseAddress, parseMember } from "../config/address.ts";
@@ -8,7 +8,7 @@ import {
   addExamples,
   asOption,
   type ClientOptions,
-  parseWait,
+  waitOption,
 } from "./client-options.ts";
 import { add, remove, replace } from "./member/changes.ts";
 import { MemberClient } from "./member/member-client.ts";
@@ -16,6 +16,7 @@ import { printJson, printLine, printTable } from "./output.ts";
 
 /** A removal may include a handover and an election. */
 const TIMEOUT_MS = 20_000;
+const WAIT = "how long to wait while the node makes no progress";
 const NODE = ["<node>", "the member's name or address", asOption(parseMember)] as const;
 const NEW_NODE = ["<url>", "the address of a running, empty node", asOption(parseAddress)] as const;
 const EXAMPLES = [
@@ -40,7 +41,7 @@ export function addMember(program: Command): void {
     .description("add a node, and wait until it has caught up and votes")
     .argument(...NEW_NODE)
     .option("--read-only", "it serves reads and forwards writes, but never votes or leads")
-    .addOption(waitOption())
+    .addOption(waitOption(WAIT, "1m"))
     .action(add);
   member
     .command("remove")
@@ -52,19 +53,13 @@ export function addMember(program: Command): void {
     .description("add a node, and then remove a member, which may be down")
     .argument(...NODE)
     .argument(...NEW_NODE)
-    .addOption(waitOption())
+    .addOption(waitOption(WAIT, "1m"))
     .action(replace);
   for (const each of member.commands) {
     const examples = EXAMPLES.filter((line) => line.startsWith(`kvnode member ${each.name()}`));
     addClientOptions(each, examples, TIMEOUT_MS);
   }
   addExamples(member, EXAMPLES);
-}
-
-function waitOption(): Option {
-  return new Option("--wait <duration>", "how long to wait while the node makes no progress")
-    .argParser(parseWait)
-    .default(60_000, "1m");
 }
 
 async function list(options: ClientOptions): Promise<void> {

@@ -14,7 +14,6 @@ export const colors = picocolors.createColors(
   Boolean(stdout.isTTY) && !env.NO_COLOR && env.TERM !== "dumb",
 );
 
-/** Prints one or more lines of the result. */
 export function printLine(text: string): void {
   stdout.write(`${text}\n`);
 }
@@ -24,7 +23,6 @@ export function printNote(text: string, paint = (plain: string) => plain): void 
   process.stderr.write(`${paint(printable(text).replace(/kvn_[\w-]{20,}/g, "kvn_…"))}\n`);
 }
 
-/** Prints a result as one line of JSON. */
 export function printJson(value: unknown): void {
   printLine(JSON.stringify(value));
 }

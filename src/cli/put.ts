@@ -65,11 +65,11 @@ async function put(key: string, value: string, options: PutOptions): Promise<voi
   const path = keyPath(key, raw ? { raw: "", ttl: ttlText(ttl) } : {});
   const headers = headersOf(options);
   const { body, shown } = await bodyOf(value, options);
-  const reply = await sendWrite(options, { method: "PUT", path, body, headers }, key);
+  const answer = await sendWrite(options, { method: "PUT", path, body, headers }, key);
   if (options.json) return;
   const expiry = ttl === undefined ? "" : ` for ${formatDuration(ttl)}`;
   printLine(
-    `${showKey(key)} = ${shown}  version ${reply.body.version}${expiry}, ${confirmation(reply)}`,
+    `${showKey(key)} = ${shown}  version ${answer.version}${expiry}, ${confirmation(answer)}`,
   );
 }
 
@@ -95,7 +95,6 @@ async function bodyOf(value: string, options: PutOptions) {
 const IN_KEPT_QUOTES = /^'\s*(\{.*\}|\[.*\])\s*'$/s;
 const QUOTES_LOST = "; its double quotes are missing: pass it as a file (put KEY - < FILE)";
 
-/** Converts the VALUE argument to the JSON text to store. */
 export function toJsonText(typed: string, options: ValueOptions): string {
   if (options.string && options.jsonValue) {
     throw new UsageError("--string and --json-value cannot be combined: use only one.");

@@ -1,5 +1,4 @@
 /** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
-
 import type { Command } from "commander";
 import { type BackupEnd, isMemberLine } from "../api/backup.ts";
 import { CommandError, EXIT, UsageError } from "../base/exit-code.ts";

@@ -1,5 +1,4 @@
 /** `kvnode token`: creates, lists and revokes the tokens in a tokens file. */
-
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { CommandError, UsageError } from "../base/exit-code.ts";
@@ -128,7 +127,7 @@ function parsePrefix(text: string): string {
 const LOCK = { everyMs: 20, forMs: 10_000 };
 
 /** Throws CommandError if the file is missing or invalid. */
-export function readTokens(path: string): TokenLine[] {
+function readTokens(path: string): TokenLine[] {
   try {
     return parseTokens(readFileSync(path, "utf8"));
   } catch (error) {
@@ -137,7 +136,7 @@ export function readTokens(path: string): TokenLine[] {
 }
 
 /** Replaces the file's text with the result of `edit`. An invalid file is left unchanged. */
-export async function editTokens(
+async function editTokens(
   path: string,
   edit: (text: string, tokens: readonly TokenLine[]) => string,
 ): Promise<void> {

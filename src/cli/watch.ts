@@ -6,8 +6,7 @@ import { addExamples, addNodeOptions, type ClientOptions, clientOf } from "./cli
 import { addDatabaseOption } from "./database.ts";
 import { onClosedOutput, printNote } from "./output.ts";
 import { type Change, watchChanges, withPlainStart } from "./watch/changes.ts";
-import { ExecCommand } from "./watch/exec.ts";
-import { holdBackGaps } from "./watch/hold-back.ts";
+import { ExecCommand, holdBackGaps } from "./watch/exec.ts";
 
 interface WatchOptions extends ClientOptions {
   readonly state?: boolean;

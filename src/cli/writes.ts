@@ -4,13 +4,12 @@
  * Older nodes ignore the headers for these options and would write anyway. Every request with such
  * a header therefore also contains something that those nodes reject.
  */
-
 import { Option } from "commander";
 import { parseRequestId } from "../api/idempotency-key.ts";
 import { TTL_MS_MAX } from "../api/transaction.ts";
 import { CommandError, UsageError } from "../base/exit-code.ts";
 import { shellWord } from "../base/words.ts";
-import type { NodeRequest, Reply } from "../client/exchange.ts";
+import type { Answer, NodeRequest } from "../client/exchange.ts";
 import { NotAllowed, parseTimeout } from "../config/setting.ts";
 import { asOption, type ClientOptions, clientOf } from "./client-options.ts";
 import { isIndeterminate } from "./nodes/errors.ts";
@@ -82,23 +81,24 @@ export function ttlText(ms: number | undefined): string | undefined {
 /**
  * Sends a write to the leader and prints the response if --json is set. Throws if the write is
  * refused or indeterminate. `key` is any key of the write; it appears in the `kvnode settle`
- * command that the error suggests. `jsonOf` converts the response for --json.
+ * command that the error suggests. `convert` changes the body of a successful response.
  */
 export async function sendWrite(
   options: ClientOptions,
   request: NodeRequest,
   key: string,
-  jsonOf = (reply: Reply) => reply.text.trim(),
-): Promise<Reply> {
+  convert?: (body: Answer) => Answer,
+): Promise<Answer> {
   const onHop = (from: string, to: string) => {
     if (!options.json) printNote(`${from} is a follower; writing to its leader ${to}.`);
   };
   const idempotencyKey = request.headers?.["idempotency-key"];
   try {
     const reply = await requestAtLeader(clientOf(options), request, onHop);
-    if (options.json) printLine(reply.ok ? jsonOf(reply) : reply.text.trim());
+    const body = reply.ok ? convert?.(reply.body) : undefined;
+    if (options.json) printLine(body ? JSON.stringify(body) : reply.text.trim());
     if (!reply.ok) throw errorOfReply(reply);
-    return reply;
+    return body ?? reply.body;
   } catch (error) {
     if (idempotencyKey === undefined || !isIndeterminate(error)) throw error;
     const message = error.message.replace(/(, so|:) read the key[^;:]*$|\.$/, "");
@@ -108,7 +108,6 @@ export async function sendWrite(
 }
 
 /** For example, `confirmed by 3 followers (required 3)`. */
-export function confirmation(reply: Reply): string {
-  const { acks, required } = reply.body;
+export function confirmation({ acks, required }: Answer): string {
   return `confirmed by ${acks} follower${acks === 1 ? "" : "s"} (required ${required})`;
 }

@@ -1,5 +1,4 @@
 /** Keys in requests and responses: their paths, and their order. */
-
 import { invalid } from "./errors.ts";
 import type { CommonPrefix, Operation } from "./types.ts";
 

@@ -31,7 +31,6 @@ export interface Lock {
   release(): Promise<void>;
 }
 
-/** The requests that a lock needs. */
 export interface LockRequests {
   /** Applies the batch exactly once. */
   once(batch: Batch): Promise<BatchAnswer>;

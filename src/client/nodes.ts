@@ -1,5 +1,4 @@
 /** A client's nodes: their addresses, the requests to each, and the redirects it may follow. */
-
 import type { ErrorCode, Outcome } from "../base/errors.ts";
 import { wasNeverSent } from "../base/never-sent.ts";
 import { invalid, KvnodeError } from "./errors.ts";
@@ -103,7 +102,6 @@ export class Nodes extends NodeOrder {
   }
 }
 
-/** The error for a request that got no reply from a node. */
 export function failureOf(node: string, request: NodeRequest, error: unknown): KvnodeError {
   if (error instanceof KvnodeError) return error;
   if (error instanceof ForeignResponse) return notKvnode(node, request, error.status);

@@ -29,7 +29,6 @@ export class NodeOrder {
     this.#preferred = node;
   }
 
-  /** Stops preferring a node that has failed. */
   demote(node: string): void {
     if (this.#preferred === node) this.#preferred = undefined;
   }
@@ -68,7 +67,6 @@ export class Rounds {
     if (last !== undefined) this.#tried.add(last);
   }
 
-  /** Returns the node to try now. */
   next(): string {
     const node = this.#nodes.next(this.#tried) as string;
     this.#tried.add(node);

@@ -2,7 +2,6 @@
  * Sends requests with the client's token and certificates, and keeps those private. It also detects
  * TLS failures, after which it is certain that no node has read the request.
  */
-
 import { causesOf } from "../base/never-sent.ts";
 import { invalid, KvnodeError } from "./errors.ts";
 import { createTlsFetch } from "./tls-fetch.ts";
@@ -39,7 +38,6 @@ export class Transport {
     return response;
   }
 
-  /** Whether this node has ever responded. */
   hasAnswered(node: string): boolean {
     return this.#answered.has(node);
   }

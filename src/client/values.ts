@@ -3,7 +3,6 @@
  * `JSON.stringify` would silently lose, such as NaN or a Map, is refused; `toJSON`, undefined
  * properties and class instances work as usual.
  */
-
 import { invalid, KvnodeError } from "./errors.ts";
 import type { Bytes, Member, Operation } from "./types.ts";
 
@@ -21,7 +20,6 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && Reflect.get(value, Symbol.toStringTag) === "Uint8Array";
 }
 
-/** Converts an operation to the API's format. */
 export function sentOperation(operation: Operation): object {
   if (!("put" in operation) || !isBytes(operation.value)) return operation;
   const { value, ...others } = operation;

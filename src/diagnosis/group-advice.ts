@@ -32,7 +32,6 @@ export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined 
   return isForced && loading.length > 0 ? note(waitForLoading(loading)) : advice;
 }
 
-/** The advice while nodes that writes depend on are loading. */
 export function waitForLoading(nodes: readonly string[]): string {
   return `Wait for ${list(nodes)} to finish loading, and run kvnode status again.`;
 }
@@ -166,7 +165,7 @@ export function slowLeaderAdvice({ leader, members }: Group, flags: TlsFlags): N
 }
 
 /** Moves the command that a waiting node suggests to a line of its own, and adds the TLS flags. */
-export function withJoinCommand(report: Note, flags: TlsFlags): Note {
+function withJoinCommand(report: Note, flags: TlsFlags): Note {
   const suggestion = / To join it, run: kvnode member add (\S+) --node (\S+)/;
   const [found, url = "", node = ""] = suggestion.exec(report.message) ?? [];
   if (found === undefined) return report;

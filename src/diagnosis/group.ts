@@ -90,7 +90,6 @@ function isListedByName(
   return named && isLoopback(address) && !views.has(address);
 }
 
-/** Every address that the node's status lists. */
 export function addressesOf({ status }: Member): readonly string[] {
   if (status === undefined) return [];
   const leader = status.leader === null ? [] : [status.leader];

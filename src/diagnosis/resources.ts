@@ -67,17 +67,14 @@ function memoryWarning(memory: MemoryStatus): string {
   return `${state} Delete keys or raise the limit.`;
 }
 
-/** How much of MAX_MEMORY is used. */
 export function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {
   return Math.round((100 * usedBytes) / limitBytes);
 }
 
-/** Whether memory is close to its limit. */
 export function isHigh({ usedBytes, limitBytes }: MemoryStatus): boolean {
   return usedBytes > MEMORY_HIGH * limitBytes;
 }
 
-/** Whether tombstones take a notable part of the limit. */
 export function hasManyTombstones({ memory, tombstoneBytes = 0 }: NodeResources): boolean {
   return memory !== undefined && tombstoneBytes > TOMBSTONES_HIGH * memory.limitBytes;
 }

@@ -1,5 +1,4 @@
 /** `kvnode cluster`: runs a whole cluster on this machine, with each node as a child process. */
-
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -35,14 +34,11 @@ interface ClusterFlags {
   readonly partitioned?: boolean;
   readonly autoFailover?: boolean;
   readonly workers?: number;
-
   readonly port?: number;
   readonly host: string;
-
   readonly verbose?: boolean;
 }
 
-/** The command's dependencies on the rest of the program. */
 export interface ClusterParts {
   readonly storedMembers: StoredMembers;
   readonly labPage: LabPage;
@@ -98,25 +94,24 @@ export function addCluster(program: Command, parts: ClusterParts): void {
 }
 
 function addSizes(command: Command): void {
-  const ports = `first port; the other nodes use the following ports (default: \
-${LEADER_PORT}, or ${CONTROLLER_PORT} with --partitioned or --auto-failover)`;
-  const counted = (flag: string, text: string, least: number, most: number): Option =>
-    new Option(`${flag} <count>`, text).argParser(parseCount(least, most));
+  const ports =
+    "first port; the other nodes use the following ports " +
+    `(default: ${LEADER_PORT}, or ${CONTROLLER_PORT} with --partitioned or --auto-failover)`;
+  const workers = `number of workers (default: ${DEFAULT_WORKERS})`;
   command
     .addOption(
-      counted(
-        "--followers",
-        `number of followers (default: ${DEFAULT_FOLLOWERS})`,
-        0,
-        FOLLOWERS_MAX,
-      ).conflicts(["partitioned", "workers", "replicas", "partitions"]),
+      new Option("--followers <count>", `number of followers (default: ${DEFAULT_FOLLOWERS})`)
+        .argParser(parseCount(0, FOLLOWERS_MAX))
+        .conflicts(["partitioned", "workers", "replicas", "partitions"]),
     )
-    .addOption(
-      counted("--workers", `number of workers (default: ${DEFAULT_WORKERS})`, 1, LOCAL_WORKERS_MAX),
+    .option("--workers <count>", workers, parseCount(1, LOCAL_WORKERS_MAX))
+    .option("--replicas <count>", "replicas of each key (default: 3)", parseCount(1, REPLICAS_MAX))
+    .option(
+      "--partitions <count>",
+      "number of partitions (default: 64)",
+      parseCount(1, PARTITIONS_MAX),
     )
-    .addOption(counted("--replicas", "replicas of each key (default: 3)", 1, REPLICAS_MAX))
-    .addOption(counted("--partitions", "number of partitions (default: 64)", 1, PARTITIONS_MAX))
-    .addOption(new Option("--port <port>", ports).argParser(parseCount(1, 65_535)))
+    .option("--port <port>", ports, parseCount(1, 65_535))
     .option(
       "--redis-port <port>",
       "Redis port of the first node that stores keys; the others use the following ports",
@@ -201,16 +196,13 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
 
 function planOf(given: ClusterFlags, { storedMembers }: ClusterParts, temporary: string) {
   const { host, port, followers = DEFAULT_FOLLOWERS, workers = DEFAULT_WORKERS } = given;
-  const flags = variablesOf(given);
+  const flags = { ...variablesOf(given) };
   const options = { host, port: port ?? CONTROLLER_PORT, flags, environment: process.env };
   if (given.partitioned) return planPartitioned(options, workers, temporary);
   if (given.autoFailover) {
     // Only the flag can change this quorum, not the environment.
-    const fixed = {
-      ...options,
-      flags: { WRITE_QUORUM: `${FAILOVER_GROUP.writeQuorum}`, ...flags },
-    };
-    return planWithController(fixed) ?? planAutoFailover(fixed);
+    options.flags.WRITE_QUORUM ??= String(FAILOVER_GROUP.writeQuorum);
+    return planWithController(options) ?? planAutoFailover(options);
   }
   const plan = planGroup({ ...options, port: port ?? LEADER_PORT }, followers);
   return withStoredSize(plan, storedMembers);

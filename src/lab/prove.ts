@@ -1,5 +1,4 @@
 /** `kvnode prove`: runs load and faults against a cluster, then checks for linearizability. */
-
 import { type Command, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { CommandEnd, CommandError, EXIT, UsageError } from "../base/exit-code.ts";
@@ -19,11 +18,10 @@ import { transport } from "../cli/nodes/transport.ts";
 import { ignoreClosedOutput, printLine, printNote, printTable } from "../cli/output.ts";
 import { refuseUnwritable, saveAs } from "../cli/transfer/save-as.ts";
 import { parseTimeout } from "../config/setting.ts";
-import type { FaultInjector } from "./prove/faults.ts";
+import { type FaultInjector, missingOf } from "./prove/faults.ts";
 import { FIGURES, figuresOf, incidentText, judgementOf, longestGap } from "./prove/figures.ts";
-import { missingOf } from "./prove/health.ts";
 import { commandInjectorOf, type FaultCommands, labInjectorOf } from "./prove/injectors.ts";
-import { reportOf } from "./prove/report/report.ts";
+import { reportOf } from "./prove/report.ts";
 import { runTrial, type Trial } from "./prove/trial.ts";
 
 interface ProveOptions extends ClientOptions, FaultCommands {
@@ -69,17 +67,12 @@ export function addProve(program: Command): void {
         "Afterward, even after Ctrl-C, all nodes are restored and the test keys are deleted.",
     )
     .option("--report <file>", "write an HTML report to this file")
-    .addOption(
-      new Option("--lab <url>", "inject faults via kvnode cluster's console").argParser(
-        asOption(parseNode),
-      ),
-    )
+    .option("--lab <url>", "inject faults via kvnode cluster's console", asOption(parseNode))
     .option("--kill <command>", "command that kills a node's process")
     .option("--start <command>", "command that restarts a killed node")
     .option("--freeze <command>", "command that suspends a node (kill -STOP)")
     .option("--thaw <command>", "command that resumes a frozen node (kill -CONT)")
-    .action(prove);
-  command
+    .action(prove)
     .addOption(
       new Option("--for <duration>", "how long to run load and faults")
         .argParser(asOption(parseTimeout(1_000, FOR_MS_MAX)))

@@ -1,5 +1,4 @@
 /** Serves the lab's console from the parent process, so that it stays up when any node fails. */
-
 import { refusal } from "../base/errors.ts";
 import { asFailure } from "../cli/nodes/errors.ts";
 import { printNote } from "../cli/output.ts";
@@ -39,8 +38,7 @@ export function serveLab(running: RunningCluster, page: LabPage, { guarded }: Cl
   }
   const lab = new LocalLab(running);
   const ended = new AbortController();
-  const keepsData = running.plan.directory !== undefined;
-  const routes = { ...labRoutes(lab), ...lessonRoutes(lab, { keepsData, ended: ended.signal }) };
+  const routes = { ...labRoutes(lab), ...lessonRoutes(lab, ended.signal) };
   const answer = page([(request) => route(routes, request)], lab);
   const server = Bun.serve({
     hostname: HOST,

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { COMMAND_RULES, commandsTable } from "../../src/cli/access/roles.ts";
+import { COMMAND_RULES } from "../../src/cli/access/roles.ts";
 import { commandLine } from "../support/command-line.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
@@ -128,3 +128,12 @@ test("a watch and a lock end when their token is revoked", async () => {
   expect(await watch.finished).toMatchObject({ code: 1, stderr: expect.stringMatching(/revoked/) });
   expect((await lock.finished).stderr).toContain("no longer accept KVNODE_TOKEN");
 });
+
+/** The table of commands in docs/operate/security.md. */
+function commandsTable(): string {
+  const rows = COMMAND_RULES.map(({ needs, withPrefix, commands }) => {
+    const names = commands.map((name) => `\`${name}\``).join(", ");
+    return `| ${needs} | ${withPrefix ? "yes" : "no"} | ${names} |`;
+  });
+  return ["| needs | with a prefix | commands |", "|---|---|---|", ...rows].join("\n");
+}

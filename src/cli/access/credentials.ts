@@ -32,7 +32,6 @@ export function firstGiven(texts: Environment): Given | undefined {
   return text === undefined ? undefined : { label, text };
 }
 
-/** Returns undefined if no token is set. */
 export function readToken({ KVNODE_TOKEN, KVNODE_TOKEN_FILE }: Environment): string | undefined {
   const [direct, file] = [firstGiven({ KVNODE_TOKEN }), firstGiven({ KVNODE_TOKEN_FILE })];
   if (direct && file) throw wrong(direct, "and KVNODE_TOKEN_FILE are both set: use only one");
@@ -43,7 +42,6 @@ export function readToken({ KVNODE_TOKEN, KVNODE_TOKEN_FILE }: Environment): str
   throw wrong(given, "must contain exactly one token, as printed by kvnode token create");
 }
 
-/** Reads the PEM files that are configured. */
 export function readTls(flags: TlsFlags, env: Environment): BunFetchRequestInitTLS {
   const { KVNODE_CA, TLS_CA, KVNODE_CERT, KVNODE_CERT_KEY } = env;
   const ca = firstGiven({ "--ca": flags.ca, KVNODE_CA, TLS_CA });

@@ -31,7 +31,6 @@ export const COMMAND_RULES: readonly CommandRule[] = [
   },
 ];
 
-/** Appends the required role to each command's help. */
 export function addRolesToHelp(program: Command): void {
   for (const command of program.commands) {
     const rule = COMMAND_RULES.find(({ commands }) => commands.includes(command.name()));
@@ -46,13 +45,4 @@ function helpOf({ needs, withPrefix }: CommandRule): string {
     `${withPrefix ? "with or " : ""}without a prefix.\nSet KVNODE_TOKEN to the token, or ` +
     "KVNODE_TOKEN_FILE to a file that contains it."
   );
-}
-
-/** The table of commands in docs/operate/security.md. */
-export function commandsTable(): string {
-  const rows = COMMAND_RULES.map(({ needs, withPrefix, commands }) => {
-    const names = commands.map((name) => `\`${name}\``).join(", ");
-    return `| ${needs} | ${withPrefix ? "yes" : "no"} | ${names} |`;
-  });
-  return ["| needs | with a prefix | commands |", "|---|---|---|", ...rows].join("\n");
 }

@@ -1,5 +1,4 @@
 /** Writes the files of `kvnode certificates`. The CA is kept; everything else can be reissued. */
-
 import { randomBytes, X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIPv6 } from "node:net";

@@ -24,7 +24,6 @@ export interface CertificateOrder {
   readonly hosts?: readonly string[];
 }
 
-/** Generates a key and a certificate for it. */
 export function issueCertificate(order: CertificateOrder): KeyPair {
   const { name, notBefore, notAfter, authority } = order;
   const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });

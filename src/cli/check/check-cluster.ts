@@ -162,10 +162,7 @@ function toJson({ workers, partitions }: ComparedCluster, differences: AllDiffer
 }
 
 /** Requests the digest of every replica, and repeats that for partitions that differ. */
-export function comparePartitions(
-  cluster: PartitionedCluster,
-  waitMs: number,
-): Promise<ComparedCluster> {
+function comparePartitions(cluster: PartitionedCluster, waitMs: number): Promise<ComparedCluster> {
   const found = new Map<number, ComparedPartition>();
   let first: PartitionedCluster | undefined = cluster;
   const poll = async (): Promise<ComparedCluster> => {

@@ -2,7 +2,6 @@
  * Compares the replicas of a group or partition: first by digest and then, if the digests still
  * differ when the wait is over, key by key.
  */
-
 import type { KeysDigest } from "../../api/service.ts";
 import { inDatabase } from "../../base/databases.ts";
 import { CommandError } from "../../base/exit-code.ts";
@@ -19,7 +18,6 @@ export interface DumpedValue {
 /** A node's /dump response, which has every live key. */
 export type Dump = Readonly<Record<string, DumpedValue>>;
 
-/** A key whose value or version differs between the two nodes. */
 export interface StaleKey {
   readonly key: string;
   readonly expected: DumpedValue;
@@ -95,7 +93,6 @@ export function areEqual(replicas: readonly Replica[]): boolean {
   return answered.every(({ digest }) => digest === answered[0]?.digest);
 }
 
-/** Returns how each of `others` differs from `reference`. */
 export async function findDifferences<R extends Replica>(
   reference: R,
   others: readonly R[],

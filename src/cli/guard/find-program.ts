@@ -1,5 +1,4 @@
 /** Finds a command's file as execvp(3) does. */
-
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { type CommandError, UsageError } from "../../base/exit-code.ts";
 import { showKey } from "../output.ts";

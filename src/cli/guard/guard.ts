@@ -71,7 +71,6 @@ export class Guard {
     });
   }
 
-  /** Whether a command has started and not yet exited. */
   get isRunning(): boolean {
     return this.#command?.pid !== undefined;
   }

@@ -1,5 +1,4 @@
 /** On Linux the guard is a subreaper: whatever a command starts remains its descendant. */
-
 import { ptr } from "bun:ffi";
 import { closeSync, constants as files, writeFile } from "node:fs";
 import { constants } from "node:os";
@@ -73,7 +72,7 @@ const STRUCT_BYTES = 512;
  * Returns the process ID, or throws an error with an errno name as its `code`. `Bun.spawn` cannot
  * pass on ignored and blocked signals, or variables that are not UTF-8.
  */
-export function posixSpawn(libc: Libc, launch: Launch): number {
+function posixSpawn(libc: Libc, launch: Launch): number {
   const { file, words, environment, input } = launch;
   const attributes = attributesFor(libc, launch);
   prepareDescriptors(libc, launch);

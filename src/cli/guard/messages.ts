@@ -7,7 +7,6 @@ export const GUARD_ARGUMENT = "--internal-guard";
 /** The name in `ps`. It does not contain "kvnode", so that `killall -9 kvnode` spares the guard. */
 export const GUARD_NAME = "command-guard";
 
-/** One command to start. */
 export interface Launch {
   readonly file: string;
   /** The arguments, including argv[0]. */
@@ -36,7 +35,6 @@ export type Order =
   // Stop at this time or earlier.
   | { readonly type: "stop"; readonly deadline: Deadline };
 
-/** From the guard to kvnode. */
 export type Report =
   | { readonly type: "ready"; readonly clockOriginMs: number }
   | { readonly type: "started"; readonly pid: number }

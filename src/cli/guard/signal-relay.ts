@@ -1,5 +1,4 @@
 /** Passes signals on to a command, so that it receives each one once. */
-
 import { constants } from "node:os";
 import { codeOfSignal } from "../../base/stop-signals.ts";
 import type { Guard } from "./guard.ts";

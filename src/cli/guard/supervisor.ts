@@ -1,8 +1,18 @@
-/** The guard's rules: when a command starts, and how its processes are ended. */
+/** The guard process: it starts commands for kvnode, and ends them even if kvnode cannot. */
 import { codeOfSignal } from "../../base/stop-signals.ts";
 import { pause } from "../../client/time.ts";
-import type { Launcher } from "./launcher.ts";
-import type { Deadline, Launch, Order, Report } from "./messages.ts";
+import { type Launcher, PortableLauncher } from "./launcher.ts";
+import { becomeSubreaper, setProcessName, surviveParent } from "./libc.ts";
+import { LinuxLauncher } from "./linux-launcher.ts";
+import {
+  clockOriginMs,
+  type Deadline,
+  GRACE_MS,
+  GUARD_NAME,
+  type Launch,
+  type Order,
+  type Report,
+} from "./messages.ts";
 import { sendSignal } from "./process-tree.ts";
 
 const POLL_MS = 20;
@@ -123,4 +133,31 @@ export class Supervisor {
       this.#report({ type: "unkillable", pid });
     }
   }
+}
+
+/** Signals that may be sent to the whole job, and must not end or suspend the guard. */
+const SURVIVED = ["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGUSR1", "SIGUSR2"] as const;
+const JOB_CONTROL = ["SIGTSTP", "SIGTTIN", "SIGTTOU"] as const;
+
+/** Follows the parent's orders until the parent ends or kills this process. */
+export async function runGuard(): Promise<void> {
+  const signals = process.platform === "win32" ? ["SIGINT"] : [...SURVIVED, ...JOB_CONTROL];
+  for (const signal of signals) process.on(signal, () => {});
+  const libc = becomeSubreaper();
+  if (libc !== undefined) {
+    surviveParent(libc);
+    setProcessName(libc, GUARD_NAME);
+  }
+  const launcher = libc === undefined ? new PortableLauncher() : new LinuxLauncher(libc);
+  // The callback receives the error if the parent has gone.
+  const report = (message: Report) => void process.send?.(message, () => {});
+  const supervisor = new Supervisor(launcher, report);
+  process.on("message", (order) => supervisor.obey(order as Order));
+  const orphaned = new Promise((resolve) => process.once("disconnect", resolve));
+  report({ type: "ready", clockOriginMs: clockOriginMs() });
+  await orphaned;
+  const nowMs = performance.now();
+  await supervisor.stop({ termAtMs: nowMs, killAtMs: nowMs + GRACE_MS });
+  // A normal exit would reset the modes of a terminal that the shell is using again.
+  process.kill(process.pid, "SIGKILL");
 }

@@ -2,7 +2,6 @@
  * Decodes a file by its byte-order mark, as UTF-8, or with --encoding. It never guesses, and
  * explains what to do with common file types that cannot be imported.
  */
-
 import { isAscii, isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
 import { UsageError } from "../../base/exit-code.ts";

@@ -1,5 +1,4 @@
 /** The records in which etcd and Consul export a key. Their values are bytes in base64. */
-
 import { fromBytes } from "../../base/value-bytes.ts";
 import { decodeBase64, keyBytesProblem } from "./check-entries.ts";
 import {

@@ -1,5 +1,4 @@
 /** What the readers of all formats share: the options, the entries, and what to report. */
-
 import { isUtf8 } from "node:buffer";
 import { count } from "../output.ts";
 import type { FileFormat } from "../transfer/formats.ts";
@@ -33,7 +32,6 @@ export function selectsColumns({ keyColumn, valueColumn, ttlColumn }: ReadOption
   return [keyColumn, valueColumn, ttlColumn].some((name) => name !== undefined);
 }
 
-/** An entry that is ready to be stored. */
 export interface FileEntry extends StoredEntry {
   /** The line on which it starts, from 1. */
   readonly line: number;
@@ -52,7 +50,6 @@ export class WrongFile extends Error {
     this.line = line;
   }
 
-  /** The sentence for the user. */
   in(file: string): string {
     return `${file}${this.line === undefined ? "" : `, line ${this.line}`}: ${this.message}`;
   }
@@ -63,7 +60,6 @@ export function quote(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
 }
 
-/** Quotes the first few strings. */
 export function quoteAll(texts: readonly string[]): string {
   return texts.slice(0, 12).map(quote).join(", ") + (texts.length > 12 ? ", …" : "");
 }
@@ -91,7 +87,6 @@ export class SkippedKeys {
     });
   }
 
-  /** The number of keys for each reason. */
   counts(): Record<string, number> {
     return Object.fromEntries([...this.#reasons].map(([reason, { total }]) => [reason, total]));
   }

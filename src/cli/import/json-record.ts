@@ -2,7 +2,6 @@
  * Reads JSON objects as text, so that numbers keep all their digits, and explains syntax errors,
  * for which `JSON.parse` gives neither a position nor a cause.
  */
-
 import { printParseErrorCode, visit } from "jsonc-parser";
 import { eachMember } from "../../base/json-text.ts";
 import { quote, WrongFile } from "./input-file.ts";

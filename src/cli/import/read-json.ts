@@ -1,5 +1,4 @@
 /** Reads JSON and JSON Lines as entries. Each value keeps the exact text it has in the file. */
-
 import { eachElement, eachMember } from "../../base/json-text.ts";
 import { type FileEntry, type InputFile, selectsColumns, WrongFile } from "./input-file.ts";
 import { isObject, isRecord, type JsonDocument, recognizeDocument } from "./json-documents.ts";

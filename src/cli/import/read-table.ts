@@ -1,5 +1,4 @@
 /** Reads CSV and TSV as entries. */
-
 import { unguardText } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { csvRows, type Row } from "./csv-rows.ts";

@@ -1,5 +1,4 @@
 /** Turns JSON records into entries: kvnode's own, those with selected fields, and foreign ones. */
-
 import {
   COLLECTION_TYPES,
   type CollectionType,
@@ -134,15 +133,15 @@ function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefine
 }
 
 /** The last three are in the response of `GET /kv/{key}`. */
-export const COLLECTION_FIELDS = ["type", "members", "lastId", "size", "offset", "next"];
+const COLLECTION_FIELDS = ["type", "members", "lastId", "size", "offset", "next"];
 
 type Fail = (problem: string) => Error;
 
-export function isCollectionRecord({ fields }: JsonRecord): boolean {
+function isCollectionRecord({ fields }: JsonRecord): boolean {
   return fields.has("type") && !fields.has("value") && !fields.has("base64");
 }
 
-export function readContents(record: JsonRecord, fail: Fail): Contents {
+function readContents(record: JsonRecord, fail: Fail): Contents {
   const type = COLLECTION_TYPES.find((name) => name === fieldOf(record, "type"));
   if (type === undefined) {
     throw fail(`expected one of ${COLLECTION_TYPES.join(", ")} in the field "type".`);

@@ -4,7 +4,6 @@ import { count, printJson, printNote } from "../output.ts";
 import type { StoredEntry } from "../transfer/operations.ts";
 import type { FileEntry, SkippedKeys } from "./input-file.ts";
 
-/** How many entries a dry run shows. */
 export const PREVIEW_ENTRIES = 10;
 
 export interface Outcome {
@@ -18,7 +17,6 @@ export interface PreviewEntry extends StoredEntry, Pick<FileEntry, "deleted"> {
   readonly size?: number;
 }
 
-/** The result of a dry run. */
 export function printPreview(first: readonly PreviewEntry[], outcome: Outcome): void {
   const shown = first.slice(0, PREVIEW_ENTRIES).map((entry) => ({
     key: entry.key,

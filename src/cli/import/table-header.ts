@@ -1,5 +1,4 @@
 /** Finds the header of a table, accounts for every line above it, and maps its columns. */
-
 import { csvRows, type Row } from "./csv-rows.ts";
 import {
   type InputFile,

@@ -1,6 +1,6 @@
 /** Decompresses a file. The format is recognized by content, because names are often wrong. */
-
 import { brotliDecompressSync, gunzipSync, type Zlib } from "node:zlib";
+import { compressionByMagic } from "../input.ts";
 import { WrongFile } from "./input-file.ts";
 import { type NamedBytes, unzip } from "./unzip.ts";
 
@@ -31,11 +31,9 @@ export function unpack(file: string, bytes: Buffer): NamedBytes {
 }
 
 function compressionOf({ name, bytes }: NamedBytes): Compression | undefined {
-  const magic = bytes.toString("hex", 0, 4);
-  if (magic.startsWith("1f8b")) return "gzip";
-  // A zstd file may start with a skippable frame, as those of pzstd do.
-  if (/^(28b52ffd|5.2a4d18)/.test(magic)) return "zstd";
-  if (/^504b(0304|0506|0708)/.test(magic)) return "zip";
+  const streamed = compressionByMagic(bytes);
+  if (streamed !== undefined) return streamed;
+  if (/^504b(0304|0506|0708)/.test(bytes.toString("hex", 0, 4))) return "zip";
   if (/\.br$/i.test(name)) return "brotli";
   // A file too short for a magic number is judged by its name; it would otherwise pass as an empty
   // export.

@@ -2,7 +2,6 @@
  * Extracts the only file of a zip archive and verifies its size and CRC-32, which the small zip
  * libraries do not. The offsets are those of PKWARE's APPNOTE, section 4.3.
  */
-
 import { crc32, inflateRawSync } from "node:zlib";
 import { WORKBOOK } from "./decode-text.ts";
 import { WrongFile } from "./input-file.ts";

@@ -1,5 +1,4 @@
 /** A lock held by `kvnode lock`: the client library's lease, plus deadlines for the guard. */
-
 import { randomUUID } from "node:crypto";
 import type { NodeRequest, Reply } from "../../client/exchange.ts";
 import { Lease, type Renewal } from "../../client/lease.ts";
@@ -68,7 +67,6 @@ const RETRY_MS = 100;
 /** One attempt gets only part of the TTL, so that a hung node leaves time for the others. */
 const ATTEMPT = { part: 1 / 8, msMin: 250 };
 
-/** Why a lock was lost. */
 export interface Loss {
   readonly reason: string;
   /** Whether its key is gone, so that another holder may have started already. */

@@ -1,5 +1,4 @@
 /** Acquires a lock. While another process holds it, a long poll waits for its key to disappear. */
-
 import { randomUUID } from "node:crypto";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { pause } from "../../client/time.ts";

@@ -1,5 +1,4 @@
 /** `kvnode member add`, `remove` and `replace`, and the wait for a new member to catch up. */
-
 import type { MemberChange, MemberList, MemberStatus } from "../../api/members.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { isSamePlace, withoutHttps } from "../../base/loopback.ts";
@@ -63,7 +62,16 @@ async function join(client: MemberClient, url: string, options: AddOptions): Pro
   const cancel = memberCommand({ ...options, node: options.node.join(",") }, "remove", address);
   const advice = `repeat this command to keep waiting, or cancel with ${cancel}`;
   if (change.changed) printNote(`${address} has joined and is copying the data.`);
-  return { ...change, ...(await awaitCatchUp(client, { address, waitMs, advice })) };
+  const interrupted = (signal: NodeJS.Signals) => {
+    printNote(`kvnode: ${address} is still being added; ${advice}.`);
+    process.exit(codeOfSignal(signal));
+  };
+  for (const signal of stopSignals()) process.on(signal, interrupted);
+  try {
+    return { ...change, ...(await awaitCatchUp(client, address, waitMs, advice)) };
+  } finally {
+    for (const signal of stopSignals()) process.off(signal, interrupted);
+  }
 }
 
 function isAt({ address }: MemberStatus, url: string): boolean {
@@ -93,35 +101,16 @@ const PROGRESS_MS = 1_000;
 /** How often the progress is repeated while it does not change. */
 const REMIND_MS = 10_000;
 
-export interface CatchUp {
-  readonly address: string;
-  /** How long the member may make no progress. */
-  readonly waitMs: number;
-  /** Says how to resume or cancel. It has no period. */
-  readonly advice: string;
-}
-
 /** `node4 (http://db4:5000)`. */
-export function labelOf({ name, address }: Pick<MemberStatus, "name" | "address">): string {
+function labelOf({ name, address }: Pick<MemberStatus, "name" | "address">): string {
   return name === null ? address : `${name} (${address})`;
 }
 
-/** Resolves with the list in which the member is up, and is no longer a learner. */
-export async function awaitCatchUp(client: MemberClient, task: CatchUp): Promise<MemberList> {
-  const interrupted = (signal: NodeJS.Signals) => {
-    printNote(`kvnode: ${task.address} is still being added; ${task.advice}.`);
-    process.exit(codeOfSignal(signal));
-  };
-  for (const signal of stopSignals()) process.on(signal, interrupted);
-  try {
-    return await follow(client, task);
-  } finally {
-    for (const signal of stopSignals()) process.off(signal, interrupted);
-  }
-}
-
-async function follow(client: MemberClient, task: CatchUp): Promise<MemberList> {
-  const { address, waitMs, advice } = task;
+/**
+ * Resolves with the list in which the member is up, and is no longer a learner. It may make no
+ * progress for up to `waitMs`. `advice` says how to resume or cancel.
+ */
+async function awaitCatchUp(client: MemberClient, address: string, waitMs: number, advice: string) {
   const unfinished = (why: string) => new CommandError(`${why}; ${advice}.`, EXIT.indeterminate);
   let reported = { text: "", atMs: performance.now() };
   let last = { member: undefined as MemberStatus | undefined, progressAtMs: performance.now() };

@@ -2,7 +2,6 @@
  * Sends the requests of `kvnode member`. They are safe to repeat, so while the leader changes they
  * are retried, at another member if the given node has stopped or was removed.
  */
-
 import type { MemberChange, MemberList } from "../../api/members.ts";
 import { CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
 import type { NodeRequest, Reply } from "../../client/exchange.ts";

@@ -1,5 +1,4 @@
 /** Discovers all nodes of a group or cluster from any one of them, with or without a leader. */
-
 import type { ControllerStatus, StatusAnswer, WorkerStatus } from "../../api/status.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import type { Answer } from "../../client/exchange.ts";

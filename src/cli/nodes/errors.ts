@@ -12,7 +12,6 @@ export class UnreachableError extends CommandError {
   }
 }
 
-/** The connection failed, so nothing was sent. */
 export class NeverSentError extends UnreachableError {
   constructor(message: string, reason = "can't connect") {
     super(message, reason);

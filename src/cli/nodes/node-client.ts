@@ -2,7 +2,6 @@
  * Sends a command's requests to the node in --node, or to one of several. A read is repeated at the
  * next node. A write is repeated only if it was never sent.
  */
-
 import type { StatusAnswer } from "../../api/status.ts";
 import { inDatabase } from "../../base/databases.ts";
 import { type CommandError, EXIT, UsageError } from "../../base/exit-code.ts";
@@ -18,7 +17,7 @@ import { pathOfKey, pathWith, type Query } from "../../client/keys.ts";
 import { selectedDatabase } from "../database.ts";
 import { type ChoiceOptions, chooseNode } from "./choose-node.ts";
 import { ForbiddenError } from "./errors.ts";
-import { noReply, refusal } from "./replies.ts";
+import { errorOfReply, noReply, refusal } from "./replies.ts";
 import { transport } from "./transport.ts";
 
 export interface CommandRequest extends NodeRequest {
@@ -46,7 +45,6 @@ export class NodeClient {
     return this.#choice.url;
   }
 
-  /** Returns a client for another node. */
   at(url: string, timeoutMs = this.timeoutMs): NodeClient {
     return new NodeClient(url, timeoutMs);
   }
@@ -142,4 +140,16 @@ export function keyPath(key: string, query: Query = {}): string {
   if (key === "") throw new UsageError("The key is empty.");
   if (!key.isWellFormed()) throw new UsageError("The key is not valid Unicode.");
   return pathWith(pathOfKey(key), query);
+}
+
+/** Yields the pages of `GET /kv`, each when it is asked for. */
+export async function* listPages(client: NodeClient, query: Query): AsyncGenerator<Reply> {
+  for (let { after } = query; ; ) {
+    const path = pathWith("/kv", { ...query, after });
+    const reply = await requestKeys(client, { path });
+    if (!reply.ok) throw errorOfReply(reply, path);
+    yield reply;
+    if (typeof reply.body.next !== "string") return;
+    after = reply.body.next;
+  }
 }

@@ -4,7 +4,6 @@
  * machine's 127.0.0.1). If a container publishes its port under the same number, the node is
  * reachable on the same host as the node that referred to it.
  */
-
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import { isLoopback } from "../../base/loopback.ts";
 import type { Answer, Reply } from "../../client/exchange.ts";

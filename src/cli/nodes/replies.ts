@@ -19,7 +19,6 @@ export interface Attempt {
   readonly isWrite: boolean;
 }
 
-/** The error for a request that got no reply from a node. */
 export function noReply(error: unknown, { url, timeoutMs, isWrite }: Attempt): CommandError {
   if (error instanceof CommandError) return error;
   if (error instanceof ForeignResponse) {

@@ -1,5 +1,4 @@
 /** Lets long-running commands wait, or continue at another node. */
-
 import { CommandError } from "../../base/exit-code.ts";
 import { type NodeOrder, Rounds } from "../../client/rounds.ts";
 import { findNodes } from "./discovery.ts";

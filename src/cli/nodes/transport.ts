@@ -76,7 +76,6 @@ export class ClientTransport implements Transport {
 /** A process runs only one command, so it has one transport. */
 let current: Transport = new ClientTransport({});
 
-/** Sets the transport for all later requests to nodes. */
 export function useTransport(next: Transport): void {
   current = next;
 }

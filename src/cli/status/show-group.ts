@@ -11,7 +11,6 @@ import { printNotes, printResources, resourcesJson } from "./common.ts";
 
 const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
 
-/** Prints the members, and then what needs attention. */
 export function showGroup(group: Group, options: ClientOptions): void {
   const notes = notesOf(group, options);
   const shown = [...group.members, ...(group.removed ? [group.removed] : [])];
@@ -123,7 +122,6 @@ const JSON_FIELDS = [
 function toJson(member: Member, group: Group): unknown {
   const { address, status: own, problem, follower, lastName } = member;
   const { node, address: _address, ...asSeenByLeader } = follower ?? { node: null, address };
-
   return {
     node: own?.node ?? node ?? lastName ?? null,
     address,

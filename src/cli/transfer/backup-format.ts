@@ -1,5 +1,4 @@
 /** Reads a backup's lines, and checks that it is complete, undamaged and in a known format. */
-
 import { createHash } from "node:crypto";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
 import type { CollectionType } from "../../base/collection-types.ts";
@@ -133,12 +132,6 @@ export class BackupCheck {
    * it is missing or does not match the content.
    */
   end(): BackupEnd {
-    this.#ended ??= this.#readEnd();
-    return this.#ended;
-  }
-  #ended: BackupEnd | undefined;
-
-  #readEnd(): BackupEnd {
     if (this.#last.length === 0) throw this.#wrong("is empty: check the command that produced it");
     this.#head ??= this.#readHead(this.#last);
     const end = parseObject(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
@@ -151,7 +144,7 @@ export class BackupCheck {
     const entries = lines - 1 - (end.members ?? 0);
     const fits =
       end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);
-    if (!fits || end.sha256 !== this.#checksum.digest("hex")) {
+    if (!fits || end.sha256 !== this.#checksum.copy().digest("hex")) {
       throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
     return { ...end, entries } as BackupEnd;

@@ -2,7 +2,6 @@
  * The input of `kvnode restore`, which is read several times: first to check it, and last to write
  * it. What can be read only once, such as a pipe, is kept in a temporary file in between.
  */
-
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,30 +10,24 @@ import { promisify } from "node:util";
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError, UsageError } from "../../base/exit-code.ts";
 import { writeError } from "../files.ts";
-import { nameOfInput, unreadable, untilSilent } from "../input.ts";
+import { compressionByMagic, nameOfInput, unreadable, untilSilent } from "../input.ts";
 import { writeAll } from "./save-as.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 
 const readSome = promisify(fs.read);
 
-export interface SourceOptions {
-  /** How long a pipe may stay silent. */
-  readonly timeoutMs: number;
-  /** Whether `read` will be called a second time. */
-  readonly twice: boolean;
-}
-
 export class BackupSource {
   /** The name to use at the start of a message. */
   readonly name: string;
   readonly #file: string;
-  readonly #options: SourceOptions;
+  readonly #timeoutMs: number;
+  readonly #twice: boolean;
   /** Stays open, so that both passes see the same file even if a new backup takes its name. */
   #fd: number | undefined;
 
-  /** `-` is the standard input. */
-  constructor(file: string, options: SourceOptions) {
+  /** A pipe may stay silent for `timeoutMs`. `twice` says whether `read` will be called again. */
+  constructor(file: string, { timeoutMs, twice }: { timeoutMs: number; twice: boolean }) {
     if (file === "-" && process.stdin.isTTY) {
       throw new UsageError(
         "The standard input is a terminal: pipe a backup into it, or name a file.",
@@ -42,7 +35,8 @@ export class BackupSource {
     }
     this.name = nameOfInput(file);
     this.#file = file;
-    this.#options = options;
+    this.#timeoutMs = timeoutMs;
+    this.#twice = twice;
   }
 
   /** The backup from its start, decompressed; throws CommandError. */
@@ -64,7 +58,7 @@ export class BackupSource {
   }
 
   async *#readStream(): AsyncGenerator<Uint8Array> {
-    const { timeoutMs, twice } = this.#options;
+    const timeoutMs = this.#timeoutMs;
     // The standard input may be a socket, which can't be opened by name.
     const isStdin = ["-", "/dev/stdin", "/dev/fd/0"].includes(this.#file);
     const stream = (isStdin ? Bun.stdin : Bun.file(this.#file)).stream();
@@ -74,7 +68,7 @@ export class BackupSource {
           "writes to it, or raise --timeout.",
       );
     for await (const bytes of untilSilent(stream, timeoutMs, silence)) {
-      if (twice) await this.#keep(bytes);
+      if (this.#twice) await this.#keep(bytes);
       yield bytes;
     }
   }
@@ -118,7 +112,7 @@ async function* decompressed(
       if (done) break;
       start = Buffer.concat([start, value]);
     }
-    const format = formatOf(start);
+    const format = start.length < MAGIC_BYTES ? undefined : compressionByMagic(start);
     if (format === undefined) {
       yield start;
       yield* input;
@@ -140,12 +134,4 @@ async function* decompressed(
   } finally {
     void input.return(undefined);
   }
-}
-
-function formatOf(start: Buffer): "gzip" | "zstd" | undefined {
-  if (start.length < MAGIC_BYTES) return undefined;
-  if (start.readUInt16BE() === 0x1f8b) return "gzip";
-  const magic = start.readUInt32LE();
-  // The second is a skippable frame, with which pzstd starts its output.
-  return magic === 0xfd2fb528 || magic >>> 4 === 0x184d2a5 ? "zstd" : undefined;
 }

@@ -1,5 +1,4 @@
 /** Downloads a backup from any node of a group or any worker of a cluster. */
-
 import { Option } from "commander";
 import { formatDuration } from "../../base/duration.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";

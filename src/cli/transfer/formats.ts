@@ -1,5 +1,4 @@
 /** The file formats of import and export. What is exported is imported again exactly. */
-
 import { Option } from "commander";
 import { type Options, stringify } from "csv-stringify/sync";
 import { UsageError } from "../../base/exit-code.ts";
@@ -48,7 +47,6 @@ export function unguardText(text: string): string {
 
 const ROWS_TOGETHER = 1_000;
 
-/** Yields the text of the file in chunks. */
 export function writeEntries(
   format: FileFormat,
   entries: readonly StoredEntry[],

@@ -1,11 +1,9 @@
 /** Turns entries into the operations of batches: a `put`, or the `load`s of a collection. */
-
 import type { CollectionType } from "../../base/collection-types.ts";
 import { memberFromJson, partsOf } from "../../entries/collections/member-json.ts";
 import { toJson } from "../../entries/value.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
 
-/** What a collection holds. */
 export interface Contents {
   readonly type: CollectionType;
   /** As JSON text, in order; see entries/collections/member-json.ts. */

@@ -1,17 +1,14 @@
 /** Reads all entries for an export: from a backup or, for a token with a prefix, page by page. */
-
 import { isEntryLine, isMemberLine } from "../../api/backup.ts";
 import { pushAll } from "../../base/arrays.ts";
 import { hasScores } from "../../base/collection-types.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
-import type { Reply } from "../../client/exchange.ts";
-import { pathWith } from "../../client/keys.ts";
 import { type CollectionMember, shortName } from "../../entries/collections/member-entry.ts";
 import { memberFromJson, memberToJson } from "../../entries/collections/member-json.ts";
 import { selectedDatabase } from "../database.ts";
 import { linesOf } from "../input.ts";
 import { ForbiddenError } from "../nodes/errors.ts";
-import { keyPath, type NodeClient, requestKeys } from "../nodes/node-client.ts";
+import { keyPath, listPages, type NodeClient, requestKeys } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
 import { printNote } from "../output.ts";
@@ -48,19 +45,15 @@ export function readStore(client: NodeClient, options: ReadOptions, format: File
 }
 
 /** All entries at one point in time. */
-async function backedUpEntries(
-  client: NodeClient,
-  options: ReadOptions,
-  format: FileFormat,
-): Promise<readonly StoredEntry[]> {
+async function backedUpEntries(client: NodeClient, options: ReadOptions, format: FileFormat) {
   await client.connect();
   const check = new BackupCheck(`The response of ${client.url}`);
   const entries = new Map<string, BackupEntry>();
-  const members = new GatheredMembers();
+  let members = new GatheredMembers();
   for await (const line of linesOf(downloadBackup(client, check, options))) {
     if (line === RESET) {
       entries.clear();
-      members.clear();
+      members = new GatheredMembers();
     } else if (isMemberLine(line)) {
       if (format === "json" || format === "jsonl") members.add(line);
     } else if (isEntryLine(line)) {
@@ -72,7 +65,7 @@ async function backedUpEntries(
   }
   const { moment } = check.end();
   return [...entries.values()]
-    .flatMap((entry) => {
+    .flatMap((entry): StoredEntry[] => {
       const expiry = ttlAt(moment, entry);
       const { key, value = "null", raw } = entry;
       if (expiry === null) return [];
@@ -82,11 +75,15 @@ async function backedUpEntries(
     .sort((one, other) => (one.key < other.key ? -1 : 1));
 }
 
-async function listedEntries(
-  client: NodeClient,
-  { prefix, stale }: ReadOptions,
-): Promise<readonly StoredEntry[]> {
-  const entries = await Array.fromAsync(readPages(client, prefix));
+async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions) {
+  const entries: StoredEntry[] = [];
+  for await (const page of listPages(client, { limit: 1000, prefix: prefix || null })) {
+    for (const text of elementTexts(memberTexts(page.text).get("items") ?? "[]")) {
+      const isCollection = memberTexts(text).has("type");
+      const entry = isCollection ? await readCollection(client, text) : entryOf(text);
+      if (entry !== undefined) entries.push(entry);
+    }
+  }
   const [first] = entries;
   // A follower lists its own replica without a warning, so test for a leader with a linearizable
   // read.
@@ -100,22 +97,6 @@ async function listedEntries(
     "The token has a prefix, so the keys were read page by page and not at one point in time.",
   );
   return entries;
-}
-
-async function* readPages(client: NodeClient, prefix: string): AsyncGenerator<StoredEntry> {
-  let after: string | null = null;
-  do {
-    const query = { limit: 1000, prefix: prefix || null, after };
-    const reply: Reply = await requestKeys(client, { path: pathWith("/kv", query) });
-    if (!reply.ok) throw refusal(reply);
-    for (const text of elementTexts(memberTexts(reply.text).get("items") ?? "[]")) {
-      const entry = memberTexts(text).has("type")
-        ? await readCollection(client, text)
-        : entryOf(text);
-      if (entry !== undefined) yield entry;
-    }
-    after = reply.body.next as string | null;
-  } while (after !== null);
 }
 
 /** Undefined if the key was deleted after it was listed. */
@@ -154,10 +135,6 @@ class GatheredMembers {
     const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
     if (member) members.set(shortName(member.name), member);
     else members.delete(removed);
-  }
-
-  clear(): void {
-    this.#members.clear();
   }
 
   /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */

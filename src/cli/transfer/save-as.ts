@@ -72,7 +72,7 @@ interface Target {
 }
 
 /** Waits for a reader if the file is a named pipe. */
-export function openTarget(file: string): Target {
+function openTarget(file: string): Target {
   if (isStandardOutput(file)) {
     return { write: writeStdout, commit: () => syncIfPossible(STDOUT), close() {} };
   }
@@ -96,7 +96,7 @@ export function openTarget(file: string): Target {
 }
 
 /** Throws if the file can't be written. It opens nothing, which would end a pipe's reader. */
-export function checkTarget(file: string): void {
+function checkTarget(file: string): void {
   if (isStandardOutput(file)) return;
   if (file === "") throw new UsageError("The file name is empty.");
   const stats = fs.statSync(file, { throwIfNoEntry: false });
@@ -133,7 +133,6 @@ function descriptorOf(file: string): { pid: number; fd: number } | undefined {
   return undefined;
 }
 
-/** Writes all of the bytes at the descriptor's position. */
 export async function writeAll(fd: number, bytes: Uint8Array): Promise<void> {
   for (let done = 0; done < bytes.length; ) {
     done += (await writeSome(fd, bytes, done, bytes.length - done, null)).bytesWritten;

@@ -2,9 +2,9 @@
 import { CommandError } from "../../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import { readEvents, type StreamEvent } from "../../client/event-stream.ts";
-import { CATCHING_UP, followWatch, type WatchSource } from "../../client/follow-watch.ts";
 import { pathWith } from "../../client/keys.ts";
 import { NodeOrder } from "../../client/rounds.ts";
+import { CATCHING_UP, followWatch, type WatchSource } from "../../client/watch.ts";
 import { DeniedError, UntrustedError } from "../nodes/errors.ts";
 import { type NodeClient, refuseController } from "../nodes/node-client.ts";
 import { errorOfReply } from "../nodes/replies.ts";

@@ -16,7 +16,6 @@ const CHANGE_MS = 10_000;
 /** These errors change nothing, and end when a leader has been elected. */
 const NO_LEADER = new Set(["not_leader", "leader_unreachable"]);
 
-/** Creates the forwarding for the routes under `/members`. */
 export function createMemberForwarding({ service, forwardTimeoutMs }: HttpParts) {
   const listProxy = createProxy(0);
   const changeProxy = createProxy(3 * forwardTimeoutMs + CHANGE_MS);

@@ -1,5 +1,4 @@
 /** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
-
 import { FORMAT_HEADER } from "../../api/backup.ts";
 import { DialBackoff, tlsFor } from "../../base/dial.ts";
 import { KvError, refusal } from "../../base/errors.ts";
@@ -29,7 +28,6 @@ const BODY_MS_MAX = 120_000;
 /** Marks a proxied request so that it is not proxied again. It grants no privileges. */
 export const PROXIED_HEADER = "x-kvnode-passed-on";
 
-/** The node that receives the request. */
 export interface Target {
   readonly address: string;
   /** The subject of error messages, such as `The worker w1`. */
@@ -134,7 +132,6 @@ export function leaderAt(leader: string): Target {
   return { address: leader, name: "The leader", details: { leader }, unreachable };
 }
 
-/** The error of a group member that can't name a leader. */
 export function noLeader() {
   return refusal("recovering", "This node currently knows of no leader; try again soon.");
 }

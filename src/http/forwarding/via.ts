@@ -46,7 +46,6 @@ const LONG_MS = 3_600_000;
 /** Sends a request to `path`, which has no leading slash, at the node with this name. */
 export type SendVia = (request: Request, name: string, path: string) => Promise<Response>;
 
-/** The nodes that a server can proxy to. */
 export interface ViaTargets {
   readonly find: FindNode;
   /** The paths that the console needs at these nodes, besides PROXIED_ROUTES. */

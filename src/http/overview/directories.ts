@@ -1,5 +1,4 @@
 /** How each kind of server finds the other nodes, for `/overview` and `/via/{node}`. */
-
 import type { Overview } from "../../api/overview.ts";
 import type { PartitionedService } from "../../api/service.ts";
 import { refusal } from "../../base/errors.ts";
@@ -14,7 +13,6 @@ export interface Directory extends ViaTargets {
   readonly look: Look;
 }
 
-/** The directory of a group member. */
 export function memberDirectory(parts: HttpParts): Directory {
   const { service } = parts;
   const survey = new Survey();
@@ -32,7 +30,6 @@ export function memberDirectory(parts: HttpParts): Directory {
   };
 }
 
-/** The directory of a worker. */
 export function workerDirectory(parts: HttpParts, partitioned: PartitionedService): Directory {
   const { service, address = "" } = parts;
   const survey = new Survey();

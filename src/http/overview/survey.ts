@@ -1,5 +1,4 @@
 /** Asks the nodes of a group or cluster for their status, with the token of the client. */
-
 import type { Overview } from "../../api/overview.ts";
 import type {
   ControllerName,

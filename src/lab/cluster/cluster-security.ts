@@ -2,7 +2,6 @@
  * TLS, tokens and the peer secret of a local cluster. The command has access to all of the nodes'
  * files, so it connects to them as a peer and needs no token.
  */
-
 import { connectTo, DialError, type Dialer } from "../../base/dial.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { HttpConnection, requestTo } from "../../base/http-connection.ts";

@@ -8,7 +8,6 @@ import type { RunningCluster } from "./running-cluster.ts";
 const POLL_MS = 100;
 const PROBE = { path: "/kv/kvnode-failover-probe", everyMs: 20, timeoutMs: 5_000 };
 
-/** One observation of the group's leadership. */
 export interface Leadership {
   /** The ID of the leader, if it accepts writes. */
   readonly leader: string | undefined;

@@ -1,5 +1,4 @@
 /** Finds the leader of a local group by querying its nodes. */
-
 import type { StatusAnswer } from "../../api/status.ts";
 import { isSamePlace } from "../../base/loopback.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";

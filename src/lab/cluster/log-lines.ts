@@ -1,5 +1,4 @@
 /** Formats the nodes' log lines for the terminal: shortened, and prefixed with the node's name. */
-
 import { showField } from "../../base/log-output.ts";
 import { colors, printable } from "../../cli/output.ts";
 import { parseObject } from "../../client/exchange.ts";

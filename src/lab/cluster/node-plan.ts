@@ -1,5 +1,4 @@
 /** The plan for one process of a local cluster: its name, address and environment. */
-
 import { join } from "node:path";
 import { invariant } from "../../base/invariant.ts";
 import { withHttps } from "../../base/loopback.ts";

@@ -1,5 +1,4 @@
 /** Plans a local cluster. All settings are validated here, before any process starts. */
-
 import { join } from "node:path";
 import { formatDuration } from "../../base/duration.ts";
 import { UsageError } from "../../base/exit-code.ts";

@@ -1,5 +1,4 @@
 /** Checks that a local cluster's ports are free, and finds the processes that hold those in use. */
-
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { UsageError } from "../../base/exit-code.ts";
 import { count } from "../../cli/output.ts";
@@ -7,7 +6,6 @@ import type { NodePlan } from "./node-plan.ts";
 
 export interface PortHolder {
   readonly pid: number;
-  /** Its command line. */
   readonly command: string;
 }
 

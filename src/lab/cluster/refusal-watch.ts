@@ -1,5 +1,4 @@
 /** Detects that a controller permanently rejects the workers of its own cluster. */
-
 import { formatDuration } from "../../base/duration.ts";
 import { readCluster } from "../../cli/nodes/discovery.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";

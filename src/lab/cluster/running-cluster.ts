@@ -103,7 +103,6 @@ export class RunningCluster {
     if (text !== undefined) process.stderr.write(`${text}\n`);
   }
 
-  /** Whether a shutdown has been requested. */
   get stopping(): boolean {
     return this.#stopping;
   }

@@ -1,5 +1,4 @@
 /** The endpoints behind the Lab view: they report the nodes' state and inject faults. */
-
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LabView, SeenNode } from "../../api/lab-view.ts";
 import { partitionIn } from "../../api/placement.ts";

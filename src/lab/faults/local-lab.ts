@@ -30,6 +30,7 @@ const ANSWER_TIMEOUT_MS = 10_000;
 export class LocalLab {
   /** True for a controller with workers, false for a single group. */
   readonly partitioned: boolean;
+  readonly keepsData: boolean;
   readonly #running: RunningCluster;
   /** By the names of the source and the destination. */
   readonly #faults = new Map<string, LinkFault>();
@@ -37,6 +38,7 @@ export class LocalLab {
   constructor(running: RunningCluster) {
     this.#running = running;
     this.partitioned = running.plan.kind === "partitioned";
+    this.keepsData = running.plan.directory !== undefined;
   }
 
   get nodes(): readonly LabNode[] {

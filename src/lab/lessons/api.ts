@@ -1,5 +1,4 @@
 /** The lesson endpoints of the console. */
-
 import type { LessonsAnswer } from "../../api/lessons.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { type LabRoutes, withBody } from "../faults/lab-api.ts";
@@ -13,13 +12,6 @@ import { ownWrites } from "./own-writes.ts";
 import { LessonRunner } from "./runner.ts";
 import { splitBrain } from "./split-brain.ts";
 import { staleLeader } from "./stale-leader.ts";
-
-export interface LessonsOptions {
-  /** Whether the cluster stores its data on disk. */
-  readonly keepsData: boolean;
-  /** Aborted when the cluster shuts down. After that, nothing is restored. */
-  readonly ended: AbortSignal;
-}
 
 /** Each builds on the previous ones. */
 const LESSONS: readonly Lesson[] = [
@@ -40,9 +32,10 @@ const NO_LEADER =
   "Lessons need a single group with manual failover. Start one by running kvnode cluster " +
   "without flags.";
 
-export function lessonRoutes(lab: LocalLab, { keepsData, ended }: LessonsOptions): LabRoutes {
+/** Nothing is restored once the cluster has `ended`. */
+export function lessonRoutes(lab: LocalLab, ended: AbortSignal): LabRoutes {
   const runner = new LessonRunner(lab, ended);
-  const refused = lab.partitioned ? NO_LEADER : keepsData ? KEEPS_DATA : null;
+  const refused = lab.partitioned ? NO_LEADER : lab.keepsData ? KEEPS_DATA : null;
   const lessons = LESSONS.map(({ play: _, correctChoice: __, ...view }) => view);
   const answer = (): LessonsAnswer => {
     return { lessons, run: runner.run, changes: runner.changes, refused };

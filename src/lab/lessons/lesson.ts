@@ -16,5 +16,4 @@ export interface Finding {
   readonly explanation: string;
 }
 
-/** The book that the lessons follow. */
 export const BOOK = "Martin Kleppmann, Designing Data-Intensive Applications (first edition)";

@@ -1,5 +1,4 @@
 /** Records the scene of a step: it looks at every node before and after, and traces writes. */
-
 import type { LessonScene, SceneNode, SceneState } from "../../api/lessons.ts";
 import type { SeenWrite } from "../../api/write-trace.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";

@@ -1,5 +1,4 @@
 /** Runs one lesson at a time, and always restores the cluster afterward. */
-
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LessonRun, LessonStep } from "../../api/lessons.ts";
 import { UnreachableError } from "../../cli/nodes/errors.ts";
@@ -21,7 +20,6 @@ export class LessonRunner {
   changes = 0;
   #stop = new AbortController();
   #ended: Promise<void> = Promise.resolve();
-
   #changed = Promise.withResolvers<void>();
 
   constructor(lab: LocalLab, clusterEnded: AbortSignal) {

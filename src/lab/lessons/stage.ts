@@ -2,7 +2,6 @@
  * The operations that a lesson performs on the real cluster. An operation can be reported to the
  * page as a step, together with its result.
  */
-
 import type { LessonStep } from "../../api/lessons.ts";
 import { duration, list } from "../../base/words.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
@@ -137,7 +136,6 @@ export class Stage {
     });
   }
 
-  /** Sets how many followers must confirm a write. */
   async setQuorum(writeQuorum: number, leader = this.leader): Promise<void> {
     await this.#configure(leader, { writeQuorum });
     // A follower that is promoted before it learns the new quorum would use the old one.

@@ -20,7 +20,6 @@ interface Block {
  */
 export type Contradiction = readonly [readonly number[], readonly number[]];
 
-/** The first contradiction found, or undefined. */
 export function findContradiction(history: RegisterHistory): Contradiction | undefined {
   const blocks: Block[] = [];
   for (const [value, members] of membersByValue(history).entries()) {

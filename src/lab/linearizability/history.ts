@@ -54,7 +54,6 @@ export function counts({ kind, outcome }: Operation): boolean {
   return outcome === "ok" || (outcome === "unknown" && kind !== "read");
 }
 
-/** Formats an operation as one line. */
 export function describe(operation: Operation): string {
   const { client, kind, outcome, invokedAtMs, returnedAtMs } = operation;
   const what = kind === "delete" ? "delete" : `${kind} ${operation.value ?? "(absent)"}`;

@@ -3,14 +3,17 @@
  * all nodes are up to date again, and a node is never killed if that could lose acknowledged
  * writes.
  */
-
+import { votingFollowers } from "../../api/quorum-risk.ts";
+import type { StatusAnswer, WorkerStatus } from "../../api/status.ts";
 import { CommandError } from "../../base/exit-code.ts";
-import { type Random, randomBelow } from "../../base/random.ts";
-import type { FoundNodes, ReachedMember } from "../../cli/nodes/discovery.ts";
+import { systemRandom } from "../../base/random.ts";
+import { list } from "../../base/words.ts";
+import { type FoundNodes, type ReachedMember, readCluster } from "../../cli/nodes/discovery.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
+import type { NodeClient } from "../../cli/nodes/node-client.ts";
 import { isDenial, refusal } from "../../cli/nodes/replies.ts";
 import { pause } from "../../client/time.ts";
-import { toleratesKill, untilHealthy } from "./health.ts";
+import { pick } from "./load.ts";
 
 /** Each fault's label and the action that undoes it. Only clients can reach an isolated node. */
 const FAULTS = {
@@ -22,7 +25,6 @@ const FAULTS = {
 export type Fault = keyof typeof FAULTS;
 export type FaultAction = Fault | (typeof FAULTS)[Fault][1];
 
-/** A way to inject faults and undo them. */
 export interface FaultInjector {
   /** The supported faults. Never empty. */
   readonly faults: readonly Fault[];
@@ -46,7 +48,6 @@ export interface Incident {
 export interface FaultOptions {
   readonly nodes: FoundNodes;
   readonly injector: FaultInjector;
-  readonly random: Random;
   readonly onIncident: (incident: Incident) => void;
 }
 
@@ -60,17 +61,11 @@ const PROMOTE_MS = 10_000;
 export async function makeFaults(options: FaultOptions, signal: AbortSignal): Promise<void> {
   await pause(CALM_MS, signal);
   for (let number = 0; !signal.aborted; number += 1) {
-    await makeFault(options, victimOf(options, number), signal);
+    const any = pick([...options.nodes.all, ...(options.injector.others ?? [])]);
+    // Every second fault targets the leader, where the most can go wrong.
+    await makeFault(options, number % 2 === 0 ? (options.nodes.leader ?? any) : any, signal);
     await pause(CALM_MS, signal);
   }
-}
-
-/** Every second fault targets the leader, where the most can go wrong. */
-function victimOf({ nodes, injector, random }: FaultOptions, number: number): ReachedMember {
-  const { leader } = nodes;
-  const all = [...nodes.all, ...(injector.others ?? [])];
-  const any = all[randomBelow(random, all.length)] as ReachedMember;
-  return number % 2 === 0 ? (leader ?? any) : any;
 }
 
 async function makeFault(
@@ -78,14 +73,14 @@ async function makeFault(
   node: ReachedMember,
   signal: AbortSignal,
 ): Promise<void> {
-  const { nodes, injector, random, onIncident } = options;
+  const { nodes, injector, onIncident } = options;
   const canKill = await toleratesKill(nodes, node);
   const allowed = injector.faults.filter((fault) => fault !== "kill" || canKill);
-  const fault = allowed[randomBelow(random, allowed.length)];
-  if (fault === undefined) {
+  if (allowed.length === 0) {
     const why = "it stores data only in memory, and the write quorum requires no other replica";
     throw new CommandError(`Refusing to kill ${node.id}: ${why}.`);
   }
+  const fault = pick(allowed);
   const led = nodes.leader === node;
   const [what, undo] = FAULTS[fault];
   const incident: Incident = { node: node.id, what, fromMs: performance.now(), untilMs: undefined };
@@ -93,7 +88,7 @@ async function makeFault(
   try {
     await injector.act(node, fault);
     if (led) await promoteAnother(options, node);
-    await pause(FAULT_MS_LEAST + random.next() * FAULT_MS_MORE, signal);
+    await pause(FAULT_MS_LEAST + systemRandom.next() * FAULT_MS_MORE, signal);
   } finally {
     await restore(() => injector.act(node, undo));
     await untilHealthy(nodes);
@@ -124,5 +119,69 @@ async function restore(act: () => Promise<void>): Promise<void> {
       if (!(error instanceof CommandError) || tries === RESTORE_TRIES) throw error;
       await pause(CALM_MS);
     }
+  }
+}
+
+const LOOK_EVERY_MS = 200;
+const RECOVERY_MS_MAX = 60_000;
+
+/** Returns a sentence that lists what is not up to date, or undefined if everything is. */
+export async function missingOf(nodes: FoundNodes): Promise<string | undefined> {
+  const { controller } = nodes;
+  const late =
+    controller === undefined ? await lateNodes(nodes) : await lateParts(controller, nodes);
+  return late.length === 0 ? undefined : `Not up to date: ${list(late)}.`;
+}
+
+/**
+ * Whether killing the node loses no acknowledged write: either it stores its data on disk, or the
+ * quorum puts every write on another node too.
+ */
+async function toleratesKill(nodes: FoundNodes, node: ReachedMember): Promise<boolean> {
+  const { durable, cluster, writeQuorum } =
+    await node.client.status<Partial<WorkerStatus & StatusAnswer>>();
+  if (durable === true) return true;
+  // In a partitioned cluster, the quorum includes the primary.
+  if (nodes.controller !== undefined) return (cluster?.writeQuorum ?? 0) > 1;
+  return (writeQuorum ?? 0) > 0;
+}
+
+/** The members that are not up to date, according to their own status or the leader's. */
+async function lateNodes({ all }: FoundNodes): Promise<readonly string[]> {
+  const views = await Promise.all(all.map(({ client }) => client.status().catch(ignoreFailure)));
+  const leader = views.find((view) => view?.role === "leader" && view.ready);
+  if (leader === undefined) return ["the leader"];
+  const late = all.filter((_, index) => {
+    const view = views[index];
+    return view === undefined || !view.synced || view.blank || view.epoch !== leader.epoch;
+  });
+  const behind = votingFollowers(leader).filter(({ connected, synced }) => !connected || !synced);
+  return [...new Set([...late.map(({ id }) => id), ...behind.map(({ node }) => node)])];
+}
+
+/** The workers that are down or incomplete, and the partitions that lack a replica. */
+async function lateParts(controller: NodeClient, { all }: FoundNodes): Promise<readonly string[]> {
+  const { status } = await readCluster(controller);
+  const statusOf = ({ client }: ReachedMember) =>
+    client.status<WorkerStatus>().catch(ignoreFailure);
+  const views = await Promise.all(all.map(statusOf));
+  const late = all.filter(({ id }, index) => {
+    const seen = status.workers.find((worker) => worker.id === id);
+    const view = views[index];
+    // A worker that has just started may not have received its assignments yet.
+    if (seen?.status !== "up" || view === undefined) return true;
+    if (view.partitions.length < seen.partitions) return true;
+    return view.partitions.some(({ role, blank }) => blank && role !== "away");
+  });
+  // A partition that is only being rebalanced still has all its replicas.
+  const parts = status.partitions.filter(({ state }) => state !== "ok" && state !== "moving");
+  return [...late.map(({ id }) => id), ...parts.map(({ partition }) => `partition ${partition}`)];
+}
+
+export async function untilHealthy(nodes: FoundNodes): Promise<void> {
+  const deadlineMs = performance.now() + RECOVERY_MS_MAX;
+  for (let missing = await missingOf(nodes); missing; missing = await missingOf(nodes)) {
+    if (performance.now() > deadlineMs) throw new CommandError(missing);
+    await pause(LOOK_EVERY_MS);
   }
 }

@@ -4,14 +4,11 @@ import type { Operation } from "../linearizability/history.ts";
 import type { Incident } from "./faults.ts";
 import type { Trial } from "./trial.ts";
 
-export interface Judgement {
-  readonly kept: boolean | undefined;
-  /** A one-line summary. */
-  readonly text: string;
-}
-
 /** Decides whether the run shows that the guarantees held, were violated, or neither. */
-export function judgementOf({ history, verdict }: Trial): Judgement {
+export function judgementOf({ history, verdict }: Trial): {
+  kept: boolean | undefined;
+  text: string;
+} {
   const isWritten = history.some(({ kind, outcome }) => kind === "write" && outcome === "ok");
   if (!isWritten) return { kept: undefined, text: "Inconclusive: no write was acknowledged." };
   if (verdict.linearizable === undefined) {
@@ -71,7 +68,6 @@ export function longestGap({ history, fromMs, untilMs }: Trial) {
   return longest;
 }
 
-/** The times at which writes were acknowledged. */
 export function acknowledgedAt(history: readonly Operation[]): readonly number[] {
   return history.flatMap(({ kind, outcome, returnedAtMs }) => {
     return kind === "write" && outcome === "ok" && returnedAtMs !== undefined ? [returnedAtMs] : [];

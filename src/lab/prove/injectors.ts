@@ -1,5 +1,4 @@
 /** The two ways to inject faults: the user's commands, and the console of `kvnode cluster`. */
-
 import type { LabView } from "../../api/lab-view.ts";
 import { CommandError, UsageError } from "../../base/exit-code.ts";
 import type { ReachedMember } from "../../cli/nodes/discovery.ts";
@@ -51,7 +50,7 @@ export function fill(command: string, node: Pick<ReachedMember, "id" | "address"
 }
 
 /** The placeholder values for a node. Throws CommandError if a shell could misinterpret one. */
-export function wordsFor({ id, address }: Pick<ReachedMember, "id" | "address">) {
+function wordsFor({ id, address }: Pick<ReachedMember, "id" | "address">) {
   const { hostname, port, protocol } = new URL(address);
   const words = {
     node: id,

@@ -5,7 +5,7 @@
  */
 
 import { CommandError } from "../../base/exit-code.ts";
-import { type Random, randomBelow } from "../../base/random.ts";
+import { randomBelow, randomId, systemRandom } from "../../base/random.ts";
 import type { FoundNodes, ReachedMember } from "../../cli/nodes/discovery.ts";
 import { asFailure, NeverSentError } from "../../cli/nodes/errors.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
@@ -16,14 +16,14 @@ import { type Question, toOperation } from "../linearizability/http-operation.ts
 
 export interface LoadOptions {
   readonly nodes: FoundNodes;
-  readonly keys: readonly string[];
-  /** The TTL of each value, so that the keys disappear even if this process is killed. */
-  readonly ttlMs: number;
+  readonly forMs: number;
   /** The request timeout. A client that waits on a frozen node can't observe the others. */
   readonly timeoutMs: number;
-  readonly random: Random;
 }
 
+const KEYS = 8;
+/** How long the values outlive the run, so that they disappear even if this process is killed. */
+const TTL_MORE_MS = 600_000;
 const CLIENTS = 12;
 const READ_SHARE = 0.5;
 const DELETE_SHARE = 0.1;
@@ -37,6 +37,8 @@ const REMOVE = { forMs: 10_000, everyMs: 100 };
 export class Load {
   /** In order of completion. */
   readonly history: Operation[] = [];
+  readonly prefix = `kvnode-prove/${randomId(systemRandom)}/`;
+  readonly #keys = Array.from({ length: KEYS }, (_, index) => `${this.prefix}${index + 1}`);
   readonly #options: LoadOptions;
   #written = 0;
 
@@ -52,9 +54,8 @@ export class Load {
 
   /** Reads the final value of every key from every node. */
   async readAll(): Promise<void> {
-    const { nodes, keys } = this.#options;
-    for (const [index, node] of nodes.all.entries()) {
-      const reads = keys.map((key) =>
+    for (const [index, node] of this.#options.nodes.all.entries()) {
+      const reads = this.#keys.map((key) =>
         this.#ask(node, { client: CLIENTS + index, key, kind: "read" }),
       );
       await Promise.all(reads);
@@ -64,7 +65,7 @@ export class Load {
   /** Deletes the keys. Returns false if one is left at the timeout. */
   async removeAll(): Promise<boolean> {
     const deadlineMs = performance.now() + REMOVE.forMs;
-    const removed = this.#options.keys.map(async (key) => {
+    const removed = this.#keys.map(async (key) => {
       for (; ; await pause(REMOVE.everyMs)) {
         const reply = await this.#send(this.#choose(true), {
           method: "DELETE",
@@ -79,9 +80,8 @@ export class Load {
 
   /** Picks the node for the next request. If no leader is known, any node can report it. */
   #choose(isWrite: boolean): ReachedMember {
-    const { nodes, random } = this.#options;
-    const any = nodes.all[randomBelow(random, nodes.all.length)] as ReachedMember;
-    return isWrite && nodes.controller === undefined ? (nodes.leader ?? any) : any;
+    const { all, controller, leader } = this.#options.nodes;
+    return (isWrite && !controller ? leader : undefined) ?? pick(all);
   }
 
   async #work(client: number, signal: AbortSignal): Promise<void> {
@@ -95,9 +95,8 @@ export class Load {
   }
 
   #nextQuestion(client: number): Question {
-    const { keys, random } = this.#options;
-    const key = keys[randomBelow(random, keys.length)] as string;
-    const chance = random.next();
+    const key = pick(this.#keys);
+    const chance = systemRandom.next();
     if (chance < READ_SHARE) return { client, key, kind: "read" };
     if (chance < READ_SHARE + DELETE_SHARE) return { client, key, kind: "delete" };
     this.#written += 1;
@@ -133,6 +132,12 @@ export class Load {
     const path = keyPath(key);
     if (kind === "read") return { path: `${path}?level=linearizable` };
     if (value === undefined) return { method: "DELETE", path };
-    return { method: "PUT", path, body: `{"value":${value},"ttl":"${this.#options.ttlMs}ms"}` };
+    const ttl = `${this.#options.forMs + TTL_MORE_MS}ms`;
+    return { method: "PUT", path, body: `{"value":${value},"ttl":"${ttl}"}` };
   }
+}
+
+/** `items` must not be empty. */
+export function pick<T>(items: readonly T[]): T {
+  return items[randomBelow(systemRandom, items.length)] as T;
 }

@@ -1,16 +1,12 @@
 /**
  * One complete run: applies load and faults, restores the nodes, then reads and deletes the keys.
  */
-
-import { randomId, systemRandom } from "../../base/random.ts";
-import type { FoundNodes } from "../../cli/nodes/discovery.ts";
 import { asFailure } from "../../cli/nodes/errors.ts";
 import { pause } from "../../client/time.ts";
 import { checkLinearizable, type Verdict } from "../linearizability/check.ts";
 import type { Operation } from "../linearizability/history.ts";
-import { type FaultInjector, type Incident, makeFaults } from "./faults.ts";
-import { untilHealthy } from "./health.ts";
-import { Load } from "./load.ts";
+import { type FaultInjector, type Incident, makeFaults, untilHealthy } from "./faults.ts";
+import { Load, type LoadOptions } from "./load.ts";
 
 export interface Trial {
   readonly nodes: readonly string[];
@@ -25,27 +21,16 @@ export interface Trial {
   readonly problems: readonly string[];
 }
 
-export interface TrialOptions {
-  readonly nodes: FoundNodes;
-  readonly forMs: number;
-  /** The timeout of each request. */
-  readonly timeoutMs: number;
+export interface TrialOptions extends LoadOptions {
   /** Undefined for a run without faults. */
   readonly injector: FaultInjector | undefined;
   readonly onIncident: (incident: Incident, sinceMs: number) => void;
 }
 
-const KEYS = 8;
-/** How long the values outlive the run if they are not deleted. */
-const TTL_MORE_MS = 600_000;
-
 /** Stops early if the signal aborts, but still restores the nodes and deletes the keys. */
 export async function runTrial(options: TrialOptions, signal: AbortSignal): Promise<Trial> {
-  const { nodes, forMs, timeoutMs, injector } = options;
-  const prefix = `kvnode-prove/${randomId(systemRandom)}/`;
-  const keys = Array.from({ length: KEYS }, (_, index) => `${prefix}${index + 1}`);
-  const ttlMs = forMs + TTL_MORE_MS;
-  const load = new Load({ nodes, keys, ttlMs, timeoutMs, random: systemRandom });
+  const { nodes, forMs, injector } = options;
+  const load = new Load(options);
   const problems: string[] = [];
   const incidents: Incident[] = [];
   const fromMs = performance.now();
@@ -58,10 +43,7 @@ export async function runTrial(options: TrialOptions, signal: AbortSignal): Prom
     ended.abort();
     problems.push(asFailure(error).message);
   };
-  const faults =
-    injector === undefined
-      ? undefined
-      : makeFaults({ nodes, injector, random: systemRandom, onIncident }, ended.signal).catch(note);
+  const faults = injector && makeFaults({ nodes, injector, onIncident }, ended.signal).catch(note);
   const loaded = load.run(ended.signal);
   await pause(forMs, AbortSignal.any([signal, ended.signal]));
   ended.abort();
@@ -70,7 +52,7 @@ export async function runTrial(options: TrialOptions, signal: AbortSignal): Prom
   if (injector !== undefined && problems.length === 0) await untilHealthy(nodes).catch(note);
   await load.readAll();
   if (!(await load.removeAll())) {
-    problems.push(`Keys with the prefix ${prefix} could not be deleted. They will expire.`);
+    problems.push(`Keys with the prefix ${load.prefix} could not be deleted. They will expire.`);
   }
   const { history } = load;
   const verdict = checkLinearizable(history);

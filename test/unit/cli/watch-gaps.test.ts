@@ -1,7 +1,7 @@
 /** How `kvnode watch` prints gaps, and what it passes to `--exec`. */
 import { describe, expect, test } from "bun:test";
 import { type Change, withPlainStart } from "../../../src/cli/watch/changes.ts";
-import { holdBackGaps } from "../../../src/cli/watch/hold-back.ts";
+import { holdBackGaps } from "../../../src/cli/watch/exec.ts";
 
 /** `a=1` is a put; other words are markers. */
 async function* changesOf(words: string): AsyncGenerator<Change> {

@@ -1,5 +1,4 @@
 /** One connection to a Redis server. No error repeats its URL, which may hold a password. */
-
 import { isIP } from "node:net";
 import type { Redis } from "ioredis";
 import { CommandError, EXIT, UsageError } from "../../../base/exit-code.ts";

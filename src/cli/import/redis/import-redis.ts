@@ -1,5 +1,4 @@
 /** Imports the keys of a running Redis, writing while it scans. */
-
 import { CommandError, UsageError } from "../../../base/exit-code.ts";
 import { type ClientOptions, clientOf } from "../../client-options.ts";
 import { readBytes } from "../../input.ts";

@@ -27,7 +27,6 @@ const PTTL = { missing: -2, persistent: -1 };
 
 export const VALUE_TOO_LARGE = "the value is larger than MAX_VALUE_BYTES";
 
-/** The result of reading a key that SCAN returned. */
 export type ScannedKey = { readonly key: Buffer } & (
   | {
       readonly kind: "string";

@@ -2,7 +2,6 @@
  * The controller's endpoints at the gateway of a local group, for programs written when a
  * controller had that port. The nodes appear as workers that share one partition.
  */
-
 import type {
   ControllerStatus,
   MemberView,
@@ -96,10 +95,7 @@ async function moveLead(request: Request, seen: readonly SeenProcess[], gateway:
 type ClusterView = Pick<ControllerStatus, "workers" | "partitions">;
 
 /** The workers and partitions in the format of a controller's `GET /status`. */
-export function clusterView(
-  seen: readonly SeenProcess[],
-  draining: ReadonlySet<string>,
-): ClusterView {
+function clusterView(seen: readonly SeenProcess[], draining: ReadonlySet<string>): ClusterView {
   const leader = leaderAmong(seen);
   const workers = seen.map(({ node: { plan }, status }, slot): WorkerView => {
     const up = draining.has(plan.id) ? "draining" : "up";
@@ -141,7 +137,7 @@ function partitionOf(seen: readonly SeenProcess[], leader: SeenProcess | undefin
 }
 
 /** A controller's `GET /map` response: the location of one key, or the whole map. */
-export function placeOf({ partitions }: ClusterView, key: string | null): object {
+function placeOf({ partitions }: ClusterView, key: string | null): object {
   const places = partitions.map(({ partition, generation, primary, members, state }) => ({
     partition,
     epoch: generation,
