@@ -107,7 +107,7 @@ export function via(send: SendVia, parameter: "node" | "worker") {
   ];
 }
 
-interface ExampleCall {
+interface ExampleRequest {
   readonly method: string;
   readonly parameter: string;
   readonly path: string;
@@ -115,7 +115,7 @@ interface ExampleCall {
   readonly example: object | undefined;
 }
 
-function docOf({ method, parameter, path, example }: ExampleCall): RouteDoc {
+function docOf({ method, parameter, path, example }: ExampleRequest): RouteDoc {
   const inPath = { in: "path", required: true } as const;
   return {
     tag: parameter === "worker" ? "workers" : "cluster",
