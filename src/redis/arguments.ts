@@ -1,11 +1,12 @@
 /** Converts command arguments to keys, values, numbers and times. */
+
 import { isUtf8 } from "node:buffer";
 import { checkKey } from "../api/keys.ts";
 import { TTL_MS_MAX } from "../api/transaction.ts";
 import { DATABASES, storedKey } from "../entries/databases.ts";
 import { fits } from "../entries/value.ts";
+import type { Session } from "./client.ts";
 import { ReplyError } from "./reply.ts";
-import type { Session } from "./session.ts";
 
 const NOT_ASCII = /[\x80-\xff]/;
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;

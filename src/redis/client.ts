@@ -1,6 +1,6 @@
 /** The state of a client connection, and the interface that commands implement. */
 
-import type { Operation } from "../api/operations.ts";
+import type { Grant, Operation } from "../api/operations.ts";
 import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
 import type { CollectionType } from "../base/collection-types.ts";
 import type { View } from "../engine/view.ts";
@@ -15,12 +15,19 @@ import type { Mailbox } from "./pubsub/mailbox.ts";
 import { Subscriber } from "./pubsub/subscriber.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
 import type { Rewind } from "./rewind.ts";
-import type { Session } from "./session.ts";
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
+}
+
+/** What a command on keys may know about its caller, which is a connection or a script. */
+export interface Session {
+  readonly protocol: Protocol;
+  readonly database: number;
+  readonly token: Grant | undefined;
+  readonly server: Pick<RedisParts, "scripts" | "channels" | "maxValueBytes" | "counts">;
 }
 
 export interface Plan {
@@ -49,6 +56,14 @@ interface Signature {
 }
 
 /** Its operations follow from its arguments alone. */
+/** What a command on keys may know about its caller, which is a connection or a script. */
+export interface Session {
+  readonly protocol: Protocol;
+  readonly database: number;
+  readonly token: Grant | undefined;
+  readonly server: Pick<RedisParts, "scripts" | "channels" | "maxValueBytes" | "counts">;
+}
+
 export interface PlannedCommand extends Signature {
   readonly kind: "plan";
   readonly plan: (args: Args, session: Session) => Plan;

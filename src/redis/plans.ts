@@ -4,12 +4,11 @@ import type { RedisCall } from "../api/operations.ts";
 import { systemClock } from "../base/clock.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { toKey } from "./arguments.ts";
-import type { Client, Command, KeyCommand, Plan, ViewCommand } from "./client.ts";
+import type { Client, Command, KeyCommand, Plan, Session, ViewCommand } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "./parser.ts";
 import { fromBytes, joinedInSlices, type Reply } from "./reply.ts";
-import type { Session } from "./session.ts";
 
 export function planOf(command: KeyCommand, args: Args, session: Session): Plan {
   switch (command.kind) {

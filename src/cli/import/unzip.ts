@@ -12,7 +12,7 @@ export interface NamedBytes {
 }
 
 /** An entry of the central directory. */
-interface Member {
+interface ZipEntry {
   readonly name: string;
   readonly isEncrypted: boolean;
   readonly method: number;
@@ -52,7 +52,7 @@ export function unzip(zip: Buffer): NamedBytes {
   return { name, bytes };
 }
 
-function dataOf(zip: Buffer, { name, headerAt, compressedSize }: Member): Buffer {
+function dataOf(zip: Buffer, { name, headerAt, compressedSize }: ZipEntry): Buffer {
   verify(zip.readUInt32LE(headerAt) === SIGNATURE.local);
   const nameEnd = headerAt + 30 + zip.readUInt16LE(headerAt + 26);
   // The name decides the format, and no checksum covers it.
@@ -61,9 +61,9 @@ function dataOf(zip: Buffer, { name, headerAt, compressedSize }: Member): Buffer
   return zip.subarray(start, start + compressedSize);
 }
 
-function readDirectory(zip: Buffer): Member[] {
+function readDirectory(zip: Buffer): ZipEntry[] {
   const { start, end } = locateDirectory(zip);
-  const members: Member[] = [];
+  const members: ZipEntry[] = [];
   for (let at = start; at < end; ) {
     verify(zip.readUInt32LE(at) === SIGNATURE.central);
     const nameEnd = at + 46 + zip.readUInt16LE(at + 28);

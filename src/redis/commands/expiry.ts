@@ -2,10 +2,9 @@
 import type { KeyTest } from "../../api/operations.ts";
 import type { View } from "../../engine/view.ts";
 import { type TimeUnit, toInteger, toKey, toTtlMs } from "../arguments.ts";
-import type { Command, Commands } from "../client.ts";
+import type { Command, Commands, Session } from "../client.ts";
 import type { Args } from "../parser.ts";
 import { integer, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { counted, guarded, planRead, planWrite, reads, renewal, whetherDone } from "./shapes.ts";
 
 /** The test that each option applies to the key's current TTL. */

@@ -4,11 +4,10 @@ import { decimalSum, sum } from "../../engine/operations/counters.ts";
 import { Collection } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { toInteger, toKey, toValue } from "../arguments.ts";
-import type { Commands } from "../client.ts";
+import type { Commands, Session } from "../client.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, bulks, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { INFINITE, NO_FLOAT, OVERFLOW } from "./counters.ts";
 import {
   allOf,

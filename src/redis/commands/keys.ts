@@ -1,14 +1,17 @@
-/** Commands that move or copy a key of any type. */
+/** Commands that move, copy or measure a key of any type. */
+import { utf8Length } from "../../base/utf8.ts";
 import { Collection } from "../../engine/types/collection.ts";
 import type { Item, View } from "../../engine/view.ts";
+import { bodyLength } from "../../entries/body.ts";
+import { memoryOfMembers } from "../../entries/collections/metadata.ts";
 import { storedKey } from "../../entries/databases.ts";
+import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "../../entries/replica.ts";
 import { isCollection } from "../../entries/value.ts";
-import { toClientKey, toDatabase, toKey } from "../arguments.ts";
-import type { Commands } from "../client.ts";
+import { toClientKey, toDatabase, toInteger, toKey } from "../arguments.ts";
+import type { Commands, Plan, Session } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
-import { integer, OK, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
+import { integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import { TWO_KEYS, writes } from "./shapes.ts";
 
 const SAME = "ERR source and destination objects are the same";
@@ -18,6 +21,10 @@ export const KEYS: Commands = {
   renamenx: writes(3, renameIfAbsent, TWO_KEYS),
   copy: writes(-3, copy, { ...TWO_KEYS, keysUsed: copied }),
   move: writes(3, moveToDatabase, { keysUsed: moved }),
+};
+
+export const MEMORY: Commands = {
+  "memory|usage": { kind: "plan", arity: -3, needs: "read", keys: [2, 2, 1], plan: usage },
 };
 
 function rename(args: Args, session: Session, view: View): Reply {
@@ -84,4 +91,26 @@ function copyOptions(args: Args, { database }: Session) {
     else throw syntaxError();
   }
   return options;
+}
+
+/** A key's share of the data that MAX_MEMORY limits. */
+function usage(args: Args, session: Session): Plan {
+  // SAMPLES is checked as in Redis, but the size is known without sampling.
+  for (let at = 3; at < args.length; at += 2) {
+    const [option, count] = [args[at]?.toUpperCase(), args[at + 1]];
+    if (option !== "SAMPLES" || count === undefined || toInteger(count) < 0) throw syntaxError();
+  }
+  const key = toKey(args[2], session);
+  return {
+    operations: [{ do: "get", key }],
+    reply([{ value, type, ttlMs } = {}]) {
+      if (value === undefined) return nil(session.protocol);
+      const expires = ttlMs !== undefined;
+      const body = bodyLength({ key, value, type, ...(expires && { expiresAtMs: ttlMs }) });
+      const members = isCollection(type) ? memoryOfMembers(value) : 0;
+      return integer(
+        ENTRY_BYTES + utf8Length(key) + body + members + (expires ? EXPIRY_INDEX_BYTES : 0),
+      );
+    },
+  };
 }

@@ -5,11 +5,10 @@ import type { Collection, MemberPage } from "../../engine/types/collection.ts";
 import { MEMBERS_READ_MAX, tooManyMembers, type View } from "../../engine/view.ts";
 import { type CollectionMember, SLOTS } from "../../entries/collections/member-entry.ts";
 import { toInteger } from "../arguments.ts";
-import type { Command } from "../client.ts";
+import type { Command, Session } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { bulks, echoed, integer, joined, nil, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { scanOptionsOf, toCursor } from "./scan.ts";
 import { reads, writes } from "./shapes.ts";
 

@@ -6,11 +6,10 @@ import { Collection, type End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { toKey } from "../arguments.ts";
-import type { Command } from "../client.ts";
+import type { Command, Session } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, nil, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { toCount } from "./members.ts";
 import { writes } from "./shapes.ts";
 

@@ -1,12 +1,20 @@
-/** RANDOMKEY. It lists keys as SCAN does, so it sees the same ones. */
+/**
+ * RANDOMKEY. It lists keys as SCAN does, so it sees the same ones.
+ *
+ * The keys form a tree, with a branch for each next character. The descent lists the branches below
+ * a prefix by seeking past each, and follows one at random, until the remaining keys fit in a page.
+ * A branch weighs as much as its keys, up to a page, so a lone key beside a million is rarely
+ * picked. The number of seeks depends on the alphabet and the depth, not on the size of a branch.
+ */
+import { PAST_ALL_KEYS } from "../../api/keys.ts";
+import { pushAll } from "../../base/arrays.ts";
 import { systemClock } from "../../base/clock.ts";
-import { randomBelow, systemRandom } from "../../base/random.ts";
+import { type Random, randomBelow, systemRandom } from "../../base/random.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
 import { bulk, nil, type Reply } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
-import { pickKey, type Seek } from "./random-descent.ts";
 import { atNode } from "./shapes.ts";
 
 /** How many extra keys a page may have, to make up for those that are left out. */
@@ -42,4 +50,90 @@ async function randomKey(_: Args, client: Client, rewind?: Rewind): Promise<Repl
   if (listed !== undefined) keys.push(listed);
   const key = keys[randomBelow(systemRandom, keys.length)];
   return key === undefined ? nil(protocol) : bulk(key);
+}
+
+/** Lists up to `limit` keys in order. A shorter result means that there are no more. */
+export type Seek = (prefix: string, after: string | null, limit: number) => Promise<string[]>;
+
+const PAGE = 32;
+/** The most pages listed below one prefix. That is enough for printable ASCII. */
+const PAGES_MAX = 100;
+const CODE_POINT_MAX = 0x10ffff;
+
+/** Returns a key, or undefined if there is none. */
+export async function pickKey(seek: Seek, random: Random) {
+  let picked: string | undefined;
+  for (let prefix = ""; ; ) {
+    const { keys, isComplete } = await sampleBranches(seek, prefix);
+    // If the branch has been deleted meanwhile, the key that led here did exist during the call.
+    if (keys.length === 0) return picked;
+    picked =
+      (isComplete ? undefined : await pickBeyond(seek, prefix, keys, random)) ??
+      (keys[randomBelow(random, keys.length)] as string);
+    if (picked === prefix) return picked;
+    const branch = branchOf(picked, prefix);
+    const own = keys.filter((key) => key.startsWith(branch));
+    if (own.length > 0 && own.length < PAGE) return picked;
+    prefix = own.length === keys.length ? await sharedPrefix(seek, branch, picked) : branch;
+  }
+}
+
+/** Lists the first page of each branch. */
+async function sampleBranches(seek: Seek, prefix: string) {
+  const keys: string[] = [];
+  let after: string | null = null;
+  for (let pages = 0; pages < PAGES_MAX; pages++) {
+    const page = await seek(prefix, after, PAGE);
+    if (page.length < PAGE) return { keys: [...keys, ...page], isComplete: true };
+    const last = branchOf(page.at(-1) as string, prefix);
+    // The last branch may be cut off, so it starts the next page, unless it fills this one.
+    const before = page.filter((key) => !key.startsWith(last));
+    pushAll(keys, before.length > 0 ? before : page);
+    after = before.at(-1) ?? last + PAST_ALL_KEYS;
+  }
+  return { keys, isComplete: false };
+}
+
+/**
+ * For more branches than can be listed, as in Chinese text: seeks to a random character. Returns
+ * undefined if that character is among those of the `listed` keys.
+ */
+async function pickBeyond(seek: Seek, prefix: string, listed: readonly string[], random: Random) {
+  const [first = 0, last = 0] = [listed[0], listed.at(-1)].map((key) =>
+    key?.codePointAt(prefix.length),
+  );
+  const keyPast = async (code: number) => {
+    // No key contains a surrogate, and a request can't.
+    const character = String.fromCodePoint(code >= 0xd800 && code < 0xe000 ? 0xd7ff : code);
+    return (await seek(prefix, prefix + character + PAST_ALL_KEYS, 1))[0];
+  };
+  const highest = await lowestWhere(last, CODE_POINT_MAX, async (code) => !(await keyPast(code)));
+  const code = first + randomBelow(random, highest - first + 1);
+  return code > last ? keyPast(code - 1) : undefined;
+}
+
+/** Extends a prefix as far as all its keys agree, so that a long one is not walked step by step. */
+async function sharedPrefix(seek: Seek, prefix: string, sample: string): Promise<string> {
+  const [first = sample] = await seek(prefix, null, 1);
+  const rest = [...first.slice(prefix.length)];
+  const extended = (length: number) => prefix + rest.slice(0, length).join("");
+  const forksAfter = async (length: number) =>
+    (await seek(prefix, extended(length + 1) + PAST_ALL_KEYS, 1)).length > 0;
+  return extended(await lowestWhere(0, rest.length, forksAfter));
+}
+
+/** The prefix and the key's next character. */
+function branchOf(key: string, prefix: string): string {
+  return prefix + String.fromCodePoint(key.codePointAt(prefix.length) as number);
+}
+
+/** A binary search. The condition is taken to hold for `high`. */
+async function lowestWhere(low: number, high: number, holds: (at: number) => Promise<boolean>) {
+  let [from, to] = [low, high];
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if (await holds(middle)) to = middle;
+    else from = middle + 1;
+  }
+  return from;
 }

@@ -4,8 +4,8 @@ import { SortedSet } from "../../engine/types/sorted-sets.ts";
 import type { View } from "../../engine/view.ts";
 import { fromScored, type Scored } from "../../entries/collections/sortable.ts";
 import { toKey } from "../arguments.ts";
+import type { Session } from "../client.ts";
 import { fromBytes, integer, nil, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { NO_FLOAT } from "./counters.ts";
 import { listOf } from "./members.ts";
 

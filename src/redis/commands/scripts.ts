@@ -1,14 +1,13 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
 import type { CalledScript } from "../../api/operations.ts";
 import { toInteger, toKey } from "../arguments.ts";
-import type { Client, Commands, Plan } from "../client.ts";
+import type { Client, Commands, Plan, Session } from "../client.ts";
 import type { Found } from "../keyspace.ts";
 import type { Script } from "../lua/run.ts";
 import { shebangOf } from "../lua/shebang.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
-import type { Session } from "../session.ts";
 import { atNode } from "./shapes.ts";
 
 const SHA_LENGTH = 40;

@@ -2,11 +2,10 @@
 import { difference, intersection, MemberSet, union } from "../../engine/types/sets.ts";
 import type { View } from "../../engine/view.ts";
 import { toInteger, toKey, toValue } from "../arguments.ts";
-import type { Command, Commands } from "../client.ts";
+import type { Command, Commands, Session } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { array, bulks, integer, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import {
   allOf,
   bulkOrNil,

@@ -3,12 +3,18 @@
 import type { KeyTest, Operation } from "../../api/operations.ts";
 import { bytesOf, isCollection, type Value } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
-import type { Command, NodeCommand, Plan, PlannedCommand, ViewCommand } from "../client.ts";
+import type {
+  Command,
+  NodeCommand,
+  Plan,
+  PlannedCommand,
+  Session,
+  ViewCommand,
+} from "../client.ts";
 import { WRONG_TYPE } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { echoed, integer, nil, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
 export const TWO_KEYS = { keys: [1, 2, 1] } as const;

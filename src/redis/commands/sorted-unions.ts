@@ -11,11 +11,10 @@ import {
 import type { View } from "../../engine/view.ts";
 import type { Scored } from "../../entries/collections/sortable.ts";
 import { toInteger, toKey } from "../arguments.ts";
-import type { Command, Commands } from "../client.ts";
+import type { Command, Commands, Session } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { integer, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { toCount } from "./members.ts";
 import { membersOf, store, toScore } from "./scores.ts";
 import { reads, writes } from "./shapes.ts";

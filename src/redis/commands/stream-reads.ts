@@ -8,11 +8,10 @@ import {
   type StreamEntry,
 } from "../../entries/collections/stream-entry.ts";
 import { toBlockMs, toInteger, toKey } from "../arguments.ts";
-import type { Command, Commands } from "../client.ts";
+import type { Command, Commands, Session } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { echoed, fromBytes, integer, joined, nil, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { lookedUp, reading } from "./members.ts";
 import { reads } from "./shapes.ts";
 import { openStream, toId } from "./streams.ts";

@@ -12,11 +12,10 @@ import {
   type StreamId,
 } from "../../entries/collections/stream-entry.ts";
 import { toInteger, toKey, toValue } from "../arguments.ts";
-import type { Commands } from "../client.ts";
+import type { Commands, Session } from "../client.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { writes } from "./shapes.ts";
 
 /**

@@ -13,12 +13,11 @@ import {
   toValue,
   valueTooLarge,
 } from "../arguments.ts";
-import type { Client, Command, Commands, Plan } from "../client.ts";
+import type { Client, Command, Commands, Plan, Session } from "../client.ts";
 import { syntaxError, WRONG_TYPE, wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { storedBulk } from "../stored-reply.ts";
 import {
   counted,

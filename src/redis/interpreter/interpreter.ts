@@ -8,16 +8,16 @@ import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { isNil, type Reply, toBytes } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";
-import { type ScriptParts, ScriptSession } from "./script-session.ts";
+import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
-export function createInterpreter(parts: ScriptParts): Interpreter {
+export function createInterpreter(parts: InterpreterParts): Interpreter {
   return {
     admitsScript: (retry) => parts.server.scripts.pacer.admits(retry),
     run: (call, view) => (call.script ? runScript(call, view, parts) : evaluate(call, view, parts)),
   };
 }
 
-function evaluate(call: RedisCall, view: View, { server }: ScriptParts): Interpreted {
+function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): Interpreted {
   const { args, protocol, database } = call;
   let reply: Reply;
   try {
@@ -39,7 +39,7 @@ function evaluate(call: RedisCall, view: View, { server }: ScriptParts): Interpr
 }
 
 /** Throws a refusal, so that nothing is applied, if the script is unknown or over its budget. */
-function runScript(call: RedisCall, view: View, parts: ScriptParts): Interpreted {
+function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interpreted {
   const { scripts } = parts.server;
   const script = find(call.script as CalledScript, scripts);
   const startedAtMs = performance.now();

@@ -6,6 +6,7 @@ import { clientKey, storedKey } from "../../entries/databases.ts";
 import { storedPrefix } from "../../entries/internal-keys.ts";
 import { beyondPrefix } from "../../security/scope.ts";
 import { toDatabase } from "../arguments.ts";
+import type { Session } from "../client.ts";
 import { time } from "../commands/info.ts";
 import { scanOptionsOf, toCursor } from "../commands/scan.ts";
 import { ping } from "../commands/session.ts";
@@ -14,7 +15,6 @@ import { Cursors } from "../cursors.ts";
 import { compileGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, echoed, integer, OK, type Reply, ReplyError } from "../reply.ts";
-import type { Session } from "../session.ts";
 
 export interface InScript extends Session {
   database: number;

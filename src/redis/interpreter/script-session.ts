@@ -5,14 +5,13 @@ import { runOperations } from "../../engine/operations/table.ts";
 import type { View } from "../../engine/view.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
-import type { NamedCommand } from "../client.ts";
+import type { NamedCommand, Session } from "../client.ts";
 import { findCommand } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import type { Args } from "../parser.ts";
 import { keysUsedBy } from "../plans.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
-import type { Session } from "../session.ts";
 import { type InScript, SCRIPT_COMMANDS } from "./script-commands.ts";
 
 /** What applying and replicating a script's writes will cost. It counts toward the time budget. */
@@ -23,7 +22,7 @@ const SEARCHED_MAX = 16;
 /** A script may log this many lines, of this many bytes each. */
 const LOGGED = { lines: 16, bytes: 1_024 };
 
-export interface ScriptParts {
+export interface InterpreterParts {
   readonly server: Session["server"];
   partitionOf(key: string): number;
 }
@@ -44,10 +43,10 @@ export class ScriptSession implements InScript, ScriptHost {
   /** Channels and messages in turn, to be published after the commit. */
   messages: string[] | undefined;
   readonly #run: ScriptRun;
-  readonly #parts: ScriptParts;
+  readonly #parts: InterpreterParts;
   #loggedLines = 0;
 
-  constructor(run: ScriptRun, parts: ScriptParts) {
+  constructor(run: ScriptRun, parts: InterpreterParts) {
     this.#run = run;
     this.#parts = parts;
     this.server = parts.server;

@@ -8,7 +8,7 @@ import { prefixOf } from "../../../src/entries/collections/member-entry.ts";
 import { parseMetadata } from "../../../src/entries/collections/metadata.ts";
 import { isCollection } from "../../../src/entries/value.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
-import type { ScriptParts } from "../../../src/redis/interpreter/script-session.ts";
+import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
 import type { Group } from "../../../src/replication/group.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
@@ -18,7 +18,7 @@ type Replica = ReadSource["replica"];
 
 /** Commands other than scripts use no more of the server than this. */
 const SERVER = { maxValueBytes: 2 ** 26, counts: { hits: 0, misses: 0 } };
-const REDIS = createInterpreter({ server: SERVER } as ScriptParts);
+const REDIS = createInterpreter({ server: SERVER } as InterpreterParts);
 
 const INTERPRETER: Interpreter = {
   admitsScript: () => true,

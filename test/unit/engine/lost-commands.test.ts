@@ -5,7 +5,7 @@ import { createSeededRandom } from "../../../src/base/random.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
-import type { ScriptParts } from "../../../src/redis/interpreter/script-session.ts";
+import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
 import { HASHES } from "../../redis/collections/hashes.ts";
 import { LISTS } from "../../redis/collections/lists.ts";
 import { key, line, of, often } from "../../redis/collections/random-lines.ts";
@@ -17,7 +17,7 @@ import { ManualLeader } from "./manual-leader.ts";
 
 const KEYS = ["@a", "@b", "@c", "@s", "@set", "@lex"];
 const server = { maxValueBytes: 1_000, counts: { hits: 0, misses: 0 } };
-const REDIS = createInterpreter({ server } as ScriptParts);
+const REDIS = createInterpreter({ server } as InterpreterParts);
 
 async function ask(leader: ManualLeader, command: string): Promise<string | undefined> {
   const answer = leader.redis({

@@ -2,7 +2,7 @@
 import { durationMs, readDuration } from "../../../base/duration.ts";
 import { memberTexts } from "../../../base/json-text.ts";
 import { count, duration } from "../../../base/words.ts";
-import type { Ask, Call, Reply } from "../net/requests.ts";
+import type { ApiRequest, Ask, Reply } from "../net/requests.ts";
 import { pathOfKey } from "./paths.ts";
 import { type Plain, type Value, valueIn } from "./values.ts";
 
@@ -85,7 +85,7 @@ export async function saveKey(ask: Ask, base: string, save: Save): Promise<Saved
   return { outcome: "answered", reply };
 }
 
-function putOf(base: string, { key, value, version, ttl }: Save): Call {
+function putOf(base: string, { key, value, version, ttl }: Save): ApiRequest {
   const headers = version === null ? { "if-none-match": "*" } : { "if-match": `"${version}"` };
   if (value.type === "bytes") {
     const path = pathOfKey(base, key, `raw${ttl && `&ttl=${encodeURIComponent(ttl)}`}`);

@@ -1,6 +1,6 @@
 /** The open key, the writes to it, and the note on the last of them. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { Call, Reply } from "../net/requests.ts";
+import type { ApiRequest, Reply } from "../net/requests.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { failureNote, type Note } from "../parts/note.tsx";
 import { useSession } from "../shell/contexts.ts";
@@ -31,7 +31,7 @@ export function useKey(key: string) {
     await reload(reply.ok ? versionOf(reply) : undefined);
   }
 
-  async function send(title: string, call: Omit<Call, "path">): Promise<boolean> {
+  async function send(title: string, call: Omit<ApiRequest, "path">): Promise<boolean> {
     setNote(WAITING);
     // Only an admin may send a PATCH to a node by name.
     const base = call.method === "PATCH" ? session.writes : writes;

@@ -12,7 +12,7 @@ export interface Reply {
   readonly ms: number;
 }
 
-export interface Call {
+export interface ApiRequest {
   readonly method?: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
   readonly path: string;
   /** The body as JSON, or bytes with a `content-type` in `headers`. */
@@ -24,7 +24,7 @@ export interface Call {
   readonly keepalive?: boolean;
 }
 
-export type Ask = (call: Call) => Promise<Reply>;
+export type Ask = (call: ApiRequest) => Promise<Reply>;
 
 /** A failure as shown to the user. Only an `uncertain` one may have changed something. */
 export interface Failure {

@@ -1,7 +1,7 @@
 /** Runs an administrative request after a confirmation, and keeps its result for display. */
 import { useState } from "preact/hooks";
 import { ask } from "../net/browser.ts";
-import type { Call, Reply } from "../net/requests.ts";
+import type { ApiRequest, Reply } from "../net/requests.ts";
 import { type Question, useConfirm } from "../parts/confirm.tsx";
 import { failureNote, type Note } from "../parts/note.tsx";
 import { useOverview } from "../shell/contexts.ts";
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 60_000;
 
 export interface AdminAction {
   readonly question?: Question | undefined;
-  readonly call: Call;
+  readonly call: ApiRequest;
   /** What to show while it runs, and when it has succeeded. */
   readonly busy: string;
   readonly done: string;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { createSeededRandom, randomId } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
-import { pickKey, type Seek } from "../../../src/redis/commands/random-descent.ts";
+import { pickKey, type Seek } from "../../../src/redis/commands/random-key.ts";
 import { times } from "../../redis/wire.ts";
 
 function seekIn(sorted: readonly string[]): Seek {
