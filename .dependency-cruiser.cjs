@@ -1,11 +1,11 @@
 /**
  * The import rules between folders. Dependencies point inward:
  *
- *   main → serving → http, worker → routing → replication → api → entries   (base is shared)
- *   controller, storage, transport → api                                    (they implement its ports)
+ *   main → serving → http, redis, worker → routing → replication → links → api → entries → base
  *
  * A rule's comment is printed when the rule is violated. Some rules allow `type-only` imports,
- * because those create no dependency at run time.
+ * because those create no dependency at run time. scripts/folder-cycles.mjs adds the rule that
+ * folders form no cycle at any depth, which this tool can't express.
  */
 
 /** A pattern that matches the files in these folders of src. */
@@ -50,6 +50,23 @@ const PURE_REPLICATION =
   "election/(preference|vote-count|state-merge))\\.ts$";
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
+
+const CORE = ["api", "entries", "base"];
+
+/** The other folders that each of these may import. `outside` adds packages and runtime modules. */
+const LAYERS = {
+  base: { to: [], outside: true },
+  config: { to: ["base"], outside: true },
+  links: { to: CORE },
+  watching: { to: CORE },
+  storage: { to: CORE, outside: true },
+  controller: { to: CORE },
+  replication: { to: ["links", "watching", ...CORE] },
+  routing: { to: ["replication", "engine", "links", ...CORE] },
+  worker: { to: ["routing", "replication", "engine", "links", "watching", ...CORE] },
+  "redis/lua": { to: ["base"], outside: true },
+  "lab/linearizability": { to: [] },
+};
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 module.exports = {
@@ -109,12 +126,14 @@ module.exports = {
       to: { dependencyTypes: ["npm-no-pkg", "npm-unknown"] },
     },
 
-    ...only({
-      name: "base-knows-nothing-of-the-domain",
-      comment: "src/base holds generic utilities and must not import other folders",
-      from: { path: inside("base") },
-      to: [inside("base"), ...OUTSIDE],
-    }),
+    ...Object.entries(LAYERS).flatMap(([folder, { to, outside }]) =>
+      only({
+        name: `layer-of-${folder}`,
+        comment: `src/${folder} may import only ${[folder, ...to].join(", ")}; inject the rest`,
+        from: { path: inside(folder) },
+        to: [inside(folder, ...to), ...(outside ? OUTSIDE : [])],
+      }),
+    ),
     ...only({
       name: "entries-are-pure",
       comment: "src/entries holds a replica's in-memory data and may import only PURE_BASE",
@@ -152,53 +171,11 @@ module.exports = {
       to: [PURE_REPLICATION, inside("entries", "api"), PURE_BASE],
     }),
     ...only({
-      name: "replication-knows-ports-not-parts",
-      comment: "src/replication may import only api, entries and base; inject storage and links",
-      from: { path: inside("replication") },
-      to: [inside("replication", "links", "watching", "api", "entries", "base"), ...OUTSIDE],
-    }),
-    ...only({
-      name: "storage-implements-a-port",
-      comment: "src/storage may import only api, entries and base",
-      from: { path: inside("storage") },
-      to: [inside("storage", "api", "entries", "base"), ...OUTSIDE],
-    }),
-    ...only({
       name: "transport-implements-ports",
-      comment: "src/transport may import only api, entries, base and types from replication",
+      comment: "src/transport may import only api, entries, base and types from links",
       from: { path: inside("transport") },
       to: [inside("transport", "api", "entries", "base"), ...OUTSIDE],
       toTypes: [inside("links")],
-    }),
-    ...only({
-      name: "controller-knows-no-data",
-      comment: "src/controller may import only api, entries and base",
-      from: { path: inside("controller") },
-      to: [inside("controller", "api", "entries", "base")],
-    }),
-    ...only({
-      name: "routing-knows-ports-not-parts",
-      comment: "src/routing may import only engine, replication, api, entries and base",
-      from: { path: inside("routing") },
-      to: [inside("routing", "engine", "links", "replication", "api", "entries", "base")],
-    }),
-    ...only({
-      name: "worker-knows-ports-not-parts",
-      comment: "src/worker may import only routing, replication, api, entries and base",
-      from: { path: inside("worker") },
-      to: [
-        inside(
-          "worker",
-          "engine",
-          "links",
-          "watching",
-          "routing",
-          "replication",
-          "api",
-          "entries",
-          "base",
-        ),
-      ],
     }),
     ...only({
       name: "security-is-protocol-independent",
@@ -300,12 +277,6 @@ module.exports = {
       toTypes: [inside("api")],
     }),
     ...only({
-      name: "the-checker-knows-no-store",
-      comment: "src/lab/linearizability must be independent of the store that it checks",
-      from: { path: inside("lab/linearizability") },
-      to: [inside("lab/linearizability")],
-    }),
-    ...only({
       name: "the-client-stands-alone",
       comment: "src/client runs in users' programs and must not import other folders or libraries",
       from: { path: inside("client") },
@@ -313,19 +284,6 @@ module.exports = {
       to: [inside("client"), "^src/base/(databases|never-sent)\\.ts$"],
       // Response types.
       toTypes: [inside("api", "base")],
-    }),
-    ...only({
-      name: "lua-knows-no-store",
-      comment:
-        "src/redis/lua reaches the store only through a ScriptHost, and may import only base",
-      from: { path: inside("redis/lua") },
-      to: [inside("redis/lua", "base"), ...OUTSIDE],
-    }),
-    ...only({
-      name: "settings-stand-alone",
-      comment: "src/config is loaded before anything starts and may import only base",
-      from: { path: inside("config") },
-      to: [inside("config", "base"), ...OUTSIDE],
     }),
 
     library("elysia", "^src/http/"),

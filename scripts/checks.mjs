@@ -21,6 +21,7 @@ export async function runChecks() {
     runStep("types-client", BUN, [...TYPES, "-p", "src/client"]),
     runStep("lint", process.execPath, LINT),
     runStep("architecture", process.execPath, ARCHITECTURE),
+    runStep("folder-cycles", process.execPath, ["scripts/folder-cycles.mjs"]),
   ]);
   const passed = results.filter(Boolean).length;
   return { passed, failed: results.length - passed, skipped: 0 };

@@ -14,14 +14,11 @@ const SWITCH_IMPORT = /^import \{ INJECTED_BUG \} from "[^"]+\/injected-bug\.ts"
 const withoutInjectedBugs: BunPlugin = {
   name: "without-injected-bugs",
   setup(build) {
-    build.onLoad(
-      { filter: /[\\/]src[\\/](engine|replication|links|watching|controller|worker)[\\/].*\.ts$/ },
-      async (file) => {
-        const text = await Bun.file(file.path).text();
-        // Leave an empty line, so that line numbers in stack traces stay correct.
-        return { contents: text.replace(SWITCH_IMPORT, ""), loader: "ts" };
-      },
-    );
+    build.onLoad({ filter: /[\\/]src[\\/].*\.ts$/ }, async (file) => {
+      const text = await Bun.file(file.path).text();
+      // Leave an empty line, so that line numbers in stack traces stay correct.
+      return { contents: text.replace(SWITCH_IMPORT, ""), loader: "ts" };
+    });
   },
 };
 
