@@ -274,7 +274,7 @@ export type RefusalView = TypeOf<typeof REFUSAL>;
 export const CLUSTER_EVENT = object({
   number: whole(42, "Counts up from 1 over the lifetime of the cluster."),
   at: time(),
-  type: text("worker_down", { enum: Object.keys(CLUSTER_EVENTS) }),
+  type: text("worker_down", { enum: CLUSTER_EVENTS }),
   message: text("w2 has sent no heartbeat for 6s.", "A one-sentence description."),
   worker: optional(text("w2", "Present if the event concerns a worker.")),
   partition: rare(whole(7, "Present if the event concerns a partition.")),

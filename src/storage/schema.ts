@@ -15,8 +15,8 @@
  * `groups`: each group record as JSON. It is read once and always written whole. A column per field
  * would cost a binding each, and a migration for every new field.
  *
- * Startup migrates only as far as the first release can read, so that a node can be downgraded.
- * Version 3 has the same tables as version 2, and marks a file with data that the first release
+ * Startup migrates only as far as release 0.1 can read, so that a node can be downgraded.
+ * Version 3 has the same tables as version 2, and marks a file with data that release 0.1
  * would misread (see src/storage/legacy/batch-format.ts). Version 4 comes with feature level 1.
  * In a controller's file, version 2 marks a cluster with hash tags, and version 3 the level.
  */

@@ -55,7 +55,7 @@ const OWN: MetricTable<ControllerService> = {
   kvnode_cluster_events_total: {
     help: "Cluster events, by type.",
     labels: ["type"],
-    series: (service) => withZeros(Object.keys(CLUSTER_EVENTS), service.counters().events),
+    series: (service) => withZeros(CLUSTER_EVENTS, service.counters().events),
   },
   kvnode_assignments_total: {
     help: "Partition assignments made.",

@@ -46,8 +46,7 @@ export const PROCESS: MetricTable<ProcessState> = {
     help: "Log events, by name (see docs/reference/events.md). Every series starts at 0.",
     labels: ["event"],
     series: ({ events }) =>
-      events &&
-      [...eventsOf(events.source).keys()].map((name) => [name, events.counts.get(name) ?? 0]),
+      events && eventsOf(events.source).map((name) => [name, events.counts.get(name) ?? 0]),
   },
   kvnode_event_loop_stalls_total: {
     help: "Times the process answered nobody for 100 ms or longer.",

@@ -55,7 +55,7 @@ export function addressOf(place: { host: string; port: number }, env: Environmen
   return env.TLS_CERT === undefined ? address : withHttps(address);
 }
 
-/** Returns the environment without per-node settings. Flags override variables and their aliases. */
+/** The environment without per-node settings. Flags override variables and their aliases. */
 export function sharedEnvironment({
   flags,
   environment,

@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import type { NodeStatus } from "../../../src/api/status.ts";
 import { systemClock } from "../../../src/base/clock.ts";
 import { countingLogger, silentLogger } from "../../../src/base/log.ts";
-import { CLUSTER_EVENTS, eventsOf, eventsTable } from "../../../src/base/log-events.ts";
+import { CLUSTER_EVENTS, eventsOf } from "../../../src/base/log-events.ts";
 import { systemRandom } from "../../../src/base/random.ts";
 import { Controller } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
@@ -14,6 +14,7 @@ import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 
 const SRC = resolve(import.meta.dir, "../../../src");
+const SOURCES = ["node", "worker", "controller"] as const;
 const LISTS = { followers: [], members: [], possibleLoss: [] };
 const NUMBERS = { epoch: 1, promised: 1, watermark: 0, commitWatermark: 0, keys: 0 };
 const NODE = { ...LISTS, ...NUMBERS, writeQuorum: null } as unknown as NodeStatus;
@@ -22,18 +23,18 @@ const lineOf = (event: string, count: number) => `kvnode_events_total{event="${e
 
 test("docs/reference/events.md lists every event with its meaning", async () => {
   const page = await Bun.file(resolve(SRC, "../docs/reference/events.md")).text();
-  const table = page.split(/<!-- (?:events:|end of events).*-->/)[1];
-  expect(table?.trim()).toBe(eventsTable());
+  const listed = [...page.matchAll(/^\| `([\w.]+)` \| \S/gm)].map(([, event]) => event);
+  expect(new Set(listed)).toEqual(new Set(SOURCES.flatMap(eventsOf)));
 });
 
 test("every listed event is logged somewhere in the source", async () => {
   const files = [...new Bun.Glob("**/*.ts").scanSync(SRC)].filter((file) => {
-    return file !== "base/log-events.ts" && !file.startsWith("ui/");
+    return file !== "base/log-events.ts" && !file.startsWith("http/ui/");
   });
   const texts = await Promise.all(files.map((file) => Bun.file(resolve(SRC, file)).text()));
   const code = texts.join("\n");
-  const named = (["node", "worker", "controller"] as const).flatMap((source) => {
-    return [...eventsOf(source).keys()].map((event) => event.replace(/^cluster\.(?!founded)/, ""));
+  const named = SOURCES.flatMap((source) => {
+    return eventsOf(source).map((event) => event.replace(/^cluster\.(?!founded)/, ""));
   });
   expect(named.filter((event) => !code.includes(`"${event}"`))).toEqual([]);
 });
@@ -46,7 +47,7 @@ test.each([
     status: NODE,
     ready: true,
   });
-  for (const event of eventsOf(source).keys()) expect(text).toContain(lineOf(event, 0));
+  for (const event of eventsOf(source)) expect(text).toContain(lineOf(event, 0));
 });
 
 test("a controller exposes a series for each event from the start, at 0", async () => {
@@ -58,8 +59,8 @@ test("a controller exposes a series for each event from the start, at 0", async 
     logger: silentLogger,
   });
   const text = await new ControllerMetrics().render(new ControllerView(controller));
-  for (const event of eventsOf("controller").keys()) expect(text).toContain(lineOf(event, 0));
-  for (const type of Object.keys(CLUSTER_EVENTS)) {
+  for (const event of eventsOf("controller")) expect(text).toContain(lineOf(event, 0));
+  for (const type of CLUSTER_EVENTS) {
     expect(text).toContain(`kvnode_cluster_events_total{type="${type}"} 0`);
   }
   expect(text).toContain('kvnode_heartbeats_total{outcome="id_taken"} 0');

@@ -1,5 +1,5 @@
 /**
- * A file stays readable by the first release until it holds data that this release would misread.
+ * A file stays readable by release 0.1 until it holds data that this release would misread.
  */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
@@ -30,7 +30,7 @@ const entry = (key: string, value: string | undefined, sequence: number, epoch =
   return { key, value, epoch, sequence };
 };
 
-/** Entries that the first release also writes. */
+/** Entries that release 0.1 also writes. */
 const KNOWN: readonly (readonly [string, readonly Entry[]])[] = [
   ["plain values and tombstones", [entry("a", '"\\u0001"', 1), entry("b", undefined, 2)]],
   ["a quorum", [entry(QUORUM_KEY, quorumToValue(stableQuorum(1)), 1)]],
