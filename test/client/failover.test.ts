@@ -56,7 +56,7 @@ describe("a client", () => {
     const group = await startHttpGroup({ followers: 1, writeQuorum: 0 });
     running = group;
     await group.stop();
-    const kv = connect([group.leader.url], { timeout: "3s" });
+    const kv = connect([group.leader.url], { timeout: "300ms" });
     const read = await errorOf(kv.get("a"));
     expect(read).toMatchObject({ code: "unreachable", outcome: undefined });
     expect(await errorOf(kv.add("a"))).toMatchObject({ code: "unreachable", outcome: "refused" });

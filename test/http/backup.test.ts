@@ -7,8 +7,8 @@ import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
 import { byTier } from "../support/tier.ts";
 
-const GROUP_ROUNDS = byTier({ quick: 5, all: 8 });
-const CLUSTER_ROUNDS = byTier({ quick: 6, all: 10 });
+const GROUP_ROUNDS = byTier({ quick: 2, all: 8 });
+const CLUSTER_ROUNDS = byTier({ quick: 1, all: 10 });
 
 let group: HttpGroup;
 let cluster: HttpCluster;

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { KvError } from "../../src/base/errors.ts";
 import { checkValue, onlyFields, parseFields, valueOfBody } from "../../src/http/request/body.ts";
 import { kvErrorOf } from "../support/kv-error.ts";
+import { cases } from "../support/tier.ts";
 
 const PLAIN = ['""', '"a"', '"a b~!"', '":}"', '"{1e999}"', '"12345678901234567890"'];
 
@@ -110,6 +111,6 @@ test("the fast paths agree with the reference implementation on every body", () 
       const outcome = outcomeOf(() => valueOfBody(each, maxValueBytes));
       expect(outcome).toBe(outcomeOf(() => readSlowly(each, maxValueBytes)));
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   );
 });

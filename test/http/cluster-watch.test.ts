@@ -4,6 +4,7 @@ import { isDeepStrictEqual as isDeepEqual } from "node:util";
 import { call } from "../support/call.ts";
 import { EventReader, type ServerEvent } from "../support/event-stream.ts";
 import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${index}`);
@@ -183,35 +184,40 @@ describe("a blocking read", () => {
 });
 
 describe("when a worker is stopped", () => {
-  test("watchers on the other workers get every change once and in order", async () => {
-    const own = await startHttpWorkers({ workers: 4, failsFast: true });
-    const url = own.workers[0]!.url;
-    const write = (key: string, value: number) =>
-      call("PUT", `${url}/kv/${key}`, { value }).then(({ status }) => expect(status).toBe(200));
-    for (const key of KEYS) await write(key, 0);
-    const watching = own.workers.map((worker) => watch(worker.url, ""));
-    const told = await Promise.all(watching.map((reader) => reader.upTo("caught-up")));
-    const [lost] = own.workers.slice(-1);
-    const stopped = lost!.stop();
-    for (let value = 1; value <= 5; value++) {
-      await Promise.all(KEYS.map((key) => write(key, value)));
-    }
-    await stopped;
-    const wanted = new Map(KEYS.map((key) => [key, 5]));
-    for (const [index, reader] of watching.slice(0, -1).entries()) {
-      const events = told[index]!;
-      while (!isDeepEqual(heldAfter(events), wanted)) events.push(await reader.next());
-      for (const key of KEYS) {
-        const values = events.filter(({ data }) => data.key === key).map(({ data }) => data.value);
-        expect(values).toEqual([...new Set(values)].sort());
+  test.if(FULL_SUITE)(
+    "watchers on the other workers get every change once and in order",
+    async () => {
+      const own = await startHttpWorkers({ workers: 4, failsFast: true });
+      const url = own.workers[0]!.url;
+      const write = (key: string, value: number) =>
+        call("PUT", `${url}/kv/${key}`, { value }).then(({ status }) => expect(status).toBe(200));
+      for (const key of KEYS) await write(key, 0);
+      const watching = own.workers.map((worker) => watch(worker.url, ""));
+      const told = await Promise.all(watching.map((reader) => reader.upTo("caught-up")));
+      const [lost] = own.workers.slice(-1);
+      const stopped = lost!.stop();
+      for (let value = 1; value <= 5; value++) {
+        await Promise.all(KEYS.map((key) => write(key, value)));
       }
-    }
-    // The watcher of the stopped worker resumes on another one.
-    const held = heldAfter(told[3]!);
-    const after = watch(url, "", { "last-event-id": told[3]!.at(-1)!.id });
-    const events = await after.upTo("caught-up");
-    expect(events.some(({ event }) => event === "reset")).toBe(false);
-    expect(heldAfter(events, held)).toEqual(wanted);
-    await own.stop();
-  });
+      await stopped;
+      const wanted = new Map(KEYS.map((key) => [key, 5]));
+      for (const [index, reader] of watching.slice(0, -1).entries()) {
+        const events = told[index]!;
+        while (!isDeepEqual(heldAfter(events), wanted)) events.push(await reader.next());
+        for (const key of KEYS) {
+          const values = events
+            .filter(({ data }) => data.key === key)
+            .map(({ data }) => data.value);
+          expect(values).toEqual([...new Set(values)].sort());
+        }
+      }
+      // The watcher of the stopped worker resumes on another one.
+      const held = heldAfter(told[3]!);
+      const after = watch(url, "", { "last-event-id": told[3]!.at(-1)!.id });
+      const events = await after.upTo("caught-up");
+      expect(events.some(({ event }) => event === "reset")).toBe(false);
+      expect(heldAfter(events, held)).toEqual(wanted);
+      await own.stop();
+    },
+  );
 });

@@ -8,6 +8,7 @@ import {
   MAX_VALUE_BYTES,
   startHttpGroup,
 } from "../support/http-group.ts";
+import { cases } from "../support/tier.ts";
 
 const anyKey = fc
   .string({ unit: "binary", minLength: 1, maxLength: 40 })
@@ -97,7 +98,7 @@ describe("keys", () => {
         const dump = JSON.parse((await call("GET", `${follower.url}/dump`)).text);
         expect(Object.hasOwn(dump, key)).toBe(true);
       }),
-      { numRuns: 60 },
+      { numRuns: cases(60) },
     );
   });
 });
@@ -173,7 +174,7 @@ describe("values", () => {
         expect((await call("GET", `${follower.url}/admin/store`)).text).toContain(`"any":${text}`);
         expect((await call("GET", `${follower.url}/dump`)).text).toContain(`{"value":${text},`);
       }),
-      { numRuns: 60 },
+      { numRuns: cases(60) },
     );
   });
 

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { createSeededRandom, randomBelow } from "../../src/base/random.ts";
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import type { Operation, OperationOutcome } from "../../src/lab/linearizability/history.ts";
-import { byTier } from "../support/tier.ts";
+import { cases } from "../support/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 
@@ -164,7 +164,7 @@ describe("the checker", () => {
   });
 
   test("agrees with brute force on small random histories", () => {
-    const numRuns = byTier({ quick: 3_000, all: 6_000 });
+    const numRuns = cases(6_000);
     const found = { linearizable: 0, not: 0 };
     const agree = (history: Operation[]) => {
       const expected = isLinearizableByBruteForce(history);
@@ -229,7 +229,7 @@ describe("a long history of a real register", () => {
   }
 
   test("is rejected quickly when one read is wrong", () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (let seed = 1; seed <= cases(5); seed++) {
       const random = createSeededRandom(seed);
       const history = simulateRegister({ random, ...LONG, values: undefined });
       const reads = history.filter(({ kind, outcome }) => kind === "read" && outcome === "ok");

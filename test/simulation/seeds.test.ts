@@ -1,15 +1,13 @@
 /** A fixed number of seeds for the test suite. Use `npm run simulate` to run more. */
 import { expect, test } from "bun:test";
+import { SEED } from "../support/seed.ts";
 import { byTier } from "../support/tier.ts";
 import { formatVerdict } from "./command/report.ts";
 import { runSeed } from "./run.ts";
 
-const SEEDS = byTier({ quick: 15, all: 30 });
-const SEEDS_PER_TEST = 15;
-const FIRST_SEEDS = Array.from(
-  { length: SEEDS / SEEDS_PER_TEST },
-  (_, at) => 1 + at * SEEDS_PER_TEST,
-);
+const SEEDS_PER_TEST = byTier({ quick: 8, all: 15 });
+const TESTS = byTier({ quick: 1, all: 2 });
+const FIRST_SEEDS = Array.from({ length: TESTS }, (_, at) => SEED + at * SEEDS_PER_TEST);
 
 test.each(FIRST_SEEDS)("groups hold all invariants under random faults, from seed %d", (first) => {
   let sharedBatches = 0;

@@ -7,3 +7,8 @@ export const FULL_SUITE = process.env.TEST_TIER === "all";
 export function byTier(counts: { readonly quick: number; readonly all: number }): number {
   return FULL_SUITE ? counts.all : counts.quick;
 }
+
+/** The number of random cases to try: all of them in the full suite, and a quarter otherwise. */
+export function cases(all: number): number {
+  return byTier({ quick: Math.ceil(all / 4), all });
+}

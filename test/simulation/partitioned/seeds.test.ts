@@ -1,12 +1,13 @@
 /** A fixed number of seeds for the test suite. Use `npm run simulate -- --partitioned` for more. */
 import { expect, test } from "bun:test";
+import { SEED } from "../../support/seed.ts";
 import { byTier } from "../../support/tier.ts";
 import { formatVerdict } from "../command/report.ts";
 import { runClusterSeed } from "./run.ts";
 
-const SEEDS_PER_TEST = 8;
+const SEEDS_PER_TEST = byTier({ quick: 5, all: 8 });
 const TESTS = byTier({ quick: 1, all: 4 });
-const FIRSTS = Array.from({ length: TESTS }, (_, at) => 1 + at * SEEDS_PER_TEST);
+const FIRSTS = Array.from({ length: TESTS }, (_, at) => SEED + at * SEEDS_PER_TEST);
 
 test.each(FIRSTS)("clusters hold all invariants under random faults, from seed %d", (first) => {
   for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) {
@@ -16,7 +17,9 @@ test.each(FIRSTS)("clusters hold all invariants under random faults, from seed %
 });
 
 test("a cluster run is deterministic, and differs between seeds", () => {
-  const hashes = [1, 2, 3, 1, 2, 3].map((seed) => runClusterSeed({ seed }).hash);
-  expect(hashes.slice(0, 3)).toEqual(hashes.slice(3));
-  expect(new Set(hashes).size).toBe(3);
+  const seeds = [1, 2, 3].slice(0, byTier({ quick: 2, all: 3 }));
+  const hashes = () => seeds.map((seed) => runClusterSeed({ seed }).hash);
+  const first = hashes();
+  expect(hashes()).toEqual(first);
+  expect(new Set(first).size).toBe(seeds.length);
 });

@@ -48,7 +48,7 @@ describe("plan", () => {
           world.stabilize();
           expectIdeal(world);
         }),
-        { numRuns: byTier({ quick: 25, all: 50 }) },
+        { numRuns: byTier({ quick: 12, all: 50 }) },
       );
     });
   }

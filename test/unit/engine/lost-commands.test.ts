@@ -13,6 +13,7 @@ import { SETS } from "../../redis/collections/sets.ts";
 import { SORTED_SETS } from "../../redis/collections/sorted-sets.ts";
 import { STREAMS } from "../../redis/collections/streams.ts";
 import { SEED } from "../../support/seed.ts";
+import { cases } from "../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const KEYS = ["@a", "@b", "@c", "@s", "@set", "@lex"];
@@ -46,7 +47,7 @@ test.each(Object.entries({ HASHES, LISTS, SETS, SORTED_SETS, STREAMS }))(
     const random = createSeededRandom(SEED);
     const any = fc.oneof(often(command, 30), often(line(of("RENAME|COPY"), key, key), 1));
     let kept: Entry[] = [];
-    for (let election = 0; election < 20; election++) {
+    for (let election = 0; election < cases(20); election++) {
       const leader = leaderOf(kept);
       for (const one of fc.sample(any, { seed: SEED + election, numRuns: 60 })) {
         expect(await ask(leader, one)).toEndWith("\r\n");

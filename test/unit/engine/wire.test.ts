@@ -4,6 +4,7 @@ import type { Transaction, TransactionAnswer } from "../../../src/api/transactio
 import { ByteReader, ByteWriter, type Codec, FrameError } from "../../../src/base/codec.ts";
 import { OPERATION_NAMES } from "../../../src/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "../../../src/engine/wire.ts";
+import { cases } from "../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const key = "clé";
@@ -96,5 +97,5 @@ test("a damaged transaction is either rejected as a frame, or runs without a fau
     );
     expect([undefined, "KvError", FrameError.name]).toContain(error?.name);
   });
-  await fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: cases(2_000) });
 });

@@ -11,6 +11,7 @@ import {
 } from "../../../src/entries/legacy/sealed-value.ts";
 import { bytesOf, toJson } from "../../../src/entries/value.ts";
 import { arbitraryBody } from "../../support/arbitrary-writes.ts";
+import { cases } from "../../support/tier.ts";
 
 const VERSION = { epoch: 1, sequence: 2 };
 
@@ -41,7 +42,7 @@ test("a body decodes to the write that it was made from", () => {
     expect(isValidBody(body)).toBe(true);
     expect(readBody(body, "k", VERSION)).toEqual({ key: "k", ...write, ...VERSION });
   });
-  fc.assert(property, { numRuns: 1_000 });
+  fc.assert(property, { numRuns: cases(1_000) });
 });
 
 test.each([
@@ -64,7 +65,7 @@ test("HTTP, Redis and digests see no change after a trip through the old format"
     const entry = toEntry({ key: "k", ...write }, 1, 2);
     expect(seen(fromSealed(toSealed(entry)))).toEqual(seen(entry));
   });
-  fc.assert(property, { numRuns: 1_000 });
+  fc.assert(property, { numRuns: cases(1_000) });
 });
 
 function toSealed(entry: Entry): SealedEntry {

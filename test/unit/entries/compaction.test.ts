@@ -7,6 +7,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { EntryStore } from "../../../src/entries/store/entry-store.ts";
+import { FULL_SUITE } from "../../support/tier.ts";
 
 const ALL = Number.POSITIVE_INFINITY;
 /** More than two chunks of record numbers and of buckets. */
@@ -49,7 +50,7 @@ test.each([10, 1_000])("a store with one in %d keys left is as small as a new on
   expect([...store.compacting(() => {})]).toEqual([]);
 });
 
-test("a replica that is compacted between writes equals one that is not", () => {
+test.if(FULL_SUITE)("a replica that is compacted between writes equals one that is not", () => {
   const random = createSeededRandom(1);
   const [compacted, plain] = [new Replica(), new Replica()];
   let steps = compacted.compacting();

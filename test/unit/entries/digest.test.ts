@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { Digest } from "../../../src/entries/digest.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
+import { cases } from "../../support/tier.ts";
 
 const entry: fc.Arbitrary<Entry> = fc.record({
   key: fc.string({ unit: "binary", minLength: 1, maxLength: 6 }),
@@ -73,7 +74,7 @@ describe("a digest", () => {
       const same = JSON.stringify(normal(one)) === JSON.stringify(normal(other));
       expect(digestOf(one) === digestOf(other)).toBe(same);
     });
-    fc.assert(property, { numRuns: 2_000 });
+    fc.assert(property, { numRuns: cases(2_000) });
   });
 
   test("distinguishes 100,000 similar entries", () => {

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { ExpiryIndex } from "../../../src/entries/expiry-index.ts";
+import { FULL_SUITE } from "../../support/tier.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -33,18 +34,21 @@ test("returns the same expiry times as a sorted list, whatever is added and remo
   );
 });
 
-test("a follower elected after a month finds the earliest of a million sessions", () => {
-  const index = new ExpiryIndex();
-  const sessions = 1_000_000;
-  // A follower never asks for expired keys, so nothing was cleaned up since its first session.
-  index.add(1, 1_000);
-  index.remove(1);
-  for (let record = 1; record <= sessions; record++) {
-    index.add(record, 30 * DAY_MS + 1_000 * (sessions - record));
-  }
-  expect(index.expired(30 * DAY_MS - 1, 10)).toEqual([]);
-  expect(index.expired(30 * DAY_MS + 2_000, 10)).toEqual([sessions, sessions - 1, sessions - 2]);
-});
+test.if(FULL_SUITE)(
+  "a follower elected after a month finds the earliest of a million sessions",
+  () => {
+    const index = new ExpiryIndex();
+    const sessions = 1_000_000;
+    // A follower never asks for expired keys, so nothing was cleaned up since its first session.
+    index.add(1, 1_000);
+    index.remove(1);
+    for (let record = 1; record <= sessions; record++) {
+      index.add(record, 30 * DAY_MS + 1_000 * (sessions - record));
+    }
+    expect(index.expired(30 * DAY_MS - 1, 10)).toEqual([]);
+    expect(index.expired(30 * DAY_MS + 2_000, 10)).toEqual([sessions, sessions - 1, sessions - 2]);
+  },
+);
 
 test("a million keys that expire in the same millisecond are all returned, in batches", () => {
   const index = new ExpiryIndex();

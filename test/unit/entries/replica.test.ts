@@ -6,6 +6,7 @@ import { QUORUM_KEY } from "../../../src/entries/quorum-entry.ts";
 import { DROPPED_AT_ONCE, Replica } from "../../../src/entries/replica.ts";
 import { compareVersions } from "../../../src/entries/version.ts";
 import { liveOf } from "../../support/live-entries.ts";
+import { cases } from "../../support/tier.ts";
 
 const KEYS = ["a", "a/", "a/b", "ab", "b", "\uffff", "😀", "😀/x", "z"];
 const EVERYTHING = 1_000_000;
@@ -74,7 +75,7 @@ describe("a replica", () => {
       expect(replica.digest().toHex()).toBe(replicaOf(other).digest().toHex());
       expect(replica.digest().keys).toBe(replica.keys);
     });
-    fc.assert(property, { numRuns: 500 });
+    fc.assert(property, { numRuns: cases(500) });
   });
 
   test("reports whether each entry was newer", () => {
@@ -87,7 +88,7 @@ describe("a replica", () => {
         expect(replica.get(entry.key)).toEqual(newer ? entry : (before as Entry));
       }
     });
-    fc.assert(property, { numRuns: 200 });
+    fc.assert(property, { numRuns: cases(200) });
   });
 
   test("lists the keys that have a value, in order and page by page", () => {
@@ -104,7 +105,7 @@ describe("a replica", () => {
         .slice(0, limit);
       expect([...replicaOf(one).ordered({ prefix, after }).take(limit)]).toEqual(should);
     });
-    fc.assert(property, { numRuns: 1_000 });
+    fc.assert(property, { numRuns: cases(1_000) });
   });
 
   test("returns every live entry once", () => {
@@ -112,7 +113,7 @@ describe("a replica", () => {
       const should = newest(one).filter(({ value }) => value !== undefined);
       expect(liveOf(replicaOf(one).all()).sort(bySequence)).toEqual(should.sort(bySequence));
     });
-    fc.assert(property, { numRuns: 100 });
+    fc.assert(property, { numRuns: cases(100) });
   });
 
   test("returns the entries above a sequence number, also after more writes and queries", () => {
@@ -130,7 +131,7 @@ describe("a replica", () => {
       }
       expect(replica.above(from, upTo, EVERYTHING)).toEqual(above(one));
     });
-    fc.assert(property, { numRuns: 500 });
+    fc.assert(property, { numRuns: cases(500) });
   });
 
   test("returns those entries in non-empty pages that omit nothing", () => {
@@ -142,7 +143,7 @@ describe("a replica", () => {
       }
       expect(pages.flat()).toEqual(replica.above(0, EVERYTHING, EVERYTHING));
     });
-    fc.assert(property, { numRuns: 200 });
+    fc.assert(property, { numRuns: cases(200) });
   });
 
   test("purges tombstones up to a sequence number, and nothing else", () => {
@@ -159,7 +160,7 @@ describe("a replica", () => {
       const listed = [...replica.ordered({ prefix: "", after: null })];
       expect(listed.sort(bySequence)).toEqual(left.filter(({ value }) => value !== undefined));
     });
-    fc.assert(property, { numRuns: 300 });
+    fc.assert(property, { numRuns: cases(300) });
   });
 });
 
@@ -261,7 +262,7 @@ describe("a digest computed in steps", () => {
       expect(count).toBeGreaterThan(1);
       other?.return(replica.digest());
     });
-    fc.assert(property, { numRuns: 40 });
+    fc.assert(property, { numRuns: cases(40) });
   });
 });
 

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
 import { VersionIndex } from "../../../src/entries/version-index.ts";
+import { cases } from "../../support/tier.ts";
 
 interface Known {
   readonly sequence: number;
@@ -63,7 +64,7 @@ describe("the version index", () => {
   test("returns the records above any sequence number in order, including ties", () => {
     fc.assert(
       fc.property(steps, sequence, (all, from) => run(all, from)),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     );
   });
 
@@ -83,7 +84,7 @@ describe("the version index", () => {
       }));
       run(changes, sequenceAt(12_345));
     });
-    fc.assert(property, { numRuns: 5 });
+    fc.assert(property, { numRuns: cases(5) });
   });
 
   test("stays correct while random records are overwritten and removed", () => {
@@ -95,6 +96,6 @@ describe("the version index", () => {
       }));
       run(changes, 11_000);
     });
-    fc.assert(property, { numRuns: 10 });
+    fc.assert(property, { numRuns: cases(10) });
   });
 });

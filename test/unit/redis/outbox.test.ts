@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { Outbox } from "../../../src/redis/outbox.ts";
+import { cases } from "../../support/tier.ts";
 
 const reply = fc.oneof(
   fc.string(),
@@ -42,5 +43,5 @@ test("two connections each get their own bytes in order, even with partial write
       expect(state.sent).toEqual(state.added);
     }
   });
-  fc.assert(property, { numRuns: 2_000 });
+  fc.assert(property, { numRuns: cases(2_000) });
 });

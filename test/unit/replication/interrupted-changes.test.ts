@@ -4,6 +4,7 @@ import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import type { Member } from "../../support/memory-cluster.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { FULL_SUITE } from "../../support/tier.ts";
 import { putAt } from "../../support/writes.ts";
 import { Changing } from "./changing-cluster.ts";
 
@@ -21,7 +22,9 @@ function dropAt({ node: { group } }: Member, drops: (type: string, from: string)
   };
 }
 
-describe.each([3, 4])("a group of %i that adds a member survives its leader", (voters) => {
+const SIZES = FULL_SUITE ? [3, 4] : [3];
+
+describe.each(SIZES)("a group of %i that adds a member survives its leader", (voters) => {
   /** Bit i of `reached` says whether the i-th other node receives the entry of this revision. */
   async function failAt(revision: number, reached: number): Promise<Changing> {
     const group = await Changing.start(voters, {}, { seed: reached + 1 });

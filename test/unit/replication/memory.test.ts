@@ -10,6 +10,7 @@ import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { FULL_SUITE } from "../../support/tier.ts";
 import type { VirtualWorld } from "../../support/virtual-world.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 
@@ -210,7 +211,7 @@ describe("a partitioned cluster", () => {
     for (const keys of held()) expect(keys).toBeWithin(35, 68);
   });
 
-  test("moves no more replicas onto a worker than fit", async () => {
+  test.if(FULL_SUITE)("moves no more replicas onto a worker than fit", async () => {
     const large = roomFor(2_000);
     const { cluster, at } = await clusterOf([large, large, large, roomFor(60)]);
     const small = cluster.place("w4");

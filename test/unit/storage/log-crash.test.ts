@@ -9,7 +9,7 @@ import { levelChange, StorageError } from "../../../src/api/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "../../../src/storage/direct-file.ts";
 import { openSqliteStorageInSteps } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { byTier } from "../../support/tier.ts";
+import { byTier, cases } from "../../support/tier.ts";
 import { commitAll, copyTo, keptIn, logsIn, open, remove, SPANS } from "./node-files.ts";
 import { changeOf, entriesOf, type Kept, StorageModel } from "./storage-model.ts";
 
@@ -220,7 +220,7 @@ test("a flipped bit in the log is detected, or loses at most the last commit", (
       }
       remove(copy);
     }),
-    { numRuns: 200 },
+    { numRuns: cases(200) },
   );
-  expect(refused).toBeGreaterThan(50);
+  expect(refused).toBeGreaterThan(cases(50));
 });

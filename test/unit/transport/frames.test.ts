@@ -7,6 +7,7 @@ import { FrameError } from "../../../src/base/codec.ts";
 import { storedKey } from "../../../src/entries/databases.ts";
 import { decodeFrame, FrameEncoder } from "../../../src/transport/frames.ts";
 import { arbitraryMessage } from "../../support/arbitrary-messages.ts";
+import { cases } from "../../support/tier.ts";
 import { unpackedMessage } from "../../support/unpacked-message.ts";
 
 const encode = (message: PeerMessage) => new FrameEncoder().encode(message);
@@ -27,7 +28,7 @@ describe("a frame", () => {
     const property = fc.property(arbitraryMessage, (message) => {
       expect(unpackedMessage(decodeFrame(encoder.encode(message)))).toEqual(message);
     });
-    fc.assert(property, { numRuns: 3_000 });
+    fc.assert(property, { numRuns: cases(3_000) });
   });
 
   test("can be at any offset in a larger buffer", () => {
@@ -77,7 +78,7 @@ describe("invalid frames", () => {
       const frame = encode(message);
       expect(decodesOrRefuses(frame.subarray(0, cut % frame.length))).toBeUndefined();
     });
-    fc.assert(property, { numRuns: 2_000 });
+    fc.assert(property, { numRuns: cases(2_000) });
   });
 
   test("are refused when they have trailing bytes", () => {
@@ -89,7 +90,7 @@ describe("invalid frames", () => {
         expect(decodesOrRefuses(frame)).toBeUndefined();
       },
     );
-    fc.assert(property, { numRuns: 500 });
+    fc.assert(property, { numRuns: cases(500) });
   });
 
   test("are refused when they have another version, whatever follows", () => {
@@ -112,7 +113,7 @@ describe("invalid frames", () => {
       }
       decodesOrRefuses(frame);
     });
-    fc.assert(property, { numRuns: 5_000 });
+    fc.assert(property, { numRuns: cases(5_000) });
   });
 
   test("do no harm when they are random", () => {
@@ -120,7 +121,7 @@ describe("invalid frames", () => {
       decodesOrRefuses(bytes);
       decodesOrRefuses(Uint8Array.of(3, kind, ...bytes));
     });
-    fc.assert(property, { numRuns: 5_000 });
+    fc.assert(property, { numRuns: cases(5_000) });
   });
 
   test("allocate nothing when they claim huge lengths", () => {

@@ -8,6 +8,7 @@ import { MAP_GROUP, WorkerMap } from "../../../src/worker/worker-map.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { byTier } from "../../support/tier.ts";
 import { putAt } from "../../support/writes.ts";
 
 const CLUSTER: ClusterIdentity = {
@@ -159,6 +160,7 @@ describe("a worker that is shutting down", () => {
     await group.start();
     const [leaving, other] = group.workers;
     const keys = Array.from({ length: 40 }, (_, index) => `key${index}`);
+    const pauseMs = byTier({ quick: 20, all: 3 });
     let stopped = false;
     let failed = 0;
     let written = 0;
@@ -168,7 +170,7 @@ describe("a worker that is shutting down", () => {
           failed += 1;
         });
         written += 1;
-        await new Promise<void>((resolve) => group.clock.after(3, resolve));
+        await new Promise<void>((resolve) => group.clock.after(pauseMs, resolve));
       }
     };
     const clients = Promise.all(keys.map(writeOn));

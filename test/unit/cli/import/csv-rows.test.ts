@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { parse } from "csv-parse/sync";
 import fc from "fast-check";
 import { csvRows, QuoteError } from "../../../../src/cli/import/csv-rows.ts";
+import { cases } from "../../../support/tier.ts";
 
 test("it reads what csv-parse reads, and rejects the same misplaced quotes", () => {
   const piece = fc.constantFrom(...['"', '""', "a", "é", " ", ",", ", ", "\t", "\n", "\r\n", "\r"]);
@@ -24,7 +25,7 @@ test("it reads what csv-parse reads, and rejects the same misplaced quotes", () 
       if (table.includes('"')) seen.quoted += 1;
       expect(read()).toEqual(expected);
     }),
-    { numRuns: 5_000 },
+    { numRuns: cases(5_000) },
   );
   expect(Math.min(seen.quoted, seen.rejected)).toBeGreaterThan(100);
 });

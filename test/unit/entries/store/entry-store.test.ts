@@ -6,6 +6,7 @@ import type { Entry } from "../../../../src/entries/entry.ts";
 import { compareKeys } from "../../../../src/entries/key-order.ts";
 import { EntryStore } from "../../../../src/entries/store/entry-store.ts";
 import { NO_RECORD } from "../../../../src/entries/store/places.ts";
+import { cases } from "../../../support/tier.ts";
 
 const byKey = (a: Entry, b: Entry) => compareKeys(a.key, b.key);
 
@@ -92,7 +93,7 @@ describe("a packed store", () => {
       const behind = [...pair.model.values()].filter((each) => compareKeys(each.key, first) >= 0);
       expect([...pair.store.from(first)]).toEqual(behind.sort(byKey));
     });
-    fc.assert(property, { numRuns: 300 });
+    fc.assert(property, { numRuns: cases(300) });
   });
 
   test("does not find an overlong key, but can list from it", () => {
@@ -138,7 +139,7 @@ describe("a packed store", () => {
       }
       pair.check(Array.from({ length: 6_000 }, (_unused, at) => keyAt(at)));
     });
-    fc.assert(property, { numRuns: 4 });
+    fc.assert(property, { numRuns: cases(4) });
   });
 
   test("matches the map after a range of keys inserted in order is removed", () => {
@@ -236,7 +237,7 @@ describe("iterating over a packed store", () => {
         }
       }
     });
-    fc.assert(property, { numRuns: 30 });
+    fc.assert(property, { numRuns: cases(30) });
   });
 
   test("in any order returns each entry that exists throughout exactly once", () => {

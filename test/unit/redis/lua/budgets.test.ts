@@ -5,6 +5,7 @@ import {
 } from "../../../../src/redis/lua/interpreter.ts";
 import { Lua, MAX_IDLE_BYTES } from "../../../../src/redis/lua/lua.ts";
 import { BudgetExceeded } from "../../../../src/redis/lua/run.ts";
+import { FULL_SUITE } from "../../../support/tier.ts";
 import { MIB, OK_HOST, run, scriptOf } from "./scripts.ts";
 
 /** Returns the budget that stops the work, and checks that the runtime still works. */
@@ -143,7 +144,7 @@ describe("memory", () => {
     expect(lua.sizeBytes).toBe(0);
   });
 
-  test.each([
+  test.if(FULL_SUITE).each([
     ["short", 0, 5 * MAX_COMPILED_SCRIPTS, 2.5 * MIB],
     ["long", 100_000, 200, 4 * MAX_COMPILED_SOURCE_BYTES],
   ])("many different %s scripts use bounded memory", (_, length, count, boundBytes) => {

@@ -5,6 +5,7 @@ import { KeptStorages } from "../../../support/kept-storages.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import type { Member } from "../../../support/memory-cluster.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
+import { FULL_SUITE } from "../../../support/tier.ts";
 import {
   HOUR_MS,
   MINUTE_MS,
@@ -98,7 +99,7 @@ describe("after downtime", () => {
     expect(group.shown("long")).toEqual([80, 80]);
   });
 
-  test("the first TTL of a group that was idle for an hour runs too", async () => {
+  test.if(FULL_SUITE)("the first TTL of a group that was idle for an hour runs too", async () => {
     const group = await startGroup(2, 1);
     await group.put("long", 1);
     await group.clock.advance(HOUR_MS);
@@ -122,7 +123,7 @@ describe("after downtime", () => {
     expect(group.events.filter((event) => event.startsWith("clock."))).toEqual([]);
   });
 
-  test("an idempotency key is kept for the rest of its ten minutes", async () => {
+  test.if(FULL_SUITE)("an idempotency key is kept for the rest of its ten minutes", async () => {
     const group = await startGroup(2, 1);
     const once = { idempotencyKey: "request", fingerprint: "put" };
     const settle = (idempotencyKey: string) =>

@@ -1,6 +1,7 @@
 /** Leader changes under random schedules. election-world.ts lists the checks. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
+import { cases, FULL_SUITE } from "../../../support/tier.ts";
 import { ElectionWorld, type Sabotage } from "./election-world.ts";
 
 /** There are few keys, so that most writes overwrite one. */
@@ -119,7 +120,7 @@ function explore(runs: number, sabotage: Sabotage = {}, options: fc.Parameters<u
 
 describe("members whose leader changes", () => {
   test("keep every guarantee in every schedule, and converge", () => {
-    const { result, seen } = explore(Number(process.env.SCHEDULES ?? 200));
+    const { result, seen } = explore(Number(process.env.SCHEDULES ?? cases(200)));
     if (result.failed) {
       throw new Error(`${result.errorInstance}\n${fc.defaultReportMessage(result)}`);
     }
@@ -210,7 +211,7 @@ describe("the checks detect", () => {
     ],
   ];
 
-  test.each(faults)("%s", (_, check, sabotage) => {
+  test.if(FULL_SUITE).each(faults)("%s", (_, check, sabotage) => {
     const { result } = explore(3_000, sabotage, { seed: 7, endOnFailure: true });
     const error = result.errorInstance;
     expect(error).toBeInstanceOf(Error);

@@ -7,6 +7,7 @@ import fc from "fast-check";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { Replica } from "../../../../src/entries/replica.ts";
 import { Follower } from "../../../../src/replication/follower/follower.ts";
+import { cases } from "../../../support/tier.ts";
 import { DiskModel } from "../disk-model.ts";
 
 const SEQUENCES = 12;
@@ -121,8 +122,8 @@ describe("a follower's disk", () => {
         expect(follower.takeChange()).toBeUndefined();
       }
     });
-    fc.assert(property, { numRuns: 500 });
-    expect(switches).toBeGreaterThan(300);
+    fc.assert(property, { numRuns: cases(500) });
+    expect(switches).toBeGreaterThan(cases(300));
   });
 
   test("is not written in a turn that changed nothing", () => {

@@ -10,6 +10,7 @@ import { PIECE_BYTES, WINDOW_BYTES } from "../../../../src/routing/calls/batch-s
 import { SILENCE_MS } from "../../../../src/routing/calls/incoming-calls.ts";
 import { EXECUTE } from "../../../../src/routing/calls/methods.ts";
 import { UNANSWERED_MAX, writeCall } from "../../../../src/routing/calls/records.ts";
+import { cases } from "../../../support/tier.ts";
 import { CallWorld, DONE, MAX_VALUE_BYTES, put, TO } from "./call-world.ts";
 
 function batchOf(...ids: number[]): Uint8Array {
@@ -138,7 +139,7 @@ describe("a callee", () => {
         for (const [at, byte] of changes) bytes[at % bytes.length] = byte;
         dialByHand(world).send(bytes.subarray(0, bytes.length - cut));
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
     expect([await world.kindOf("k"), world.events]).toEqual(["answer", []]);
   });

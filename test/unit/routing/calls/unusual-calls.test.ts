@@ -48,7 +48,7 @@ test("any transaction gets a result, without a bug at the leader or its follower
   const primary = cluster.primaryOf("a");
   const forward = cluster.forwardFor(cluster.otherThan(primary).worker.node);
   const kinds = new Set<string>();
-  const numRuns = byTier({ quick: 2_000, all: 4_000 });
+  const numRuns = byTier({ quick: 1_000, all: 4_000 });
   for (const asked of fc.sample(transaction, { numRuns, seed: 1 })) {
     kinds.add((await cluster.outcome(forward.execute(primary.address, asked))).kind);
     expect({ asked, errors }).toEqual({ asked, errors: [] });
