@@ -10,6 +10,7 @@ import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { runLoad } from "../../bench/load/run-load.ts";
 import { keyOf, valueFor } from "../../bench/load/workload.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -25,12 +26,6 @@ afterAll(async () => {
 function start(words: readonly string[]): void {
   running.push(Bun.spawn([...words], { stdin: "ignore", stdout: "ignore", stderr: "ignore" }));
 }
-
-const isInstalled = (program: string) => Bun.which(program) !== null;
-const hasRedis = isInstalled("redis-server");
-const hasEtcd = isInstalled("etcd");
-const missing = (program: string, there: boolean) =>
-  there ? "" : ` (skipped: ${program} is not installed)`;
 
 const KEYS = 50;
 /** On a busy machine the servers take seconds to start. */
@@ -62,7 +57,7 @@ async function expectKnownCounts(protocol: ProtocolSpec, port: number): Promise<
   expect(many.errorText).toMatch(/absent/);
 }
 
-describe.skipIf(!hasRedis)(`Redis${missing("redis-server", hasRedis)}`, () => {
+describe.if(has("redis-server"))("Redis", () => {
   async function startRedis(...more: readonly string[]): Promise<number> {
     const port = freePort();
     const files = ["--save", "", "--appendonly", "no", "--dir", directory()];
@@ -132,7 +127,7 @@ describe.skipIf(!hasRedis)(`Redis${missing("redis-server", hasRedis)}`, () => {
   );
 });
 
-describe.skipIf(!hasEtcd)(`etcd${missing("etcd", hasEtcd)}`, () => {
+describe.if(has("etcd"))("etcd", () => {
   async function startEtcd(): Promise<number> {
     const [port = 0, peers = 0] = freePorts(2);
     const own = `http://${hostname}:${port}`;

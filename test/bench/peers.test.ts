@@ -2,12 +2,13 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { readSamples } from "../../bench/runner/samples.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const ROOT = join(import.meta.dir, "../..");
 
-test.skipIf(Bun.which("redis-server") === null)(
+test.if(has("redis-server"))(
   "bench:peers compares kvnode with Redis in memory and on disk, and writes its report",
   async () => {
     const out = makeDirectory();

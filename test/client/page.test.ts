@@ -10,6 +10,7 @@ import { buildClient, CLIENT_MANIFEST } from "../../scripts/client.ts";
 import { connect } from "../../src/client/connect.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -76,7 +77,7 @@ const RUNTIMES = [
     install: installBuilt,
   },
 ]
-  .filter(({ command: [program = ""] }) => Bun.which(program) !== null)
+  .filter(({ command: [program = ""] }) => has(program))
   // Building the client runs tsc, which is slow.
   .filter(({ install }) => FULL_SUITE || install !== installBuilt);
 
@@ -208,7 +209,7 @@ test.if(FULL_SUITE).each([
   expect([await child.stdout.text(), await child.exited]).toEqual(["", 0]);
 });
 
-describe.if(FULL_SUITE && Bun.which("node") !== null)("a CommonJS program on Node", () => {
+describe.if(FULL_SUITE && has("node"))("a CommonJS program on Node", () => {
   async function outputOf(code: string): Promise<string> {
     const program = `const { connect, KvnodeError } = require("kvnode");
       const url = "${group.leader.url}";

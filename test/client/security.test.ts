@@ -6,6 +6,7 @@ import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
 import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const directory = temporaryDirectories()();
@@ -90,7 +91,7 @@ for (const [name, program, ...flags] of [
   ["Node", "node"],
   ["Deno", "deno", "run", "--allow-all", "--no-config"],
 ] as const) {
-  test.skipIf(Bun.which(program) === null)(`on ${name} it connects, or says why not`, async () => {
+  test.if(has(program))(`on ${name} it connects, or says why not`, async () => {
     const all = cases();
     await using child = Bun.spawn(
       [program, ...flags, join(import.meta.dir, "secured-program.mjs")],

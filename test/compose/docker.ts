@@ -1,6 +1,7 @@
 /** Runs Docker and whichever version of Compose is installed. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { call } from "../support/call.ts";
+import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 export const MINUTES = 60_000;
@@ -39,9 +40,8 @@ async function findCompose(): Promise<readonly string[] | undefined> {
 /** Returns the Compose command, or exits the test run if there is none. */
 export async function composeOrSkip(): Promise<readonly string[]> {
   const program = await findCompose();
-  if (program !== undefined) return program;
-  console.log("Skipped: no Docker engine with Compose is available.");
-  process.exit(0);
+  if (!has("docker", program !== undefined)) process.exit(0);
+  return program ?? [];
 }
 
 /**

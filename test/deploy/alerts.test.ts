@@ -9,7 +9,8 @@ import { call } from "../support/call.ts";
 import { Credentials } from "../support/credentials.ts";
 import { freePorts } from "../support/free-port.ts";
 import { type KvnodeProcess, type Launch, startKvnode } from "../support/kvnode-process.ts";
-import { mountSmallDisk } from "../support/small-disk.ts";
+import { has } from "../support/needs.ts";
+import { canMount, mountSmallDisk } from "../support/small-disk.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import {
@@ -23,7 +24,7 @@ import {
   scrape,
 } from "./timeline.ts";
 
-const HAS_PROMTOOL = Bun.which("promtool") !== null;
+const HAS_PROMTOOL = has("promtool");
 const WRONG_TOKEN = { authorization: "Bearer wrong" };
 const DAY_MS = 86_400_000;
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -297,9 +298,7 @@ describe("alerts of a partitioned cluster", () => {
 });
 
 describe("alerts of a single node", () => {
-  const probe = mountSmallDisk(64);
-  if (typeof probe !== "string") probe.unmount();
-  const full = { alerts: ["DiskFails", "WritesRefused"], skip: typeof probe === "string" };
+  const full = { alerts: ["DiskFails", "WritesRefused"], skip: !canMount() };
   scenario("whose disk is full", full, async (expectAlerts) => {
     const disk = mountSmallDisk(32 * 1024);
     if (typeof disk === "string") throw new Error(disk);

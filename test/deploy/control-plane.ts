@@ -7,13 +7,14 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../support/free-port.ts";
 import { type Finished, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const PROGRAMS = ["etcd", "kube-apiserver", "kube-scheduler", "kube-controller-manager", "kubectl"];
 const CONTROLLERS = "statefulset,disruption,serviceaccount,persistentvolume-binder,pvc-protection";
 
 /** Whether all required programs are on the PATH. */
-export const HAS_KUBERNETES = PROGRAMS.every((program) => Bun.which(program) !== null);
+export const HAS_KUBERNETES = PROGRAMS.every((program) => has(program));
 
 export class ControlPlane {
   readonly #directory: string;

@@ -6,6 +6,7 @@ import { call } from "../support/call.ts";
 import { EventReader } from "../support/event-stream.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { type KvnodeProcess, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { startDnsServer } from "./dns-server.ts";
@@ -14,7 +15,7 @@ const CONFIG = readFileSync(join(import.meta.dir, "../../deploy/haproxy.cfg"), "
 const newDirectory = temporaryDirectories();
 
 // Only Linux routes all of 127.0.0.0/8 to loopback by default.
-describe.skipIf(Bun.which("haproxy") === null || process.platform !== "linux")("HAProxy", () => {
+describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
   const [port = 0, dnsPort = 0] = freePorts(2);
   const hosts = { db1: "127.0.0.1", db2: "127.0.0.2", db3: "127.0.0.3" };
   const records = new Map<string, string>();

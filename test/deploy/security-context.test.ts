@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
+import { has, succeeds } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const BINARY = process.env.KVNODE_BINARY;
 const USER = 10_001;
 const newDirectory = temporaryDirectories();
-const canIsolate =
-  Bun.which("setpriv") !== null && Bun.spawnSync(["unshare", "--mount", "true"]).success;
+const canIsolate = has("root", succeeds("unshare", "--mount", "true")) && has("setpriv");
 
 /** Runs in its own mount namespace, where only the volume ($1) stays writable. */
 const RESTRICT = `

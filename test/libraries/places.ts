@@ -1,8 +1,9 @@
 /** Runs a library's scenario at each kind of node, and at a real Redis if one is installed. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { lacks, portOf, redisNodes } from "../redis/nodes.ts";
+import { portOf, redisNodes } from "../redis/nodes.ts";
 import { freePort } from "../support/free-port.ts";
 import { type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 export const HOST = "127.0.0.1";
@@ -32,12 +33,12 @@ export interface CheckOptions {
 }
 
 /** A stall of the machine must cause no election, failed write or stopped script. */
-const PATIENT = { REPLICATION_TIMEOUT: "20s", SCRIPT_TIMEOUT: "1500ms" };
+const PATIENT = { SCRIPT_TIMEOUT: "1500ms" };
 
 /** Starts the servers of a test file. Returns a function that declares a scenario's tests. */
 export function atEveryPlace() {
   const { nodes, directory } = redisNodes();
-  const hasRedis = !lacks("redis-server");
+  const hasRedis = has("redis-server");
   const redisPort = freePort();
   let redis: KvnodeProcess | undefined;
   let ports: Record<"Redis" | "leader" | "follower" | "worker", [number, number]>;

@@ -1,7 +1,7 @@
 /** Unmodified libraries for Python, PHP and Ruby. docs/redis/migrating.md lists them. */
 import { join } from "node:path";
-import { lacks } from "../redis/nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
+import { has, succeeds } from "../support/needs.ts";
 import { atEveryPlace, type CheckOptions, HOST, type Place } from "./places.ts";
 
 const check = atEveryPlace();
@@ -19,10 +19,7 @@ interface Program extends Omit<CheckOptions, "skip"> {
 
 function checkProgram(title: string, program: Program) {
   const { file, interpreters, probe, needs, expected, ...options } = program;
-  const found = interpreters.find((each) => {
-    return Bun.which(each) !== null && Bun.spawnSync([each, ...probe]).success;
-  });
-  if (!found) process.stderr.write(`${title} needs ${needs}: its tests are skipped.\n`);
+  const found = interpreters.find((each) => succeeds(each, ...probe));
   const run = async ({ name, port, otherPort, database }: Place) => {
     const urls = [port, otherPort].map((each) => `redis://${HOST}:${each}`);
     const command = [found ?? "", join(import.meta.dir, "programs", file)];
@@ -32,7 +29,7 @@ function checkProgram(title: string, program: Program) {
     if (code !== 0 || stderr !== "" || !stdout.startsWith("{")) throw new Error(stdout + stderr);
     return JSON.parse(stdout);
   };
-  check(title, { run, expected }, { ...options, skip: !found });
+  check(title, { run, expected }, { ...options, skip: !has(needs, found !== undefined) });
 }
 
 checkProgram("redis-py's Lock", {
@@ -162,5 +159,5 @@ check(
       ],
     },
   },
-  { skip: lacks("redis-benchmark") },
+  { skip: !has("redis-benchmark") },
 );

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { freePorts } from "../support/free-port.ts";
 import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -46,7 +47,7 @@ interface Installed {
   readonly packages: Record<string, { readonly hasInstallScript?: boolean }>;
 }
 
-describe.skipIf(Bun.which("npm") === null || Bun.which("git") === null)("npm install", () => {
+describe.if(has("npm") && has("git"))("npm install", () => {
   test.each([
     // From git the client is TypeScript, which Node doesn't run.
     ["a git repository", 80, commitSources, process.execPath],

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { commandLine } from "../support/command-line.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -45,7 +46,7 @@ const LINES = [
 ];
 
 for (const [shell, how, setUp] of SHELLS) {
-  describe.skipIf(Bun.which(shell) === null)(`${shell}, ${how}`, () => {
+  describe.if(has(shell))(`${shell}, ${how}`, () => {
     let child: Subprocess;
     let output = "";
 

@@ -1,9 +1,10 @@
 /** DATA_DIR as an operator sees it: the startup log, a directory in use and a damaged file. */
 import { expect, test } from "bun:test";
-import { chmodSync, truncateSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, copyFileSync, truncateSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { freePort } from "../support/free-port.ts";
 import { KVNODE_COMMAND, runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
@@ -65,27 +66,25 @@ test("a damaged file or an invalid directory fails startup with a one-line error
   expect(impossible.stderr).toMatch(ONE_LINE);
 });
 
-test("another user's directory is refused with instructions to fix it", () => {
+// Root can access any directory, so it runs the node as another user.
+const isRoot = process.getuid?.() === 0;
+const canRefuse = !isRoot || (KVNODE_COMMAND.length === 1 && has("setpriv"));
+
+test.if(canRefuse)("another user's directory is refused with instructions to fix it", () => {
   const directory = newDirectory();
-  // Root can access any directory, so run the node as another user.
-  const isRoot = process.getuid?.() === 0;
   const user = isRoot ? 65_534 : process.getuid?.();
-  const as = isRoot ? ["setpriv", `--reuid=${user}`, "--clear-groups"] : [];
-  if (!isRoot) chmodSync(directory, 0o500);
-  const run = (...words: string[]) => {
-    try {
-      return Bun.spawnSync([...as, ...KVNODE_COMMAND, ...words], { env: { HOME: "/" } });
-    } catch {
-      return undefined;
-    }
-  };
-  if (run("--version")?.exitCode !== 0) {
-    process.stdout.write("Skipped: no other user can run kvnode here.\n");
-    return;
-  }
-  const refused = run("serve", "--port", String(freePort()), "--data-dir", directory);
-  const output = refused?.stderr.toString() ?? "";
-  expect(refused?.exitCode).toBe(2);
+  let command = KVNODE_COMMAND;
+  if (isRoot) {
+    // That user may have no access to the checkout.
+    const copy = join(newDirectory(), "kvnode");
+    copyFileSync(KVNODE_COMMAND[0]!, copy);
+    chmodSync(dirname(copy), 0o755);
+    command = ["setpriv", `--reuid=${user}`, "--clear-groups", copy];
+  } else chmodSync(directory, 0o500);
+  const words = ["serve", "--port", String(freePort()), "--data-dir", directory];
+  const refused = Bun.spawnSync([...command, ...words], { env: { HOME: "/" } });
+  const output = refused.stderr.toString();
+  expect(refused.exitCode).toBe(2);
   expect(output).toMatch(ONE_LINE);
   expect(output).toContain(
     `${directory} is not readable and writable (EACCES); kvnode runs as user ${user}`,

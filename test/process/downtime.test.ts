@@ -1,10 +1,11 @@
 /** TTLs on real nodes that are all killed and then restarted from their disks. */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { dial, lacks, redisNodes } from "../redis/nodes.ts";
+import { dial, redisNodes } from "../redis/nodes.ts";
 import { call } from "../support/call.ts";
 import { logged } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -100,7 +101,7 @@ async function yearAhead() {
   return { LD_PRELOAD: stdout.trim(), FAKETIME: "+1y", FAKETIME_DONT_FAKE_MONOTONIC: "1" };
 }
 
-test.if(FULL_SUITE && !lacks("faketime"))("a leader's wrong clock expires nothing", async () => {
+test.if(FULL_SUITE && has("faketime"))("a leader's wrong clock expires nothing", async () => {
   const group = await nodes.group(onDisk);
   await writeAndSwitchOff(group, group[0]);
   const leader = nodes.start({ ...group[0].env, ...(await yearAhead()) });

@@ -9,6 +9,7 @@ import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -23,7 +24,7 @@ test("keys that SCAN repeats are dropped, and only recent keys are remembered", 
   expect(isNew(Buffer.from("k0"))).toBe(true);
 });
 
-describe.skipIf(!Bun.which("redis-server"))("an import from Redis", () => {
+describe.if(has("redis-server"))("an import from Redis", () => {
   const servers: { child: Subprocess; client: Redis }[] = [];
   const [port, tlsPort] = [freePort(), freePort()];
   const { tls } = new Credentials(newDirectory());

@@ -4,6 +4,7 @@ import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -53,7 +54,7 @@ test("an oversized value is reported by key, and nothing is written", async () =
   expect(await stored("size/")).toEqual([]);
 });
 
-test.skipIf(!Bun.which("etcd") || !Bun.which("etcdctl"))("etcdctl get -w json", async () => {
+test.if(has("etcd") && has("etcdctl"))("etcdctl get -w json", async () => {
   const [url, peer] = [`http://127.0.0.1:${freePort()}`, `http://127.0.0.1:${freePort()}`];
   const etcd = Bun.spawn(
     [

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { KVNODE_COMMAND, startGroup } from "../support/kvnode-process.ts";
+import { has, succeeds } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "" };
@@ -68,7 +69,7 @@ const AS_PID_1 = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
 const canBePid1 =
   process.env.KVNODE_BINARY !== undefined &&
   process.platform === "linux" &&
-  Bun.spawnSync([...AS_PID_1, "true"], { stderr: "ignore" }).success;
+  has("root", succeeds(...AS_PID_1, "true"));
 
 /** Whether the process `pid` is a kvnode that has a handler for this signal. */
 function hasHandler(pid: string, signal: "SIGTERM" | "SIGINT"): boolean {

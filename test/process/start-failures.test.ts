@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
 import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
-import { mountSmallDisk } from "../support/small-disk.ts";
+import { canMount, mountSmallDisk } from "../support/small-disk.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
@@ -27,7 +27,7 @@ test("the systemd unit gives up only after exit code 2", () => {
   ]);
 });
 
-test.skipIf(typeof disk === "string")("a full disk is temporary in every role", async () => {
+test.if(canMount())("a full disk is temporary in every role", async () => {
   if (typeof disk === "string") return;
   const filler = join(disk.path, "filler");
   expect(() => writeFileSync(filler, Buffer.alloc(5 << 20))).toThrow("ENOSPC");

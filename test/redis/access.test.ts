@@ -6,8 +6,9 @@ import { COLLECTION_COMMANDS } from "../../src/redis/commands/catalog.ts";
 import { COMMANDS } from "../../src/redis/commands/table.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { dial, lacks, redisNodes, runAt } from "./nodes.ts";
+import { dial, redisNodes, runAt } from "./nodes.ts";
 import { bulk, encode, OK, times } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -105,7 +106,7 @@ test("large replies arrive intact over TLS, including the last one before closin
   expect((await wire.rest()) === bulk(word).repeat(25) + OK).toBe(true);
 });
 
-test.skipIf(lacks("redis-cli"))("redis-cli --tls can connect", async () => {
+test.if(has("redis-cli"))("redis-cli --tls can connect", async () => {
   const flags = `--tls --cacert ${credentials.tls.TLS_CA} -a ${tokens.write}`;
   expect((await runAt(node, `redis-cli ${flags} INCR cli`)).stdout).toBe("1\n");
 });

@@ -3,14 +3,15 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { Redis } from "ioredis";
 import { createClient } from "redis";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { has, succeeds } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { dial, lacks, portOf, redisNodes, runAt } from "./nodes.ts";
+import { dial, portOf, redisNodes, runAt } from "./nodes.ts";
 import { bulk, encode, times } from "./wire.ts";
 
 const { nodes } = redisNodes();
 const host = "127.0.0.1";
 const PYTHON = "/usr/bin/python3";
-const hasRedisPy = !lacks(PYTHON) && Bun.spawnSync([PYTHON, "-c", "import redis"]).success;
+const hasRedisPy = has("redis-py", succeeds(PYTHON, "-c", "import redis"));
 let leader: GroupNode;
 let follower: GroupNode;
 
@@ -49,7 +50,7 @@ print(r.info()["role"], r.command()["get"]["arity"], r.client_info()["name"])`;
   expect(stdout + stderr).toBe("[True, 1.5] [b'py']\nmaster 2 py\n");
 });
 
-test.skipIf(lacks("redis-cli"))("redis-cli works, including --pipe, --scan and help", async () => {
+test.if(has("redis-cli"))("redis-cli works, including --pipe, --scan and help", async () => {
   const keys = times(2_000, (index) => `cli${index}`).sort();
   const sets = keys.map((key) => encode(`SET ${key} 1`)).join("");
   const cli = async (words: string, stdin = "") =>
@@ -59,7 +60,7 @@ test.skipIf(lacks("redis-cli"))("redis-cli works, including --pipe, --scan and h
   expect(await cli("-3", "INCR cli0\nhelp getdel\n")).toMatch(/^2\n.*GETDEL.*summary/s);
 });
 
-test.skipIf(lacks("redis-cli"))("redis-cli shows hints and completes at a terminal", async () => {
+test.if(has("redis-cli"))("redis-cli shows hints and completes at a terminal", async () => {
   let screen = "";
   const cli = Bun.spawn(["redis-cli", "-h", host, "-p", String(portOf(follower))], {
     env: { PATH: process.env.PATH ?? "", TERM: "xterm", REDISCLI_HISTFILE: "/dev/null" },
@@ -93,7 +94,7 @@ test("MEMORY USAGE follows the formula in docs/operate/memory.md", async () => {
   expect([replies[1], replies[3]]).toEqual([`:${2 + 3 + 66}\r\n`, `:${2 + 3 + 66 + 28}\r\n`]);
 });
 
-test.skipIf(lacks("redis-benchmark"))("redis-benchmark works", async () => {
+test.if(has("redis-benchmark"))("redis-benchmark works", async () => {
   const line = "redis-benchmark -t ping,set,get,incr,mset -n 200 -c 5 -P 4 -q";
   const { stdout, stderr } = await runAt(follower, line);
   expect(stderr).toBe("");

@@ -2,8 +2,9 @@
 import { beforeAll, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { dial, lacks, portOf, redisNodes } from "./nodes.ts";
+import { dial, portOf, redisNodes } from "./nodes.ts";
 import { Wire } from "./wire.ts";
 
 const { nodes } = redisNodes();
@@ -46,7 +47,7 @@ test("INFO counts keys, TTLs, hits and misses, and names the followers", async (
   }
 });
 
-test.skipIf(lacks("redis-server"))("Redis reports the same counts", async () => {
+test.if(has("redis-server"))("Redis reports the same counts", async () => {
   const port = freePort();
   using redis = start(`redis-server --bind 127.0.0.1 --port ${port} --save`);
   await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis to start" });
@@ -55,7 +56,7 @@ test.skipIf(lacks("redis-server"))("Redis reports the same counts", async () => 
   expect(await infoOf(wire)).toMatchObject(EXPECTED);
 });
 
-test.skipIf(lacks("prometheus-redis-exporter"))("the Prometheus exporter reads it", async () => {
+test.if(has("prometheus-redis-exporter"))("the Prometheus exporter reads it", async () => {
   const address = `127.0.0.1:${freePort()}`;
   const target = `-redis.addr 127.0.0.1:${portOf(leader)}`;
   using _ = start(`prometheus-redis-exporter ${target} -web.listen-address ${address}`);
@@ -74,7 +75,7 @@ test.skipIf(lacks("prometheus-redis-exporter"))("the Prometheus exporter reads i
   );
 });
 
-test.skipIf(lacks("redis-cli") || lacks("stdbuf"))("redis-cli --stat reads it", async () => {
+test.if(has("redis-cli") && has("stdbuf"))("redis-cli --stat reads it", async () => {
   await dial(leader).send("WAIT 9 0\r\n");
   using stat = start(`stdbuf -oL redis-cli -h 127.0.0.1 -p ${portOf(leader)} --stat -i 0.05`);
   const row = /^5 +[\d.]+M +\d+ +1 +\d+ \(\+\d+\) +\d+ *$/m;

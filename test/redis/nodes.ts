@@ -3,8 +3,9 @@ import { afterAll } from "bun:test";
 import type { ConnectionOptions } from "node:tls";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
-import { GuardedNodes } from "../support/guarded-nodes.ts";
+import { GuardedNodes, PATIENT } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { Wire } from "./wire.ts";
 
@@ -23,8 +24,8 @@ class RedisNodes extends GuardedNodes {
 
   /** A leader and a follower, without FAILOVER_TIMEOUT. */
   async pair(env: Texts = {}) {
-    const follower = this.start({ ...env, ROLE: "follower" });
-    const leader = this.start({ ...env, FOLLOWERS: follower.url });
+    const follower = this.start({ ...PATIENT, ...env, ROLE: "follower" });
+    const leader = this.start({ ...PATIENT, ...env, FOLLOWERS: follower.url });
     await this.ready(leader, follower);
     return { leader, follower };
   }
@@ -46,11 +47,10 @@ export function dial(node: GroupNode, tls?: ConnectionOptions): Wire {
   return new Wire(portOf(node), tls);
 }
 
-/** Returns true, and prints a note, if the program is not installed. */
-export function lacks(program: string): boolean {
-  if (Bun.which(program) !== null) return false;
-  process.stderr.write(`${program} is not installed: its tests are skipped.\n`);
-  return true;
+/** Whether the Redis whose replies kvnode copies is installed. */
+export function hasRedis70(): boolean {
+  if (!has("redis-server")) return false;
+  return has("redis-7.0", Bun.spawnSync(["redis-server", "--version"]).stdout.includes("v=7.0."));
 }
 
 /** Runs a redis-cli or redis-benchmark command line against this node. */

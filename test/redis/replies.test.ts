@@ -5,20 +5,19 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import { SEED } from "../support/seed.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { randomLines, SCRIPTED, STREAMS, transcript } from "./corpus.ts";
-import { dial, lacks, portOf, redisNodes } from "./nodes.ts";
+import { randomLines } from "./corpus.ts";
+import { dial, hasRedis70, portOf, redisNodes } from "./nodes.ts";
+import { play, playScript, RECORDED } from "./play.ts";
 import { playPubSub } from "./pubsub-corpus.ts";
-import { bulk, OK, times, Wire } from "./wire.ts";
+import { bulk, OK, times } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
-const RECORDED = `${import.meta.dir}/recorded.json`;
-const SEED = Number(process.env.REDIS_SEED ?? 1);
 const WAYS = ["oneByOne", "pipelined"] as const;
 const PLACES = ["leader", "follower", "leader on disk", "failover follower", "worker"] as const;
-const hasRedis =
-  !lacks("redis-server") && Bun.spawnSync(["redis-server", "--version"]).stdout.includes("v=7.0.");
+const hasRedis = hasRedis70();
 const redisPort = freePort();
 let redis: KvnodeProcess | undefined;
 let places: Record<(typeof PLACES)[number], GroupNode>;
@@ -37,28 +36,6 @@ beforeAll(async () => {
 });
 
 afterAll(() => redis?.kill("SIGKILL"));
-
-async function play(port: number, lines: string[], protocol: number, way: (typeof WAYS)[number]) {
-  using wire = new Wire(port);
-  const hello = (await wire.ask(`HELLO ${protocol}`)).replace(/id\r\n:\d+|\$\d\r\n7\.0\.\d+/g, "…");
-  const replies = await wire[way](lines);
-  // Waits until this node has the last delete, which the next connection depends on.
-  await wire.ask("DBSIZE");
-  return [hello, ...transcript(lines, replies)];
-}
-
-async function playScript(port: number, way: (typeof WAYS)[number]) {
-  const ends = STREAMS.map((stream) => {
-    const wire = new Wire(port);
-    void wire.send(stream);
-    return wire.rest();
-  });
-  return {
-    streams: transcript(STREAMS, await Promise.all(ends)),
-    resp2: await play(port, SCRIPTED, 2, way),
-    resp3: await play(port, SCRIPTED, 3, way),
-  };
-}
 
 test.skipIf(!hasRedis)("the recorded replies are those of Redis 7.0", async () => {
   const replies = await playScript(redisPort, "oneByOne");

@@ -10,6 +10,7 @@ import { SecureDialler } from "../../src/security/secure-dialler.ts";
 import { Credentials } from "../support/credentials.ts";
 import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const directory = temporaryDirectories()();
@@ -39,7 +40,7 @@ function openssl(line: string): void {
 const read = (file: string) => readFileSync(join(directory, file), "utf8");
 const pem = (names: string) => names.replace(/\w+ ?/g, (name) => read(`${name.trim()}.pem`));
 
-describe.skipIf(Bun.which("openssl") === null)("certificate chains", () => {
+describe.if(has("openssl"))("certificate chains", () => {
   const nodes = new GuardedNodes(new Credentials(temporaryDirectories()()));
   afterAll(() => nodes[Symbol.asyncDispose]());
 

@@ -5,10 +5,11 @@ import { join } from "node:path";
 import { shellWord } from "../../src/base/words.ts";
 import { freePorts } from "../support/free-port.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const directory = temporaryDirectories();
-const canRun = Bun.which("bash") !== null && Bun.which("curl") !== null;
+const canRun = has("bash") && has("curl");
 
 test.if(canRun)("the five-minute guide yields a secured group (needs bash and curl)", async () => {
   const page = readFileSync(join(import.meta.dir, "../../docs/operate/security.md"), "utf8");

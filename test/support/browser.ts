@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import { has } from "./needs.ts";
 
 const PLACES = [
   process.env.CHROMIUM,
@@ -15,15 +16,8 @@ const PLACES = [
 
 const executablePath = PLACES.find((place) => place !== undefined && existsSync(place));
 
-if (executablePath === undefined) {
-  process.stderr.write(
-    "Chromium is not installed, so the page tests are skipped. Install it (on Debian, `apt " +
-      "install chromium`) or set CHROMIUM=/path.\n",
-  );
-}
-
 /** Whether there is a browser to test with. */
-export const hasBrowser = executablePath !== undefined;
+export const hasBrowser = has("chromium", executablePath !== undefined);
 
 const DISABLED_FEATURES = [
   // Even without a display, each window would render the address bar's popups as web pages, and

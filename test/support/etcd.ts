@@ -5,9 +5,10 @@ import { call } from "./call.ts";
 import type { Credentials } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
 import { type KvnodeProcess, startKvnode } from "./kvnode-process.ts";
+import { has } from "./needs.ts";
 import { waitUntil } from "./wait-until.ts";
 
-export const HAS_ETCD = Bun.which("etcd") !== null;
+export const HAS_ETCD = has("etcd");
 
 /** One member of an etcd cluster. Its limits are etcd's defaults. */
 export class EtcdServer implements AsyncDisposable {

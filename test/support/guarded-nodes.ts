@@ -7,6 +7,12 @@ import { waitUntil } from "./wait-until.ts";
 
 type Texts = Readonly<Record<string, string>>;
 
+/**
+ * The default of 2 s would make every test depend on the speed of the machine. A test of the
+ * timeout sets its own.
+ */
+export const PATIENT = { REPLICATION_TIMEOUT: "20s" };
+
 export interface Asking {
   readonly as?: Holder | undefined;
   readonly body?: unknown;
@@ -35,7 +41,8 @@ export class GuardedNodes implements AsyncDisposable {
     const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
     const nodes = ports.map((port, index) => {
       const own = typeof env === "function" ? env(index) : env;
-      return this.start({ PORT: String(port), MEMBERS, FAILOVER_TIMEOUT: "5s", ...own });
+      const place = { PORT: String(port), MEMBERS };
+      return this.start({ ...place, ...PATIENT, FAILOVER_TIMEOUT: "5s", ...own });
     });
     await this.ready(...nodes);
     return nodes as [GroupNode, GroupNode, GroupNode];
@@ -44,7 +51,8 @@ export class GuardedNodes implements AsyncDisposable {
   /** A controller that keeps its data in `directory`, and the workers w1 to w3. */
   async cluster(directory: string, env = this.credentials.env, ofWorker = (): Texts => ({})) {
     const ports = freePorts(3);
-    const shared = { PARTITIONS: "6", REPLICAS: "2", HEARTBEAT_INTERVAL: "100ms", ...env };
+    const shape = { PARTITIONS: "6", REPLICAS: "2", HEARTBEAT_INTERVAL: "100ms" };
+    const shared = { ...shape, ...PATIENT, ...env };
     const WORKERS = ports.map((port) => `127.0.0.1:${port}`).join();
     const controller = this.start({ ...shared, ROLE: "controller", DATA_DIR: directory, WORKERS });
     const workers = ports.map((port, index) => {

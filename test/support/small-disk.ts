@@ -2,10 +2,18 @@
 import { mkdtempSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { has } from "./needs.ts";
 
 export interface SmallDisk {
   readonly path: string;
   unmount(): void;
+}
+
+/** Whether the tests that mount a disk can run. */
+export function canMount(): boolean {
+  const probe = mountSmallDisk(64);
+  if (typeof probe !== "string") probe.unmount();
+  return has("root", typeof probe !== "string");
 }
 
 /** Mounts a disk of this size, or returns why it cannot. */

@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import { freePorts } from "../../support/free-port.ts";
 import { type HttpGroup, startHttpGroup } from "../../support/http-group.ts";
 import { runKvnode } from "../../support/kvnode-process.ts";
+import { has } from "../../support/needs.ts";
 import { KVNODE_IN_SHELL } from "../../support/shell.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
@@ -78,7 +79,7 @@ test("the unit deletes nothing if the backup fails or KEEP is invalid", async ()
   });
 });
 
-test.skipIf(Bun.which("systemd-analyze") === null)("systemd accepts the unit and its timer", () => {
+test.if(has("systemd-analyze"))("systemd accepts the unit and its timer", () => {
   const directory = newDirectory();
   const files = ["kvnode-backup.service", "kvnode-backup.timer"].map((name) => {
     fs.writeFileSync(join(directory, name), read(`deploy/systemd/${name}`));

@@ -6,6 +6,7 @@ import { join, resolve } from "node:path";
 import { RUNTIME_ENVIRONMENT } from "../../../src/base/runtime-environment.ts";
 import { SETTINGS } from "../../../src/config/table.ts";
 import { KVNODE_COMMAND } from "../../support/kvnode-process.ts";
+import { has } from "../../support/needs.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
@@ -108,7 +109,7 @@ describe("the files in deploy", () => {
   });
 });
 
-test.skipIf(Bun.which("systemd-analyze") === null)("systemd accepts the unit", () => {
+test.if(has("systemd-analyze"))("systemd accepts the unit", () => {
   const [program = ""] = KVNODE_COMMAND;
   const file = join(newDirectory(), "kvnode.service");
   writeFileSync(

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { call } from "../../support/call.ts";
-import { mountSmallDisk } from "../../support/small-disk.ts";
+import { canMount, mountSmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { commandsUnder, Machines } from "./machines.ts";
@@ -114,11 +114,7 @@ describe("the documented three-machine deployment", () => {
   });
 });
 
-const probe = mountSmallDisk(64);
-const mounts = typeof probe !== "string";
-if (mounts) probe.unmount();
-
-test.skipIf(!mounts)(
+test.if(canMount())(
   "the documented procedure for a full disk identifies the node, which then recovers",
   async () => {
     const group = await threeMachines();

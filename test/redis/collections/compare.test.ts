@@ -1,13 +1,14 @@
 /**
  * Sends the same random commands to Redis 7.0 and to kvnode, and compares every reply. Pipelines
- * and MULTI put many commands into one batch. REDIS_SEED=2 generates other commands.
+ * and MULTI put many commands into one batch.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { freePort } from "../../support/free-port.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../../support/kvnode-process.ts";
+import { SEED } from "../../support/seed.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { lacks, portOf, redisNodes } from "../nodes.ts";
+import { hasRedis70, portOf, redisNodes } from "../nodes.ts";
 import { Wire } from "../wire.ts";
 import { HASHES } from "./hashes.ts";
 import { LISTS } from "./lists.ts";
@@ -25,14 +26,12 @@ const TYPES: Readonly<Record<string, RandomCommands>> = {
 };
 
 const { nodes, directory } = redisNodes();
-const SEED = Number(process.env.REDIS_SEED ?? 1);
 const RUNS = [
   { place: "leader", way: "oneByOne", protocol: 2, blocks: 60 },
   { place: "follower", way: "pipelined", protocol: 3, blocks: 300 },
   { place: "worker", way: "pipelined", protocol: 2, blocks: 150 },
 ] as const;
-const hasRedis =
-  !lacks("redis-server") && Bun.spawnSync(["redis-server", "--version"]).stdout.includes("v=7.0.");
+const hasRedis = hasRedis70();
 
 /** Commands that work on any type, or must refuse a collection. */
 const GENERIC = fc.oneof(
@@ -121,11 +120,7 @@ describe.skipIf(!hasRedis)("random commands get the replies of Redis 7.0", () =>
   beforeAll(async () => {
     const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
     redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
-    const patient = { REPLICATION_TIMEOUT: "20s" };
-    const [pair, { workers }] = await Promise.all([
-      nodes.pair(patient),
-      nodes.cluster(directory(), patient),
-    ]);
+    const [pair, { workers }] = await Promise.all([nodes.pair(), nodes.cluster(directory(), {})]);
     places = { ...pair, worker: workers[0] };
     await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis" });
   });

@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { Redis } from "ioredis";
 import { freePort } from "../../support/free-port.ts";
 import { type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
+import { has } from "../../support/needs.ts";
 import { waitUntil } from "../../support/wait-until.ts";
-import { lacks, portOf, redisNodes } from "../nodes.ts";
+import { portOf, redisNodes } from "../nodes.ts";
 import { times } from "../wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -259,7 +260,7 @@ test("a chunk with an idempotency key is appended once, and a bad one is refused
   }
 });
 
-test.skipIf(lacks("redis-server"))("an import copies all types from Redis", async () => {
+test.if(has("redis-server"))("an import copies all types from Redis", async () => {
   const port = freePort();
   const flags = ["--port", String(port), "--bind", "127.0.0.1", "--save", ""];
   await using _server = Bun.spawn(["redis-server", ...flags], {

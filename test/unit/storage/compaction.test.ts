@@ -9,8 +9,9 @@ import { runAtOnce } from "../../../src/base/time-slice.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { storedBytes } from "../../../src/storage/data-directory.ts";
 import { type DiskStorage, openSqliteStorage } from "../../../src/storage/sqlite.ts";
-import { mountSmallDisk } from "../../support/small-disk.ts";
+import { canMount, mountSmallDisk } from "../../support/small-disk.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { cases } from "../../support/tier.ts";
 import {
   compact,
   compactEndlessly,
@@ -142,8 +143,8 @@ test("any commits between the steps are kept, also after a crash", () => {
     expect(keptIn(directory)).toEqual(model.kept());
     remove(directory);
   });
-  fc.assert(property, { numRuns: 30 });
-  expect(rewrites).toBeGreaterThan(10);
+  fc.assert(property, { numRuns: cases(30) });
+  expect(rewrites).toBeGreaterThan(cases(10));
 });
 
 test("writes before and behind the position of a rewrite reach the new file", () => {
@@ -176,7 +177,7 @@ afterAll(() => {
   if (typeof disk !== "string") disk.unmount();
 });
 
-test.skipIf(typeof disk === "string")("a rewrite never takes the space that commits need", () => {
+test.if(canMount())("a rewrite never takes the space that commits need", () => {
   const { path } = disk as { path: string };
   const [directory, ballast] = [join(path, "node"), join(path, "ballast")];
   mkdirSync(directory);

@@ -4,6 +4,7 @@ import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
+import { has } from "../../support/needs.ts";
 import { mountSmallDisk, type SmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { compact } from "./node-files.ts";
@@ -12,9 +13,6 @@ import { changeOf, entriesOf, type Kept, keptBy, StorageModel } from "./storage-
 const newDirectory = temporaryDirectories();
 const mounted = mountSmallDisk(2_048);
 const disk: SmallDisk | undefined = typeof mounted === "string" ? undefined : mounted;
-if (disk === undefined) {
-  process.stdout.write(`Skipped: no small disk can be mounted here (${mounted}).\n`);
-}
 
 afterAll(() => disk?.unmount());
 
@@ -43,7 +41,7 @@ function fillDisk(path: string): () => void {
   return () => rmSync(ballast);
 }
 
-describe.if(disk !== undefined)("on a real disk that is full", () => {
+describe.if(has("root", disk !== undefined))("on a real disk that is full", () => {
   const root = disk?.path ?? "";
 
   test("a commit is refused repeatedly, and succeeds once there is space", () => {

@@ -8,7 +8,9 @@ import type { RecordChange } from "../../../src/api/controller-store.ts";
 import { type GroupChange, levelChange, StorageError } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
+import { has } from "../../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { byTier, FULL_SUITE } from "../../support/tier.ts";
 import { CrashRun, type StoreKind } from "./emulated-disk/crash-run.ts";
 import { interceptSystemCalls, type SystemCalls } from "./emulated-disk/system-calls.ts";
 import { compactEndlessly, EAGER } from "./node-files.ts";
@@ -28,9 +30,8 @@ const intercepted = interceptSystemCalls({
   wrote: (handle, position, length) => crashRun?.disk.wrote(handle, position, length),
   sync: (handle) => crashRun?.disk.sync(handle) ?? true,
 });
-if (typeof intercepted === "string") {
-  process.stdout.write(`Skipped: no disk can be emulated here (${intercepted}).\n`);
-}
+const canEmulate =
+  process.platform === "linux" && has("disk-emulation", typeof intercepted !== "string");
 afterAll(() => {
   if (typeof intercepted !== "string") intercepted();
 });
@@ -142,7 +143,7 @@ const FAILING: readonly (readonly [string, RegExp])[] = [
   ["of any kind", /^/],
 ];
 
-const LIVES = Number(process.env.LIVES ?? 10);
+const LIVES = Number(process.env.LIVES ?? byTier({ quick: 4, all: 10 }));
 
 /** Returns how many syncs failed. A failing run prints its seed, which reproduces it. */
 function assertAll<Changes>(
@@ -169,7 +170,7 @@ function assertAll<Changes>(
   return failures;
 }
 
-describe.if(typeof intercepted !== "string")("after failed syncs and a power cut", () => {
+describe.if(canEmulate)("after failed syncs and a power cut", () => {
   for (const [which, files] of FAILING) {
     test(`${which}, a node has everything that it committed`, () => {
       // A span size of 0 disables the log, so no log sync could fail.
@@ -180,7 +181,7 @@ describe.if(typeof intercepted !== "string")("after failed syncs and a power cut
     });
   }
 
-  test("during compaction, a node has everything that it committed", () => {
+  test.if(FULL_SUITE)("during compaction, a node has everything that it committed", () => {
     const steps = fc.constantFrom(3, 7, 20);
     const nodes = fc.tuple(fc.constantFrom(0, 4_000, 16_000), arbitraryWal, steps);
     const kinds = nodes.map((options) => nodeStorage(...options));

@@ -16,7 +16,7 @@ import { join, resolve } from "node:path";
 import { StorageError } from "../../../src/api/storage.ts";
 import { migrate, NODE_SCHEMA, readPragma } from "../../../src/storage/schema.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
-import { mountReadOnly } from "../../support/small-disk.ts";
+import { canMount, mountReadOnly } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
@@ -228,9 +228,9 @@ describe("a node does not start", () => {
     expect(refusalOf(join(directory, "file"))).toContain("a file with that name exists");
   });
 
-  test("if the directory is not writable", () => {
+  test.if(canMount())("if the directory is not writable", () => {
     const mounted = mountReadOnly();
-    if (typeof mounted === "string") return skipped(mounted);
+    if (typeof mounted === "string") throw new Error(mounted);
     const directory = mounted.path;
     try {
       expect(refusalOf(directory)).toContain(
@@ -243,10 +243,6 @@ describe("a node does not start", () => {
     }
   });
 });
-
-function skipped(reason: string): void {
-  process.stdout.write(`Skipped: no disk can be mounted here (${reason}).\n`);
-}
 
 /** The exact contents of every file except the lock file. */
 function contentsOf(directory: string): Record<string, string> {

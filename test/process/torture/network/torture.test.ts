@@ -3,13 +3,14 @@ import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { createSeededRandom } from "../../../../src/base/random.ts";
+import { has } from "../../../support/needs.ts";
 import { temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { whyNoNamespaces } from "./namespaces.ts";
 import { describeNetworkPlan, drawNetworkPlans } from "./plan.ts";
 
 const MAIN = resolve(import.meta.dir, "../main.ts");
-const problem = whyNoNamespaces();
+const canRun = has("root", whyNoNamespaces() === undefined);
 const newDirectory = temporaryDirectories();
 
 function run(...args: readonly string[]) {
@@ -46,7 +47,7 @@ test("prints one SKIPPED line and exits with 0 if namespaces are unavailable", a
   expect(await child.exited).toBe(0);
 });
 
-test.skipIf(problem !== undefined)("isolating the leader loses no writes", async () => {
+test.if(canRun)("isolating the leader loses no writes", async () => {
   const before = ownNetwork();
   const child = run("--rounds", "1");
   const text = await new Response(child.stdout).text();
@@ -58,7 +59,7 @@ test.skipIf(problem !== undefined)("isolating the leader loses no writes", async
 });
 
 for (const signal of ["SIGINT", "SIGKILL"] as const) {
-  test.skipIf(problem !== undefined)(`leaves nothing behind after ${signal}`, async () => {
+  test.if(canRun)(`leaves nothing behind after ${signal}`, async () => {
     const before = ownNetwork();
     const child = run("--rounds", "9");
     const errors = child.stderr.getReader();

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { brotliCompressSync, constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { zipSync } from "fflate";
 import { importFiles } from "../../../support/import-files.ts";
+import { has } from "../../../support/needs.ts";
 
 const { directory, read, refusal } = importFiles();
 
@@ -62,7 +63,7 @@ test("a compressed file inside a zip is read", async () => {
   expect(await read("a.zip", zipSync({ "a.csv.gz": gzipSync(TABLE) }))).toEqual(ENTRIES);
 });
 
-test.skipIf(!Bun.which("zip"))("the archives of zip(1) are read or explained", async () => {
+test.if(has("zip"))("the archives of zip(1) are read or explained", async () => {
   await Bun.write(`${directory}/table.csv`, TABLE);
   const archive = async (name: string, ...flags: string[]) => {
     await Bun.$`zip -q ${flags} ${name} table.csv`.cwd(directory);

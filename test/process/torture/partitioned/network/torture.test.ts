@@ -3,12 +3,13 @@ import { expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { createSeededRandom } from "../../../../../src/base/random.ts";
 import { startKvnode } from "../../../../support/kvnode-process.ts";
+import { has } from "../../../../support/needs.ts";
 import { temporaryDirectories } from "../../../../support/temporary-directory.ts";
 import { whyNoNamespaces } from "../../network/namespaces.ts";
 import { describeClusterNetworkPlan, drawClusterNetworkPlans } from "./plan.ts";
 
 const MAIN = resolve(import.meta.dir, "../../main.ts");
-const canRun = whyNoNamespaces() === undefined;
+const canRun = has("root", whyNoNamespaces() === undefined);
 const newDirectory = temporaryDirectories();
 
 function plansOf(seed: number, etcd: boolean, length: number): readonly string[] {
@@ -40,7 +41,7 @@ test.if(canRun)("a worker that reaches only the controller is replaced", async (
   await expectFailover("cut a worker from the other workers: all packets are dropped", false);
 });
 
-test.if(canRun && Bun.which("etcd") !== null)(
+test.if(canRun && has("etcd"))(
   "the standby controller replaces a worker that is isolated together with the leader",
   async () => {
     const cut = "cut the controller and a worker from all other nodes";
