@@ -1,6 +1,7 @@
 /** Tests `watch` against real groups. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { connect, type WatchEvent } from "../../src/client/connect.ts";
+import { SILENCE_MS } from "../../src/client/event-stream.ts";
 import { Nodes } from "../../src/client/nodes.ts";
 import { watchKeys } from "../../src/client/watch.ts";
 import { errorOf } from "../support/client-error.ts";
@@ -102,17 +103,20 @@ describe("watch", () => {
     await kv.put("d", 1);
     const left = Promise.withResolvers<void>();
     const start = (stream: ReadableStreamDefaultController) => stream.enqueue(": kvnode\n\n");
+    const limits = { timeoutMs: 10_000, silenceMs: 300 };
     const silent = Bun.serve({
       hostname: "127.0.0.1",
       port: 0,
       fetch: ({ signal }) => {
+        // Each attempt reads the limits, and the real node must not be mistaken for a silent one.
+        limits.silenceMs = SILENCE_MS;
         signal.addEventListener("abort", () => left.resolve());
         const headers = { "content-type": "text/event-stream" };
         return new Response(new ReadableStream({ start }), { headers });
       },
     });
     const nodes = new Nodes([`127.0.0.1:${silent.port}`, group.leader.url]);
-    const watch = watchKeys(nodes, { prefix: "d" }, { timeoutMs: 10_000, silenceMs: 100 });
+    const watch = watchKeys(nodes, { prefix: "d" }, limits);
     expect((await nextOf(watch)).changes).toMatchObject([{ key: "d", value: 1 }]);
     await left.promise;
     await watch.return();

@@ -25,7 +25,7 @@ let follower: GroupNode;
 beforeAll(async () => {
   const { TOKENS_FILE = "", PEER_SECRET = "" } = secured;
   const env = { TOKENS_FILE, PEER_SECRET, SLOWLOG_THRESHOLD: "0", MIN_DELAY: `${DELAY_MS}ms` };
-  ({ leader, follower } = await nodes.pair({ ...env, REPLICATION_TIMEOUT: "30s" }));
+  ({ leader, follower } = await nodes.pair(env));
 });
 
 beforeEach(async () => {

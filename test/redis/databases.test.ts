@@ -22,8 +22,7 @@ async function dialAs(holder: Holder, node = follower) {
 beforeAll(async () => {
   // The follower gets each write well after it was acknowledged.
   const lagging = { WRITE_QUORUM: "0", MIN_DELAY: "50ms", MAX_DELAY: "50ms" };
-  const patient = { REPLICATION_TIMEOUT: "20s", SLOWLOG_THRESHOLD: "0ms" };
-  ({ leader, follower } = await nodes.pair({ ...access, ...lagging, ...patient }));
+  ({ leader, follower } = await nodes.pair({ ...access, ...lagging, SLOWLOG_THRESHOLD: "0ms" }));
   using wire = await dialAs("write");
   await wire.ask("SELECT 1");
   await waitUntil(async () => (await wire.ask("SET a 1")) === OK, { what: "the upgrade marker" });
@@ -84,7 +83,7 @@ test("INFO, CLIENT INFO and the slow log name the database", async () => {
 });
 
 test("a backup restores every database into a cluster, where the commands take --db", async () => {
-  const cluster = nodes.cluster(directory(), { ...access, REPLICATION_TIMEOUT: "20s" });
+  const cluster = nodes.cluster(directory(), access);
   using wire = await dialAs("write");
   const fill = (value: string) => ["MSET", ...times(20, (at) => [`k${at}`, value]).flat()];
   await wire.oneByOne(["FLUSHALL", fill("zero"), "SELECT 4", fill("four")]);

@@ -12,7 +12,9 @@ let leader: GroupNode;
 let follower: GroupNode;
 
 beforeAll(async () => {
-  ({ leader, follower } = await nodes.pair({ REPLICATION_TIMEOUT: "10s" }));
+  // A node sends no pings while it applies a huge command. On a busy machine that can outlast the
+  // 3 s after which its peer drops the link, which would fail a write that waits for a quorum.
+  ({ leader, follower } = await nodes.pair({ WRITE_QUORUM: "0" }));
 });
 
 async function figure(wire: Wire, name: string): Promise<number> {
@@ -58,6 +60,9 @@ test("an MSET and a MULTI of 20,000 keys are applied, and can be overwritten", a
   const replies = await wire.pipelined(["MULTI", ...keys.map((key) => `INCR ${key}`), "EXEC"]);
   expect(replies.pop()).toBe(`*20000\r\n${":2\r\n".repeat(20_000)}`);
   expect(new Set(await wire.pipelined(keys.map((key) => `SET ${key} 3`)))).toEqual(new Set([OK]));
+  const digestOf = async (node: GroupNode) => (await nodes.ask(node, "GET /digest")).body.digest;
+  const digest = await digestOf(leader);
+  await waitUntil(async () => (await digestOf(follower)) === digest, { what: "equal replicas" });
   expect(await wire.ask(["DEL", ...keys])).toBe(":20000\r\n");
 });
 

@@ -8,13 +8,12 @@ import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 const { nodes, directory } = redisNodes();
 const PLACES = ["group", "partitioned cluster"] as const;
 /** A node that stalls for longer than this may miss messages. */
-const PATIENT = { REPLICATION_TIMEOUT: "30s" };
 let places: Record<(typeof PLACES)[number], [GroupNode, GroupNode, GroupNode]>;
 
 beforeAll(async () => {
   const [group, { workers }] = await Promise.all([
-    nodes.group({ ...PATIENT, FAILOVER_TIMEOUT: "3s" }),
-    nodes.cluster(directory(), PATIENT),
+    nodes.group({ FAILOVER_TIMEOUT: "3s" }),
+    nodes.cluster(directory(), {}),
   ]);
   places = { group, "partitioned cluster": workers };
   for (const node of [...group, ...workers]) {

@@ -16,7 +16,8 @@ describe("on a lagging follower", () => {
   beforeAll(async () => {
     // Fresh reads would hide a failure to track what the connection has written.
     const env = { WRITE_QUORUM: "0", MIN_DELAY: "40ms", READ_LEVEL: "local" };
-    ({ leader, follower } = await nodes.pair(env));
+    // The last test waits for this timeout.
+    ({ leader, follower } = await nodes.pair({ ...env, REPLICATION_TIMEOUT: "2s" }));
   });
 
   test("a connection reads what it has written", async () => {

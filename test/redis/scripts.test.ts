@@ -24,7 +24,6 @@ describe("in a group", () => {
 
   beforeAll(async () => {
     ({ leader, follower } = await nodes.pair({
-      REPLICATION_TIMEOUT: "20s",
       SCRIPT_MEMORY: "16MiB",
     }));
   });
@@ -172,7 +171,7 @@ test("the token's role and prefix apply to each command of a script", async () =
 });
 
 test("in a cluster, a script uses the keys of one partition, at any worker", async () => {
-  const { workers } = await nodes.cluster(directory(), { REPLICATION_TIMEOUT: "20s" });
+  const { workers } = await nodes.cluster(directory(), {});
   using loading = dial(workers[0]);
   const script = "for _, key in ipairs(ARGV) do redis.call('incr', key) end return #ARGV";
   await loading.ask(["SCRIPT", "LOAD", script]);

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { CuttingProxy } from "../../support/cutting-proxy.ts";
 import { freePort } from "../../support/free-port.ts";
+import { PATIENT } from "../../support/guarded-nodes.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
@@ -9,7 +10,6 @@ import { bulk, encode, times } from "../wire.ts";
 import { blockAt, blockedAt, NIL, untilBlocked } from "./blocked.ts";
 
 const { nodes, directory } = redisNodes();
-const PATIENT = { REPLICATION_TIMEOUT: "30s" };
 
 /** Sends the command until it is not refused. */
 async function accepted(node: GroupNode, line: string): Promise<string> {
@@ -68,7 +68,7 @@ test("a pop whose reply is lost returns the same element, also at the next leade
 test.each(["SIGKILL", "SIGSTOP", "SIGTERM"] as const)(
   "clients stay blocked when the leader gets %s",
   async (signal) => {
-    const [leader, one, other] = await nodes.group({ ...PATIENT, FAILOVER_TIMEOUT: "2s" });
+    const [leader, one, other] = await nodes.group({ FAILOVER_TIMEOUT: "2s" });
     using first = await blockAt(one, "BLPOP first 0");
     using second = await blockAt(other, "BZPOPMIN second 0");
     using local = await blockAt(leader, "BLPOP local 0");
@@ -95,7 +95,7 @@ test.each(["SIGKILL", "SIGSTOP", "SIGTERM"] as const)(
 );
 
 test("the clients of a follower that has crashed take nothing", async () => {
-  const [leader, follower] = await nodes.group({ ...PATIENT, FAILOVER_TIMEOUT: "30s" });
+  const [leader, follower] = await nodes.group({ FAILOVER_TIMEOUT: "30s" });
   using gone = await blockAt(follower, "BLPOP jobs 0");
   using next = await blockAt(leader, "BLPOP jobs 0");
   follower.kill("SIGKILL");
@@ -106,7 +106,7 @@ test("the clients of a follower that has crashed take nothing", async () => {
 });
 
 test("in a cluster, clients stay blocked when their partitions move", async () => {
-  const quick = { ...PATIENT, CHECK_INTERVAL: "200ms" };
+  const quick = { CHECK_INTERVAL: "200ms" };
   const { controller, workers } = await nodes.cluster(directory(), quick);
   const [worker] = workers;
   using stack = new DisposableStack();
@@ -129,7 +129,7 @@ test("in a cluster, clients stay blocked when their partitions move", async () =
 });
 
 test("4,000 clients that are blocked at a follower starve nobody, and share one push", async () => {
-  const { leader, follower } = await nodes.pair(PATIENT);
+  const { leader, follower } = await nodes.pair();
   using stack = new DisposableStack();
   const wires = [];
   while (wires.length < 4_000) {

@@ -10,7 +10,7 @@ let leader: GroupNode;
 let follower: GroupNode;
 
 beforeAll(async () => {
-  ({ leader, follower } = await nodes.pair({ REPLICATION_TIMEOUT: "30s" }));
+  ({ leader, follower } = await nodes.pair());
 });
 
 test("blocked clients are served first come, first served, at any node", async () => {
