@@ -14,7 +14,11 @@ const ARGUMENTS = ["audit", "--omit=dev", "--json", "--fetch-retries=0", "--no-u
 export function runAudit(timeoutMs = 20_000) {
   const startedAt = performance.now();
   const { skipped, problems = [] } = audit(timeoutMs);
-  if (skipped !== undefined) {
+  // The same rule as in test/support/needs.ts.
+  const { TEST_STRICT, TEST_WITHOUT = "" } = process.env;
+  if (skipped !== undefined && TEST_STRICT && !TEST_WITHOUT.split(",").includes("audit")) {
+    problems.push(`No audit: ${skipped}. Fix that, or add audit to TEST_WITHOUT.`);
+  } else if (skipped !== undefined) {
     console.log(`${NAME}  skipped: ${skipped}`);
     return { passed: 0, failed: 0, skipped: 1 };
   }

@@ -12,17 +12,23 @@ const ARCHITECTURE = [
   ...["--config", ".dependency-cruiser.cjs", "src", "test", "bench", "scripts"],
 ];
 
-/** Runs all checks in parallel and resolves to their totals. */
-export async function runChecks() {
-  const results = await Promise.all([
-    runStep("types", BUN, TYPES),
-    runStep("types-scripts", BUN, [...TYPES, "-p", "scripts"]),
-    runStep("types-page", BUN, [...TYPES, "-p", "src/http/ui"]),
-    runStep("types-client", BUN, [...TYPES, "-p", "src/client"]),
-    runStep("lint", process.execPath, LINT),
-    runStep("architecture", process.execPath, ARCHITECTURE),
-    runStep("folder-cycles", process.execPath, ["scripts/folder-cycles.mjs"]),
-  ]);
+/** @type {[name: string, command: string, args: string[]][]} */
+const CHECKS = [
+  ["types", BUN, TYPES],
+  ["types-scripts", BUN, [...TYPES, "-p", "scripts"]],
+  ["types-page", BUN, [...TYPES, "-p", "src/http/ui"]],
+  ["types-client", BUN, [...TYPES, "-p", "src/client"]],
+  ["lint", process.execPath, LINT],
+  ["architecture", process.execPath, ARCHITECTURE],
+  ["folder-cycles", process.execPath, ["scripts/folder-cycles.mjs"]],
+];
+
+/**
+ * Runs all checks in parallel and resolves to their totals. With `yields`, they run at the lowest
+ * priority, so that beside the tests they use the time in which those wait.
+ */
+export async function runChecks({ yields = false } = {}) {
+  const results = await Promise.all(CHECKS.map((check) => runStep(...check, yields)));
   const passed = results.filter(Boolean).length;
   return { passed, failed: results.length - passed, skipped: 0 };
 }

@@ -1,6 +1,6 @@
 /** Helpers that run a program and report its result and duration. */
 import { spawn } from "node:child_process";
-import { constants } from "node:os";
+import { constants, setPriority } from "node:os";
 
 /** @param {number} startedAt an earlier `performance.now()`; the result looks like `"3.2 s"` */
 export function secondsSince(startedAt) {
@@ -58,11 +58,13 @@ export function runInForeground(command, args, env = {}) {
  * @param {string} name
  * @param {string} command
  * @param {string[]} args
+ * @param {boolean} yields whether it runs at the lowest priority
  * @returns {Promise<boolean>} whether it passed
  */
-export async function runStep(name, command, args) {
+export async function runStep(name, command, args, yields) {
   const startedAt = performance.now();
   const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"] });
+  if (yields && child.pid) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   let output = "";
   /** @param {Buffer} chunk */
   const collect = (chunk) => {

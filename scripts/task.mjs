@@ -11,12 +11,11 @@ import { runAudit } from "./audit.mjs";
 import { runChecks } from "./checks.mjs";
 import { BUN, installMissing } from "./install.mjs";
 import { runInForeground, secondsSince } from "./steps.mjs";
-import { printTotals, runTests, runTier } from "./tests.mjs";
-import { LONG_FILES, SOLO_FILES } from "./tiers.mjs";
+import { chooseSeed, printTotals, runInParallel, runTests } from "./tests.mjs";
+import { filesOf } from "./tiers.mjs";
 
 const EXECUTABLE = join("dist", "kvnode");
 const BUILD_INPUTS = ["src", "scripts", "package.json", "package-lock.json"];
-
 /** @type {Record<string, (args: string[]) => Promise<number>>} each resolves to an exit code */
 const TASKS = {
   async start(args) {
@@ -31,7 +30,7 @@ const TASKS = {
   },
   test: (args) => test("quick", args),
   "test:all": (args) => test("all", args),
-  "test:long": () => test("all", LONG_FILES),
+  "test:long": (args) => test("long", args),
   async check() {
     return printTotals([await runChecks()]);
   },
@@ -40,21 +39,14 @@ const TASKS = {
       ...["node_modules/@biomejs/biome/bin/biome", "check", "--write"],
     ]),
   // These files have no `.test.` in their names, so `bun test` skips them: they need Docker.
-  "test:compose": async () =>
-    printTotals([
-      await runTests(["./test/compose/compose.ts"]),
-      await runTests(["./test/compose/partitioned.ts"]),
-      await runTests(["./test/compose/etcd.ts"]),
-      await runTests(["./test/compose/machines.ts"]),
-    ]),
-  async "test:upgrade"() {
-    const built = await buildIfStale();
-    if (built !== 0) return built;
-    return printTotals([
-      await runTests(["./test/upgrade/first-release.ts"], { KVNODE_BINARY: EXECUTABLE }),
-      await runTests(["./test/upgrade/second-release.ts"], { KVNODE_BINARY: EXECUTABLE }),
-    ]);
+  async "test:compose"() {
+    const parts = [];
+    for (const name of ["compose", "partitioned", "etcd", "machines"]) {
+      parts.push(await runTests({ name: `docker-${name}`, args: [`./test/compose/${name}.ts`] }));
+    }
+    return printTotals(parts);
   },
+  "test:upgrade": (args) => test("all", ["./test/upgrade/", ...args]),
   bench: (args) => runMeasurement("quorum", args),
   "bench:durability": (args) => runMeasurement("durability", args),
   "bench:disk": (args) => runMeasurement("disk", args),
@@ -102,17 +94,20 @@ async function runMeasurement(question, args) {
 /**
  * Runs the checks and the tests of a tier, or only the tests that `args` select.
  *
- * @param {"quick" | "all"} tier
+ * @param {"quick" | "all" | "long"} name
  * @param {string[]} args for `bun test`
  */
-async function test(tier, args) {
+async function test(name, args) {
   if ((await buildIfStale()) !== 0) return printTotals([{ passed: 0, failed: 1, skipped: 0 }]);
   // Process tests run the executable, which starts three times faster than the sources.
-  const env = { KVNODE_BINARY: EXECUTABLE, TEST_TIER: tier };
-  if (args.length > 0) return printTotals([await runTests(args, env)]);
-  const parts = [await runChecks(), runAudit(), await runTier(tier, env)];
-  if (tier === "all") parts.push(await runTests(["--only-failures", ...SOLO_FILES], env));
-  return printTotals(parts);
+  const env = { KVNODE_BINARY: EXECUTABLE, TEST_TIER: name === "quick" ? "quick" : "all" };
+  if (args.length > 0) return printTotals([await runTests({ name: "selected", args, env })]);
+  if (name === "long") return printTotals([await runTests({ name, files: filesOf("long"), env })]);
+  const files = name === "quick" ? filesOf("quick") : filesOf("quick", "slow");
+  const audit = runAudit();
+  const checks = runChecks({ yields: true });
+  const tests = await runInParallel({ name, files, env });
+  return printTotals([audit, await checks, tests]);
 }
 
 /** Resolves to the exit code of the build, or 0 if the executable is up to date. */
@@ -147,6 +142,7 @@ async function main() {
     throw new Error(`unknown task "${name}"; use one of: ${Object.keys(TASKS).join(", ")}`);
   }
   installMissing();
+  chooseSeed();
   process.exitCode = await task(args);
 }
 

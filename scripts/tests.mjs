@@ -1,80 +1,92 @@
 /** Runs `bun test` on a tier or on selected files, and adds up the results. */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
+import { randomInt } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { monitorEventLoopDelay } from "node:perf_hooks";
 import { BUN } from "./install.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
-import { LONG_FILES, SLOW_FILES, SOLO_FILES } from "./tiers.mjs";
 
 /** Tests of real processes spend much of their time waiting, so workers outnumber cores. */
 const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, availableParallelism() + 1));
+const REPORTS = join("dist", "reports");
 const SLOWEST_SHOWN = 5;
-/** Nodes give up on each other after two seconds, and load adds to a pause of the machine. */
-const PAUSE_MS_MAX = 1_000;
 
 /**
- * Runs all files of a tier in parallel. If the whole machine was paused, as a virtual one can be,
- * real nodes timed out through no fault of theirs. Only then are the failed files run again.
- *
- * @param {"quick" | "all"} tier
- * @param {Record<string, string>} env
+ * Most test code runs too briefly to repay its optimization. Higher thresholds
+ * save an eighth of the CPU time. Real nodes do not inherit these.
  */
-export async function runTier(tier, env) {
-  const excluded = [...SOLO_FILES, ...LONG_FILES, ...(tier === "all" ? [] : SLOW_FILES)];
-  const args = [
-    "--only-failures",
-    `--parallel=${WORKERS}`,
-    // Isolation would load and compile the sources again for each of several hundred files.
-    "--no-isolate",
-    ...excluded.map((pattern) => `--path-ignore-patterns=${pattern}`),
-  ];
-  const endWatch = watchForPauses();
-  const totals = await runTests(args, { ...env, TEST_WORKERS: WORKERS });
-  const pauseMs = endWatch();
-  if (pauseMs <= PAUSE_MS_MAX || totals.failedFiles.length === 0) return totals;
-  console.log(`The machine paused for ${Math.round(pauseMs)} ms; repeating the failed files.`);
-  const { failed } = await runTests(["--only-failures", ...totals.failedFiles], env);
-  return { ...totals, passed: totals.passed + totals.failed - failed, failed };
+const LATE_JIT = {
+  BUN_JSC_thresholdForOptimizeSoon: "10000",
+  BUN_JSC_thresholdForOptimizeAfterWarmUp: "10000",
+  BUN_JSC_thresholdForOptimizeAfterLongWarmUp: "10000",
+  BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "1000000",
+};
+
+/**
+ * @typedef {object} Run
+ * @property {string} name of its JUnit report
+ * @property {string[]} [files] each of them must report a result
+ * @property {string[]} [args] for `bun test`
+ * @property {Record<string, string>} [env]
+ */
+
+/** Replaces `TEST_SEED=random` with a number, so that all workers share a seed to replay. */
+export function chooseSeed() {
+  if (process.env.TEST_SEED !== "random") return;
+  process.env.TEST_SEED = String(randomInt(2 ** 30));
+  console.log(`TEST_SEED=${process.env.TEST_SEED}`);
 }
 
-/** Returns a function that stops watching, and returns how late this idle process has been. */
-function watchForPauses() {
-  const delays = monitorEventLoopDelay({ resolution: 100 });
-  delays.enable();
-  return () => {
-    delays.disable();
-    return delays.max / 1e6;
-  };
+/** @param {Run} run */
+export function runInParallel(run) {
+  // Isolation would load and compile the sources again for each of several hundred files.
+  const args = ["--only-failures", `--parallel=${WORKERS}`, "--no-isolate"];
+  return runTests({ ...run, args, env: { ...run.env, ...LATE_JIT, TEST_WORKERS: WORKERS } });
 }
 
 /**
- * Runs `bun test` and resolves to its totals.
+ * Runs `bun test` once, and resolves to its totals. A failed test is never repeated, because a
+ * second attempt would hide a race.
  *
- * @param {string[]} args for `bun test`
- * @param {Record<string, string>} [env]
+ * @param {Run} run
  */
-export async function runTests(args, env) {
+export async function runTests({ name, files = [], args = [], env }) {
   const startedAt = performance.now();
-  const directory = mkdtempSync(join(tmpdir(), "kvnode-test-"));
-  const report = join(directory, "report.xml");
-  try {
-    const options = ["--reporter=junit", `--reporter-outfile=${report}`];
-    const code = await runInForeground(BUN, ["test", ...options, ...args], {
-      TEST_WORKERS: "1",
-      ...env,
-    });
-    const text = existsSync(report) ? readFileSync(report, "utf8") : "";
-    const totals = totalsOf(text);
-    printSlowestFiles(text);
-    const failedFiles = printFailures(text);
-    // A file that fails to load or a crashed runner leaves no failed test in the report.
-    if (code !== 0 && totals.failed === 0) totals.failed = 1;
-    console.log(stepLine("tests", code === 0, startedAt));
-    return { ...totals, failedFiles };
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
+  const report = join(REPORTS, `${name}.xml`);
+  mkdirSync(REPORTS, { recursive: true });
+  rmSync(report, { force: true });
+  const options = ["--reporter=junit", `--reporter-outfile=${report}`];
+  const paths = files.map((file) => `./${file}`);
+  const code = await runInForeground(BUN, ["test", ...options, ...args, ...paths], {
+    TEST_WORKERS: "1",
+    ...env,
+  });
+  const text = existsSync(report) ? readFileSync(report, "utf8") : "";
+  const failures = failuresOf(text, files);
+  // The report also omits errors outside of tests, such as a rejection that nothing handles.
+  if (failures.length === 0 && code !== 0) {
+    failures.push(`bun test ended with an error outside of any test (exit code ${code})`);
   }
+  printSlowestFiles(text);
+  // The output of a failed test may be thousands of lines further up.
+  for (const failure of failures) console.log(`Failed: ${failure}`);
+  console.log(`${stepLine("tests", failures.length === 0, startedAt)}  ${report}`);
+  const skipped = countOf(text, "skipped");
+  const passed = countOf(text, "tests") - countOf(text, "failures") - skipped;
+  return { passed, failed: failures.length, skipped };
+}
+
+/**
+ * Names the failed tests, and the files that the report omits because they failed to load.
+ *
+ * @param {string} text a JUnit report
+ * @param {string[]} files
+ */
+function failuresOf(text, files) {
+  const failed = /<testcase name="([^"]*)"[^>]* file="([^"]+)"[^>]*[^/]>\s*<failure/g;
+  const tests = [...text.matchAll(failed)].map(([, name, file]) => `${file}: ${name}`);
+  const absent = files.filter((file) => !text.includes(`<testsuite name="${file}"`));
+  return [...tests, ...absent.map((file) => `${file}: it did not load, or has no tests`)];
 }
 
 /** @param {string} text a JUnit report */
@@ -90,26 +102,11 @@ function printSlowestFiles(text) {
 }
 
 /**
- * Repeats the names of the failed tests, whose own output may be thousands of lines further up.
- * Returns their files.
- *
- * @param {string} text a JUnit report
+ * @param {string} text a JUnit report, or an empty string if the runner crashed
+ * @param {"tests" | "failures" | "skipped"} what
  */
-function printFailures(text) {
-  const failed = /<testcase name="([^"]*)"[^>]* file="([^"]+)"[^>]*[^/]>\s*<failure/g;
-  const failures = [...text.matchAll(failed)];
-  for (const [, name, file] of failures) console.log(`Failed: ${file}: ${name}`);
-  return [...new Set(failures.map(([, , file]) => `./${file}`))];
-}
-
-/** @param {string} text a JUnit report, or an empty string if the runner crashed */
-function totalsOf(text) {
-  const root = /<testsuites [^>]*>/.exec(text)?.[0] ?? "";
-  /** @param {string} name */
-  const attribute = (name) => Number(new RegExp(` ${name}="(\\d+)"`).exec(root)?.[1] ?? 0);
-  const failed = attribute("failures");
-  const skipped = attribute("skipped");
-  return { passed: attribute("tests") - failed - skipped, failed, skipped };
+function countOf(text, what) {
+  return Number(new RegExp(`<testsuites [^>]* ${what}="(\\d+)"`).exec(text)?.[1] ?? 0);
 }
 
 /**

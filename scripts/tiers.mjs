@@ -1,80 +1,120 @@
 /**
- * The test tiers. `npm test` runs the quick tier, `npm run test:all` adds the slow tests, and `npm
- * run test:long` runs the few that would not fit into its time.
+ * Assigns each test file to a tier. `npm test` runs the quick tier, `npm run test:all` adds the
+ * slow one, and `npm run test:long` runs the files that would not fit into its time.
  *
- * A test file is in the quick tier unless it is listed here. To move a single test, or to give it
- * more iterations in the full suite, see test/support/tier.ts.
+ * A file that can start real nodes is slow, and any other is quick, unless it is listed here. To
+ * move a single test, or to give it more iterations in the full suite, see test/support/tier.ts.
  */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 
-/** Glob patterns for the test files that only `npm run test:all` runs. */
-export const SLOW_FILES = [
-  // Fault injection against real processes.
-  "test/process/torture/**",
-  "test/process/linearizable.test.ts",
-  "test/process/members/killed-leaders.test.ts",
-  "test/process/etcd/**",
-  "test/redis/blocking/failures.test.ts",
-  // Real processes that fill their memory, stay away for long, or run under load.
-  "test/process/{downtime,gray-failures,max-memory,runaway-scripts}.test.ts",
-  // A group, a cluster, and many commands between them.
-  "test/redis/databases.test.ts",
-  "test/redis/collections/{compare,rebuilds,transfer}.test.ts",
-  // Redis libraries in other languages, and through a failover.
-  "test/libraries/{failover,programs}.test.ts",
-  // These start a simulator process for each injected bug.
-  "test/simulation/{schedules,stories,transactions}/**",
-  // Deployment files.
-  "test/deploy/**",
-  // The console in Chromium.
-  "test/browser/**",
-  // The benchmark harness.
-  "test/bench/**",
-];
+/** @typedef {"quick" | "slow" | "long"} Tier */
 
-/** The files of `npm run test:all` that run after the others, because they need both cores. */
-export const SOLO_FILES = ["test/bench/soak-weeks.test.ts"];
+/**
+ * Files, and folders with a final slash, in `test`. The longest matching entry decides.
+ *
+ * @type {Record<Tier, string[]>}
+ */
+export const LISTED = {
+  // The only tests of real nodes in `npm test`.
+  quick: ["smoke/"],
+  slow: [
+    "bench/",
+    "browser/",
+    "package/audit.test.ts",
+    // These wait for real timeouts.
+    "client/failover.test.ts",
+    "http/watch-cut-off.test.ts",
+    "http/worker-changes.test.ts",
+    // These start a simulator process for each injected bug.
+    "simulation/schedules/",
+    "simulation/stories/",
+    "simulation/transactions/",
+  ],
+  long: [
+    // These search random seeds for each injected bug that has no schedule.
+    "simulation/transactions/injected-bugs.test.ts",
+    // Long simulations, and searches over many states of a group.
+    "simulation/partitioned/schedules/schedules.test.ts",
+    "simulation/simulator.test.ts",
+    "simulation/stories/stories.test.ts",
+    "simulation/weeks.test.ts",
+    "unit/cli/status-recovery.test.ts",
+    "unit/replication/stale-members.test.ts",
+    // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
+    "package/install.test.ts",
+    "deploy/",
+    "process/recipe/recipe.test.ts",
+    "process/recipe/resizing.test.ts",
+    // Upgrades from the releases before the last.
+    "upgrade/from-0.1.test.ts",
+    "upgrade/from-0.2.test.ts",
+    // The lab and the stories in Chromium.
+    "browser/lab-faults.test.ts",
+    "browser/lab-quorum.test.ts",
+    "browser/lessons.test.ts",
+    "browser/stories.test.ts",
+    // Many processes or much data.
+    "bench/peers.test.ts",
+    "bench/queue.test.ts",
+    "bench/quorum.test.ts",
+    "bench/soak-weeks.test.ts",
+    "client/page.test.ts",
+    "fuzz/fuzz.test.ts",
+    "process/etcd/directory.test.ts",
+    "process/loading.test.ts",
+    "process/long-absence.test.ts",
+    "process/member-command.test.ts",
+    "process/members/identity.test.ts",
+    "process/members/killed-leaders.test.ts",
+    "process/members/under-load.test.ts",
+    "process/partitioned-cli.test.ts",
+    "process/prove.test.ts",
+    "process/shrinking.test.ts",
+    "process/torture/network/torture.test.ts",
+    "process/torture/partitioned/network/torture.test.ts",
+    "process/torture/partitioned/torture.test.ts",
+    "process/warm-up.test.ts",
+  ],
+};
 
-/** The files of `npm run test:long`, which runs them one at a time. */
-export const LONG_FILES = [
-  // These search random seeds for each injected bug that has no schedule.
-  "test/simulation/transactions/injected-bugs.test.ts",
-  // Long simulations, and searches over many states of a group.
-  "test/simulation/partitioned/schedules/schedules.test.ts",
-  "test/simulation/simulator.test.ts",
-  "test/simulation/stories/stories.test.ts",
-  "test/simulation/weeks.test.ts",
-  "test/unit/cli/status-recovery.test.ts",
-  "test/unit/replication/stale-members.test.ts",
-  // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
-  "test/package/install.test.ts",
-  "test/deploy/alerts.test.ts",
-  "test/deploy/haproxy.test.ts",
-  "test/deploy/kubernetes.test.ts",
-  "test/deploy/partitioned.test.ts",
-  "test/deploy/scaling.test.ts",
-  "test/deploy/security-context.test.ts",
-  "test/process/recipe/recipe.test.ts",
-  "test/process/recipe/resizing.test.ts",
-  // The lab and the stories in Chromium.
-  "test/browser/lab-faults.test.ts",
-  "test/browser/lab-quorum.test.ts",
-  "test/browser/lessons.test.ts",
-  "test/browser/stories.test.ts",
-  // Many processes or much data.
-  "test/bench/quorum.test.ts",
-  "test/client/page.test.ts",
-  "test/fuzz/fuzz.test.ts",
-  "test/process/etcd/directory.test.ts",
-  "test/process/loading.test.ts",
-  "test/process/long-absence.test.ts",
-  "test/process/member-command.test.ts",
-  "test/process/members/identity.test.ts",
-  "test/process/members/under-load.test.ts",
-  "test/process/partitioned-cli.test.ts",
-  "test/process/prove.test.ts",
-  "test/process/shrinking.test.ts",
-  "test/process/torture/network/torture.test.ts",
-  "test/process/torture/partitioned/network/torture.test.ts",
-  "test/process/torture/partitioned/torture.test.ts",
-  "test/process/warm-up.test.ts",
-];
+/** The helper through which tests start real nodes. */
+const NODE_STARTER = "test/support/kvnode-process.ts";
+
+/** @param {Tier[]} tiers */
+export function filesOf(...tiers) {
+  const names = /** @type {string[]} */ (readdirSync("test", { recursive: true }));
+  const files = names.filter((name) => name.endsWith(".test.ts")).map((name) => `test/${name}`);
+  return files.filter((file) => tiers.includes(tierOf(file))).sort();
+}
+
+/**
+ * @param {string} file
+ * @returns {Tier}
+ */
+function tierOf(file) {
+  const [best] = Object.entries(LISTED)
+    .flatMap(([tier, entries]) => entries.map((entry) => ({ tier, entry })))
+    .filter(({ entry }) => file.startsWith(`test/${entry}`))
+    .sort((one, other) => other.entry.length - one.entry.length);
+  if (best !== undefined) return /** @type {Tier} */ (best.tier);
+  return canStartNodes(file) ? "slow" : "quick";
+}
+
+/**
+ * Follows the file's imports within `test`, except those of types.
+ *
+ * @param {string} file
+ */
+function canStartNodes(file) {
+  const reached = new Set([file]);
+  for (const each of reached) {
+    const imports = readFileSync(each, "utf8").matchAll(/^import (?!type )[^;]*?"(\.[^"]+)"/gm);
+    for (const [, specifier = ""] of imports) {
+      const path = join(dirname(each), specifier);
+      // A broken import is for the test run to report.
+      if (path.startsWith("test/") && existsSync(path)) reached.add(path);
+    }
+  }
+  return reached.has(NODE_STARTER);
+}

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
@@ -16,7 +17,10 @@ const PACKAGES = {
 type Registry = (request: Request) => Response | Promise<Response>;
 
 /** Returns the audit's output and counts. */
-async function audit(fetch: Registry, { path = process.env.PATH, timeoutMs = 50_000 } = {}) {
+async function audit(
+  fetch: Registry,
+  { path = process.env.PATH, timeoutMs = 50_000, ci = {} } = {},
+) {
   using registry = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
   const cwd = newDirectory();
   const lock = { lockfileVersion: 3, packages: PACKAGES };
@@ -28,6 +32,7 @@ async function audit(fetch: Registry, { path = process.env.PATH, timeoutMs = 50_
     HOME: cwd,
     NPM_CONFIG_REGISTRY: registry.url.href,
     NO_PROXY: "127.0.0.1",
+    ...ci,
   };
   return await Bun.spawn([process.execPath, "-e", code], { cwd, env }).stdout.text();
 }
@@ -46,7 +51,7 @@ function knowing(severity: string): Registry {
   };
 }
 
-describe.skipIf(Bun.which("npm") === null)("the dependency audit", () => {
+describe.if(has("npm"))("the dependency audit", () => {
   test("passes with a moderate advisory, and with any advisory for a dev dependency", async () => {
     expect(await audit(knowing("moderate"))).toContain('"passed":1,"failed":0');
   });
@@ -68,5 +73,11 @@ describe.skipIf(Bun.which("npm") === null)("the dependency audit", () => {
   test("is skipped without npm", async () => {
     const said = await audit(knowing("high"), { path: newDirectory() });
     expect(said).toContain("skipped: npm is not installed");
+  });
+
+  test("fails in CI if it cannot run, unless that is declared", async () => {
+    const run = (ci: object) => audit(knowing("low"), { path: newDirectory(), ci });
+    expect(await run({ TEST_STRICT: "1" })).toContain('"failed":1');
+    expect(await run({ TEST_STRICT: "1", TEST_WITHOUT: "audit" })).toContain('"skipped":1');
   });
 });

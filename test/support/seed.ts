@@ -4,11 +4,7 @@
  */
 import fc from "fast-check";
 
-const { TEST_SEED = "1" } = process.env;
-
-export const SEED =
-  TEST_SEED === "random" ? Math.floor(Math.random() * 2 ** 31) : Number(TEST_SEED);
-if (!Number.isInteger(SEED)) throw new Error("Set TEST_SEED to an integer or to random.");
-if (TEST_SEED === "random") process.stderr.write(`TEST_SEED=${SEED}\n`);
+export const SEED = Number(process.env.TEST_SEED ?? 1);
+if (!Number.isInteger(SEED)) throw new Error("Set TEST_SEED to an integer, or use npm test.");
 
 fc.configureGlobal({ seed: SEED });

@@ -1,4 +1,4 @@
-/** A group that an earlier release has created changes its members once all nodes are upgraded. */
+/** A group that release 0.1 or 0.2 has created changes its members once all nodes are upgraded. */
 import { expect } from "bun:test";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
@@ -44,8 +44,7 @@ export async function changeMembers(fleet: Fleet, old: readonly string[]): Promi
   }
 
   await fleet.restart(last.id, KVNODE_COMMAND);
-  const isUpgraded = async () => (await call("GET", `${last.url}/status`)).body.upgraded;
-  await waitUntil(isUpgraded, { what: "the upgrade marker" });
+  await fleet.untilUpgraded();
   expect(await member("add", added.url)).toMatchObject({ code: 0 });
   const grown = (await call("GET", `${follower.url}/members`)).body;
   expect(grown).toMatchObject({ writeQuorum, defaultQuorum: false, members: { length: 4 } });

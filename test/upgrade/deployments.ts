@@ -1,25 +1,50 @@
 /** The deployments that the upgrade tests start, and the releases that they start them with. */
-import { afterAll } from "bun:test";
-import { takeBuilds } from "../../bench/guard/builds.ts";
+import { afterEach, beforeAll } from "bun:test";
+import { mkdtempSync } from "node:fs";
+import { join } from "node:path";
+import { takeOther } from "../../bench/guard/builds.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import { has, succeeds } from "../support/needs.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
-export const BUILD_MS = 300_000;
-export const UPGRADE_MS = 120_000;
+const COMMITS = { "0.1": "c7471e3", "0.2": "d57c9d0", "0.3": "84dc74a3" } as const;
+const BUILD_MS = 300_000;
 export const PARTITIONS = 8;
 
-export const newDirectory = temporaryDirectories();
+export type Version = keyof typeof COMMITS;
+
+export interface Release {
+  readonly version: Version;
+  /** False in a clone without the history. */
+  readonly isAvailable: boolean;
+  readonly command: readonly string[];
+}
+
+/** The directory of the running test file. */
+let root = "";
 const fleets: Fleet[] = [];
 
-afterAll(() => Promise.all(fleets.map((fleet) => fleet.stop())));
+/**
+ * Builds a release from the git history before the file's tests, and kills the fleets of each test
+ * after it. Call it once, at the top of a test file.
+ */
+export function releaseOf(version: Version): Release {
+  const against = COMMITS[version];
+  const isAvailable = has("git-history", succeeds("git", "cat-file", "-e", against));
+  const command: string[] = [];
+  root = temporaryDirectories(FAST_ROOT)();
+  // A tmpfs may not allow executables.
+  const build = temporaryDirectories()();
+  beforeAll(async () => {
+    if (isAvailable) command.push((await takeOther({ against }, build)).executable);
+  }, BUILD_MS);
+  afterEach(() => Promise.all(fleets.splice(0).map((fleet) => fleet.killAll())));
+  return { version, isAvailable, command };
+}
 
-/** Builds a release from the git history, and returns the command that runs it. */
-export async function buildRelease(commit: string): Promise<readonly string[]> {
-  const [executable = ""] = KVNODE_COMMAND;
-  const { other } = await takeBuilds({ executable, against: commit }, newDirectory());
-  return [other.executable];
+export function newDirectory(): string {
+  return mkdtempSync(join(root, "data-"));
 }
 
 type Kind = "in memory" | "on disk";

@@ -48,6 +48,13 @@ export class Fleet {
     return waitUntil(find, { what: "a leader whose followers are synced" });
   }
 
+  /** Resolves when every node knows that all others can store collections and scripts. */
+  async untilUpgraded(): Promise<void> {
+    for (const { id, url } of this.places) {
+      await waitUntil(() => isUpgraded(url), { what: `${id} to get the upgrade marker` });
+    }
+  }
+
   place(id: string): Place {
     const place = this.places.find((one) => one.id === id);
     if (place === undefined) throw new Error(`there is no node ${id}`);
@@ -115,4 +122,8 @@ export class Fleet {
       timeoutMs: 30_000,
     });
   }
+}
+
+export async function isUpgraded(url: string): Promise<boolean> {
+  return (await call("GET", `${url}/status`)).body.upgraded;
 }

@@ -4,16 +4,10 @@ import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { PARTITIONS } from "./deployments.ts";
-import type { Fleet, Place } from "./fleet.ts";
-import { type Endpoint, FULL, PLAIN, type Sample } from "./samples.ts";
-import { httpWrite, redisWrite, Writer } from "./writer.ts";
-
-export interface Release {
-  readonly command: readonly string[];
-  /** The first release has only plain values, and no Redis port. */
-  readonly isFirst: boolean;
-}
+import { PARTITIONS, type Release } from "./deployments.ts";
+import { type Fleet, isUpgraded, type Place } from "./fleet.ts";
+import { type Endpoint, SAMPLES, type Sample } from "./samples.ts";
+import { httpWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
 
 /** `leader` stands for the controller in a partitioned cluster. */
 export type Order = "leader first" | "leader last";
@@ -26,6 +20,8 @@ export class RollingUpgrade {
   readonly #upgraded = new Set<Place>();
   readonly #samples = new Map<string, Sample>();
   #writers: Writer[] = [];
+  /** The script that was loaded before the upgrade. */
+  #sha: string | undefined;
   /** The node that is being restarted, which gets no requests. */
   #away: Place | undefined;
 
@@ -37,7 +33,10 @@ export class RollingUpgrade {
 
   /** `whileMixed` is called when the first node has been upgraded. */
   async run(order: Order, whileMixed = async (_upgraded: Place) => {}): Promise<void> {
+    // Release 0.3 sets the upgrade marker itself. For the others, it makes the upgrade final.
+    const hasMarker = this.#release.version === "0.3";
     await this.#fleet.startAll(this.#release.command);
+    if (hasMarker) await this.#fleet.untilUpgraded();
     const leader = await this.#fleet.leader();
     const others = this.#fleet.places.filter((place) => place !== leader);
     const places = order === "leader first" ? [leader, ...others] : [...others, leader];
@@ -49,19 +48,17 @@ export class RollingUpgrade {
       if (place === first) await this.#excuse(() => whileMixed(first));
       await this.#useEveryNode();
     }
-    for (const { url } of this.#upgraded) expect(await isUpgraded(url)).toBe(false);
-    await this.#tryNewCommands(/^-ERR .*upgrade/);
+    for (const { url } of this.#upgraded) expect(await isUpgraded(url)).toBe(hasMarker);
+    await this.#tryNewCommands(hasMarker ? /^:\d/ : /^-ERR .*upgrade/);
     await this.#restart(first, "old");
     await this.#useEveryNode();
     await this.#restart(first, "new");
     await this.#restart(last, "new");
-    for (const { id, url } of places) {
-      await waitUntil(() => isUpgraded(url), { what: `${id} to get the upgrade marker` });
-    }
+    await this.#fleet.untilUpgraded();
     await this.#useEveryNode();
     await this.#tryNewCommands(/^:\d/);
     for (const writer of this.#writers) await writer.stop();
-    await this.#downgradeTooLate(others[0] as Place);
+    if (!hasMarker) await this.#downgradeTooLate(others[0] as Place);
     await this.#checkEverything();
   }
 
@@ -72,13 +69,10 @@ export class RollingUpgrade {
       return running[count++ % running.length] ?? (places[0] as Place);
     };
     this.#writers = [new Writer(httpWrite(() => next(this.#fleet.writable).url))];
-    if (this.#release.isFirst) return;
-    this.#writers.push(
-      new Writer(
-        redisWrite(() => next(this.#nodes).redisPort),
-        "redis",
-      ),
-    );
+    const { version } = this.#release;
+    const port = () => next(this.#nodes).redisPort;
+    if (version !== "0.1") this.#writers.push(new Writer(redisWrite(port), "redis"));
+    if (version === "0.3") this.#writers.push(new Writer(scriptWrite(port), "script"));
   }
 
   /** In a partitioned cluster, and when a follower restarts, no write may fail. */
@@ -98,7 +92,7 @@ export class RollingUpgrade {
   /** Stores a sample through each node, reads it at the next, and compares the replicas. */
   async #useEveryNode(): Promise<void> {
     const isComplete = this.#upgraded.size === this.#fleet.places.length;
-    const sample = this.#release.isFirst && !isComplete ? PLAIN : FULL;
+    const sample = SAMPLES[isComplete ? "0.3" : this.#release.version];
     const round = this.#samples.size;
     await Promise.all(
       this.#nodes.map(async (place, index) => {
@@ -109,11 +103,21 @@ export class RollingUpgrade {
         await sample.check(this.#readerAt(next), name, this.#writerAt(next));
       }),
     );
-    for (const writer of this.#writers) await writer.more(100);
+    if (this.#release.version === "0.3") await this.#useScript();
+    await Promise.all(this.#writers.map((writer) => writer.more(50)));
     await this.#pause(() => this.#untilEqual());
   }
 
-  /** Sends to each upgraded node what earlier releases could not store or deliver. */
+  /** Nodes keep scripts only in memory, so one that has restarted must get it from the others. */
+  async #useScript(): Promise<void> {
+    for (const { redisPort } of this.#nodes) {
+      using wire = new Wire(redisPort);
+      this.#sha ??= (await wire.ask(["SCRIPT", "LOAD", "return 7"])).split("\r\n")[1];
+      expect(await wire.ask(`EVALSHA ${this.#sha} 1 key`)).toBe(":7\r\n");
+    }
+  }
+
+  /** Sends to each upgraded node what releases before 0.3 could not store or deliver. */
   async #tryNewCommands(expected: RegExp): Promise<void> {
     const inScript = ["EVAL", "return redis.call('lpush', KEYS[1], 1)", "1", "new-list"];
     const lines = ["HSET new-hash a 1", inScript, "PUBLISH news 1", "SELECT 1", "INCR new-counter"];
@@ -155,7 +159,7 @@ export class RollingUpgrade {
   }
 
   #readerAt(place: Place): Endpoint {
-    const hasRedis = !this.#release.isFirst || this.#upgraded.has(place);
+    const hasRedis = this.#release.version !== "0.1" || this.#upgraded.has(place);
     return { url: place.url, redisPort: hasRedis ? place.redisPort : undefined };
   }
 
@@ -190,6 +194,8 @@ export class RollingUpgrade {
   }
 }
 
-async function isUpgraded(url: string): Promise<boolean> {
-  return (await call("GET", `${url}/status`)).body.upgraded;
+/** The old leader has handed over to an old node. This makes old nodes forward to a new one. */
+export async function promote({ url }: Place): Promise<void> {
+  const leads = async () => (await call("POST", `${url}/admin/promote`)).status === 200;
+  await waitUntil(leads, { what: `${url} to be promoted` });
 }

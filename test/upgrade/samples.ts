@@ -1,12 +1,12 @@
 /** One of each kind of entry, written and read through a given node. */
 import { expect } from "bun:test";
 import { partitionIn } from "../../src/api/placement.ts";
-import { bulk, OK, Wire } from "../redis/wire.ts";
+import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { PARTITIONS } from "./deployments.ts";
+import { PARTITIONS, type Version } from "./deployments.ts";
 
-/** Where to send requests. A node of the first release has no Redis port. */
+/** Where to send requests. A node of 0.1 has no Redis port. */
 export interface Endpoint {
   readonly url: string;
   readonly redisPort: number | undefined;
@@ -41,8 +41,7 @@ async function read(at: Endpoint, name: string, kind: string, status = 200) {
   return answer.body;
 }
 
-/** What the first release can store. */
-export const PLAIN: Sample = {
+const PLAIN: Sample = {
   async store(at, name) {
     const answers = [
       await call("PUT", urlOf(at, name, "deleted"), { value: 1 }),
@@ -52,7 +51,7 @@ export const PLAIN: Sample = {
     for (const answer of answers) expect(answer).toMatchObject({ status: 200 });
     if (at.redisPort === undefined) return;
     using wire = new Wire(at.redisPort);
-    // A leader of the first release can serve no other Redis command.
+    // A leader of 0.1 can serve no other Redis command.
     expect(await wire.ask(["SET", keyOf(name, "set"), TEXT])).toBe(OK);
     expect((await read(at, name, "set")).value).toBe(Buffer.from(TEXT, "latin1").toString());
   },
@@ -62,7 +61,7 @@ export const PLAIN: Sample = {
   },
 };
 
-/** The second key of a batch. A cluster of the first release has no hash tags to group the two. */
+/** The second key of a batch. A cluster of 0.1 has no hash tags to group the two. */
 function rightOf(name: string): string {
   const partitionOf = (kind: string) => partitionIn({ partitions: PARTITIONS }, keyOf(name, kind));
   let kind = "right";
@@ -73,8 +72,7 @@ function rightOf(name: string): string {
 const add = (at: Endpoint, name: string) =>
   call("PATCH", urlOf(at, name, "counter"), { add: 1 }, { "idempotency-key": name });
 
-/** What the second release can store. */
-export const FULL: Sample = {
+const STRINGS: Sample = {
   async store(at, name) {
     await PLAIN.store(at, name);
     const key = (kind: string) => keyOf(name, kind);
@@ -125,4 +123,66 @@ export const FULL: Sample = {
     expect(await wire.oneByOne(gets)).toEqual(values.map(bulk));
     await read(at, name, "brief", 404);
   },
+};
+
+const MEMBERS = times(300, (index) => `m${index}`);
+const SCRIPT = "return(redis.call('hget',KEYS[1],'a'))";
+const list = (...words: string[]) => `*${words.length}\r\n${words.map(bulk).join("")}`;
+
+const COLLECTIONS: Sample = {
+  async store(at, name) {
+    await STRINGS.store(at, name);
+    const key = (kind: string) => keyOf(name, kind);
+    using wire = new Wire(at.redisPort ?? 0);
+    const replies = await wire.oneByOne([
+      ["HSET", key("hash"), "a", TEXT, "b", BYTES.toString("latin1"), "gone", "1"],
+      `HDEL ${key("hash")} gone`,
+      `EXPIRE ${key("hash")} 3600`,
+      ["SADD", key("members"), ...MEMBERS],
+      `RPUSH ${key("list")} gone b c`,
+      `LPOP ${key("list")}`,
+      `ZADD ${key("scores")} 2.5 b -1 a`,
+      `XADD ${key("stream")} 5-1 field value`,
+      // This sorted set is dropped, and its name is reused for another type.
+      `ZADD ${key("reused")} 1 gone`,
+      `DEL ${key("reused")}`,
+      `RPUSH ${key("reused")} kept`,
+      "SELECT 2",
+      `SET ${key("list")} elsewhere`,
+      `HSET ${key("hash")} c 3`,
+    ]);
+    expect(replies.filter((reply) => !/^[+:$]/.test(reply))).toEqual([]);
+  },
+  async check(at, name, writer) {
+    await STRINGS.check(at, name, writer);
+    const key = (kind: string) => keyOf(name, kind);
+    const expected = {
+      [`EVAL ${SCRIPT} 1 ${key("hash")}`]: bulk(TEXT),
+      [`HVALS ${key("hash")}`]: list(TEXT, BYTES.toString("latin1")),
+      [`TTL ${key("hash")}`]: expect.stringMatching(/^:3\d{3}\r/),
+      [`SCARD ${key("members")}`]: ":300\r\n",
+      [`SMISMEMBER ${key("members")} m0 m299`]: "*2\r\n:1\r\n:1\r\n",
+      [`LRANGE ${key("list")} 0 -1`]: list("b", "c"),
+      [`ZRANGE ${key("scores")} 0 -1 WITHSCORES`]: list("a", "-1", "b", "2.5"),
+      [`XRANGE ${key("stream")} - +`]: `*1\r\n*2\r\n${bulk("5-1")}${list("field", "value")}`,
+      [`LRANGE ${key("reused")} 0 -1`]: list("kept"),
+      "SELECT 2": OK,
+      [`GET ${key("list")}`]: bulk("elsewhere"),
+      [`HGETALL ${key("hash")}`]: list("c", "3"),
+    };
+    // A follower may answer from its own replica, which can be behind.
+    const isComplete = async () => {
+      using wire = new Wire(at.redisPort ?? 0);
+      expect(await wire.oneByOne(Object.keys(expected))).toEqual(Object.values(expected));
+      return true;
+    };
+    await waitUntil(isComplete, { what: `the collections of ${name} at ${at.url}` });
+  },
+};
+
+/** What each release can store. */
+export const SAMPLES: Readonly<Record<Version, Sample>> = {
+  "0.1": PLAIN,
+  "0.2": STRINGS,
+  "0.3": COLLECTIONS,
 };

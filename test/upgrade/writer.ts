@@ -26,6 +26,19 @@ export function redisWrite(port: () => number): Write {
   };
 }
 
+/** Runs a script that sets the key, and adds its value to a sorted set and a hash. */
+export function scriptWrite(port: () => number): Write {
+  const script = `redis.call('zadd', KEYS[2], ARGV[1], ARGV[1])
+    redis.call('hincrby', KEYS[3], 'writes', 1)
+    return redis.call('set', KEYS[1], ARGV[1])`;
+  return async (key, value) => {
+    using wire = new Wire(port());
+    const keys = [key, `{${key}}values`, `{${key}}counts`];
+    const reply = await wire.ask(["EVAL", script, "3", ...keys, String(value)]);
+    return reply === OK ? undefined : reply;
+  };
+}
+
 export class Writer {
   readonly #write: Write;
   readonly #prefix: string;
@@ -106,10 +119,8 @@ export class Writer {
       if (failure === undefined) {
         this.#acknowledged.set(key, value);
         this.#count += 1;
-        continue;
-      }
-      if (phase % 2 === 0 && phase === this.#phase) this.#failures.push(failure);
-      // The node is being restarted.
+      } else if (phase % 2 === 0 && phase === this.#phase) this.#failures.push(failure);
+      // A writer at full speed would take the CPU from the node that is restarting.
       await Bun.sleep(5);
     }
   }

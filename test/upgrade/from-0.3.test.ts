@@ -1,0 +1,32 @@
+/** Upgrades from release 0.3, which adds collections, databases, scripts and membership changes. */
+import { describe, test } from "bun:test";
+import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { clusterOf, failoverGroupOf, groupOf, releaseOf } from "./deployments.ts";
+import { promote, RollingUpgrade } from "./rolling-upgrade.ts";
+import { SAMPLES } from "./samples.ts";
+
+const old = releaseOf("0.3");
+
+describe.if(old.isAvailable)("from 0.3", () => {
+  test.each([
+    ["a group", "on disk", "leader last", groupOf, undefined],
+    ["a group with automatic failover", "in memory", "leader first", failoverGroupOf, promote],
+    ["a partitioned cluster", "on disk", "leader first", clusterOf, undefined],
+  ] as const)("%s %s is upgraded node by node, %s", (...[, kind, order, fleetOf, whileMixed]) =>
+    new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+  );
+
+  test.each([
+    ["a group", failoverGroupOf],
+    ["a partitioned cluster", clusterOf],
+  ])("what %s has written before kill -9 is opened whole", async (_, fleetOf) => {
+    const fleet = fleetOf("on disk");
+    const [first] = fleet.writable;
+    await fleet.startAll(old.command);
+    await fleet.untilUpgraded();
+    await SAMPLES["0.3"].store(first!, "stored");
+    await fleet.killAll();
+    await fleet.startAll(KVNODE_COMMAND);
+    for (const place of fleet.writable) await SAMPLES["0.3"].check(place, "stored", place);
+  });
+});
