@@ -1,13 +1,11 @@
-# Installs the programs that some tests run against. Sourced by .ci/run, because it extends PATH.
-# Tests skip what cannot be installed: without apt-get, or without micromamba for the others.
+# Installs the programs that some tests run against: `source .ci/install-tools.sh [SCRIPT]`. It is
+# sourced because it extends PATH. It uses apt-get and micromamba, if the machine has them.
 
 debian_packages=(
-  curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl php-cli php-redis
-  prometheus prometheus-redis-exporter python3-redis redis-server ruby-activesupport ruby-redis
-  ruby-sidekiq systemd zip zsh zstd
+  chromium curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl php-cli
+  php-redis procps prometheus prometheus-redis-exporter python3-redis redis-server
+  ruby-activesupport ruby-redis ruby-sidekiq systemd zip zsh zstd
 )
-# Ubuntu's chromium package is a snap, and hosted runners already have Chrome.
-command -v google-chrome >/dev/null || debian_packages+=(chromium)
 
 install_debian_packages() {
   local missing=() as_root=(env) package
@@ -22,27 +20,24 @@ install_debian_packages() {
     apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-install_kubernetes() {
-  local prefix="${XDG_CACHE_HOME:-$HOME/.cache}/kvnode/kubernetes"
-  if [ ! -x "$prefix/bin/kube-apiserver" ]; then
-    echo "Installing the Kubernetes control plane"
-    micromamba create -y -q -p "$prefix" -c conda-forge kubernetes-server kubernetes-client
-  fi
-  PATH="$PATH:$prefix/bin"
-}
+conda_root="${XDG_CACHE_HOME:-$HOME/.cache}/kvnode"
 
-# The Django of Debian 12 has no Redis backend.
-install_python_libraries() {
-  local prefix="${XDG_CACHE_HOME:-$HOME/.cache}/kvnode/python"
-  if [ ! -x "$prefix/bin/rq" ]; then
-    echo "Installing Django, Celery and RQ"
-    micromamba create -y -q -p "$prefix" -c conda-forge celery=5.6 django=6.0 redis-py=7.4 rq=2.4
-  fi
-  export TEST_PYTHON="$prefix/bin/python"
+# Arguments: a directory in conda_root, a program that shows that it is complete, and the packages.
+install_conda_packages() {
+  [ ! -x "$conda_root/$1/bin/$2" ] || return 0
+  echo "Installing ${*:3}"
+  micromamba create -y -q -p "$conda_root/$1" -c conda-forge "${@:3}"
 }
 
 if command -v apt-get >/dev/null; then install_debian_packages; fi
 if command -v micromamba >/dev/null; then
-  install_kubernetes
-  install_python_libraries
+  # The Django of Debian 12 has no Redis backend.
+  install_conda_packages python rq celery=5.6 django=6.0 redis-py=7.4 rq=2.4
+  export TEST_PYTHON="$conda_root/python/bin/python"
+  install_conda_packages deno deno deno=2
+  PATH="$PATH:$conda_root/deno/bin"
+  if [ "${1:-}" != test:all ]; then
+    install_conda_packages kubernetes kube-apiserver kubernetes-server kubernetes-client
+    PATH="$PATH:$conda_root/kubernetes/bin"
+  fi
 fi

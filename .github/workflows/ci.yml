@@ -1,46 +1,93 @@
+# A push or pull request runs test:all. The nightly run adds the long and the Compose tests, with
+# random seeds. A manual run and a release add them too.
 name: ci
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The TEST_SEED of a run to replay, or random
+        default: random
+  workflow_call:
 
 permissions:
   contents: read
 
+env:
+  TEST_SEED: ${{ inputs.seed || github.event_name == 'schedule' && 'random' || '1' }}
+
 jobs:
-  test:
+  linux:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest]
-    runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
-        with:
-          node-version: 20
-      - name: Checks and both test tiers (npm test and npm run test:all)
-        run: .ci/run
-      - run: npm run build
-      - run: dist/kvnode --version
-
-  long:
+        script: ["test:all", "test:long"]
+        everything:
+          - ${{ github.ref_type == 'tag' || !contains(fromJSON('["push", "pull_request"]'), github.event_name) }}
+        exclude:
+          - { script: "test:long", everything: false }
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    # Debian 12 has Redis 7.0, whose replies the tests compare with. The privileges are for the
+    # tests that mount disks and create namespaces.
+    container:
+      image: node:20-bookworm
+      options: --init --privileged --shm-size 2g
+    timeout-minutes: ${{ matrix.script == 'test:all' && 25 || 60 }}
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      # Git refuses a checkout that belongs to another user.
+      - run: chown -R root:root .
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run ${{ matrix.script }}
+        env:
+          TEST_WITHOUT: ""
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: junit-linux-${{ strategy.job-index }}
+          path: dist/reports
+
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 25
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: source .ci/install-tools.sh && npm run test:long
+      - run: .ci/run
+        env:
+          # There is no apt-get, and no Linux mounts or namespaces.
+          TEST_WITHOUT: tools,root
+      - run: dist/kvnode --version
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: junit-macos
+          path: dist/reports
 
   compose:
+    if: github.ref_type == 'tag' || !contains(fromJSON('["push", "pull_request"]'), github.event_name)
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 25
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: npm run test:compose
+      - run: .ci/run test:compose
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: junit-compose
+          path: dist/reports

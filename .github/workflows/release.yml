@@ -4,10 +4,16 @@ on:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/ci.yml
+
   release:
+    needs: tests
+    permissions:
+      contents: write
     # macOS executables can be signed only on macOS; the others can be built anywhere.
     runs-on: macos-latest
     timeout-minutes: 30
