@@ -8,7 +8,7 @@ import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { changeMembers } from "./changing-members.ts";
 import { clusterOf, groupOf, newDirectory, releaseOf } from "./deployments.ts";
 import type { Place } from "./fleet.ts";
-import { RollingUpgrade } from "./rolling-upgrade.ts";
+import { RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
 import { httpWrite, Writer } from "./writer.ts";
 
 const old = releaseOf("0.1");
@@ -33,8 +33,11 @@ describe.if(old.isAvailable)("from 0.1", () => {
     ["a group", "in memory", "leader first", groupOf, refusesPreconditions],
     ["a partitioned cluster", "on disk", "leader first", clusterOf, undefined],
     ["a partitioned cluster", "in memory", "leader last", clusterOf, refusesBackup],
-  ] as const)("%s %s is upgraded node by node, %s", (...[, kind, order, fleetOf, whileMixed]) =>
-    new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+  ] as const)(
+    "%s %s is upgraded node by node, %s",
+    (...[, kind, order, fleetOf, whileMixed]) =>
+      new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+    UPGRADE_MS,
   );
 
   test("what it has written before kill -9 is opened whole", async () => {

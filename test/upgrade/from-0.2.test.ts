@@ -7,7 +7,7 @@ import { call } from "../support/call.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { changeMembers } from "./changing-members.ts";
 import { clusterOf, failoverGroupOf, groupOf, releaseOf } from "./deployments.ts";
-import { promote, RollingUpgrade } from "./rolling-upgrade.ts";
+import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
 import { SAMPLES } from "./samples.ts";
 
 const old = releaseOf("0.2");
@@ -20,8 +20,11 @@ describe.if(old.isAvailable)("from 0.2", () => {
     ["a group with automatic failover", "on disk", "leader last", failoverGroupOf, undefined],
     ["a partitioned cluster", "in memory", "leader first", clusterOf, undefined],
     ["a partitioned cluster", "on disk", "leader last", clusterOf, undefined],
-  ] as const)("%s %s is upgraded node by node, %s", (...[, kind, order, fleetOf, whileMixed]) =>
-    new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+  ] as const)(
+    "%s %s is upgraded node by node, %s",
+    (...[, kind, order, fleetOf, whileMixed]) =>
+      new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+    UPGRADE_MS,
   );
 
   test("with an old member, each release opens what the other wrote before kill -9", async () => {

@@ -2,7 +2,7 @@
 import { describe, test } from "bun:test";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
 import { clusterOf, failoverGroupOf, groupOf, releaseOf } from "./deployments.ts";
-import { promote, RollingUpgrade } from "./rolling-upgrade.ts";
+import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
 import { SAMPLES } from "./samples.ts";
 
 const old = releaseOf("0.3");
@@ -12,8 +12,11 @@ describe.if(old.isAvailable)("from 0.3", () => {
     ["a group", "on disk", "leader last", groupOf, undefined],
     ["a group with automatic failover", "in memory", "leader first", failoverGroupOf, promote],
     ["a partitioned cluster", "on disk", "leader first", clusterOf, undefined],
-  ] as const)("%s %s is upgraded node by node, %s", (...[, kind, order, fleetOf, whileMixed]) =>
-    new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+  ] as const)(
+    "%s %s is upgraded node by node, %s",
+    (...[, kind, order, fleetOf, whileMixed]) =>
+      new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+    UPGRADE_MS,
   );
 
   test.each([

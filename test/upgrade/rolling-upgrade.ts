@@ -12,6 +12,9 @@ import { httpWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
 /** `leader` stands for the controller in a partitioned cluster. */
 export type Order = "leader first" | "leader last";
 
+/** The hang guard for `run`. Seven graceful restarts of a cluster can take over a minute. */
+export const UPGRADE_MS = 300_000;
+
 export class RollingUpgrade {
   readonly #fleet: Fleet;
   readonly #release: Release;
