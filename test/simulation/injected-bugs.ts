@@ -1,5 +1,4 @@
 /** What each injected bug does. Their hooks in src compare `INJECTED_BUG` with these names. */
-import type { InjectedBug } from "../../src/api/injected-bug.ts";
 
 /**
  * Each loses acknowledged writes, revives deleted values, breaks a read guarantee, or disrupts a
@@ -130,4 +129,8 @@ export const INJECTED_BUGS = {
   ...DOWNTIME_BUGS,
   ...ROLLBACK_BUGS,
   ...CLUSTER_BUGS,
-} satisfies Record<InjectedBug, string>;
+};
+
+declare module "../../src/api/injected-bug.ts" {
+  interface InjectedBugs extends Record<keyof typeof INJECTED_BUGS, string> {}
+}
