@@ -1,7 +1,7 @@
 /** `npm run bench:queue`: BullMQ through failovers, on kvnode and on Redis with Sentinel. */
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createSeededRandom } from "../../src/base/random.ts";
+import { createSeededRandom } from "../../test/support/seeded-random.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { defineBenchmark } from "../runner/benchmark.ts";

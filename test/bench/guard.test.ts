@@ -4,7 +4,8 @@ import { judgeRatios } from "../../bench/guard/ratio.ts";
 import { studentT } from "../../bench/guard/student.ts";
 import { analyze } from "../../bench/guard/verdicts.ts";
 import { toSeries } from "../../bench/runner/samples.ts";
-import { createSeededRandom, type Random } from "../../src/base/random.ts";
+import type { Random } from "../../src/base/random.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 import { sampleOf } from "./samples.ts";
 
 describe("Student's t matches published tables", () => {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { runExperiment, toRounds } from "../../bench/queue/experiment.ts";
 import { startKvnodeStore } from "../../bench/queue/kvnode-store.ts";
-import { createSeededRandom } from "../../src/base/random.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();

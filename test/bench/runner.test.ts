@@ -10,7 +10,7 @@ import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samp
 import { planRounds } from "../../bench/runner/session.ts";
 import { installLines } from "../../bench/systems/systems.ts";
 import { writesOfSize } from "../../bench/workloads.ts";
-import { createSeededRandom } from "../../src/base/random.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 import { sampleOf } from "./samples.ts";
 
 const ours = (round: number, perSecond: number) =>

@@ -5,8 +5,8 @@ import { planSteps, type WriteStep } from "../../bench/quorum/plan.ts";
 import { quorumRows } from "../../bench/quorum/results.ts";
 import { binStaleReads } from "../../bench/quorum/stale-share.ts";
 import type { Rows } from "../../bench/runner/tables.ts";
-import { createSeededRandom } from "../../src/base/random.ts";
 import { results, run, SETTING } from "../support/quorum-results.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 
 function csv(rows: Rows): string {
   return stringify([...rows]);

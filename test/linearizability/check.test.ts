@@ -1,9 +1,10 @@
 /** Tests the checker on known histories, against the brute-force reference, and for speed. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { createSeededRandom, randomBelow } from "../../src/base/random.ts";
+import { randomBelow } from "../../src/base/random.ts";
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import type { Operation, OperationOutcome } from "../../src/lab/linearizability/history.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 import { cases } from "../support/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";

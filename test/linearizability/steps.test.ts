@@ -1,8 +1,8 @@
 /** Tests the general checker against the brute-force reference, and on two keys. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { createSeededRandom } from "../../src/base/random.ts";
 import { counts, endOf, type Operation } from "../../src/lab/linearizability/history.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";
 import { type Model, type Step, searchSteps } from "./steps.ts";

@@ -1,6 +1,5 @@
 /** A real group's writes, deletes and linearizable reads stay linearizable under faults. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { createSeededRandom } from "../../src/base/random.ts";
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import { type Recording, startRecording } from "../linearizability/recorder.ts";
 import { call } from "../support/call.ts";
@@ -11,6 +10,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 /** The minimum length of a history. The clients continue until all faults have been injected. */

@@ -2,7 +2,6 @@
 import { afterEach, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { createSeededRandom } from "../../src/base/random.ts";
 import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
 import { storedBytes } from "../../src/storage/data-directory.ts";
 import { freePorts } from "../support/free-port.ts";
@@ -13,6 +12,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";

@@ -2,7 +2,9 @@
  * Seeded random draws. Each component of a run has its own stream, so that an extra draw in one
  * component does not affect the others.
  */
-import { createSeededRandom, type Random, randomBelow } from "../../src/base/random.ts";
+
+import { type Random, randomBelow } from "../../src/base/random.ts";
+import { createSeededRandom } from "../support/seeded-random.ts";
 
 /** The named stream for this seed. The name is hashed, so changing it changes every run. */
 export function createStream(seed: number, name: string): Random {

@@ -2,8 +2,10 @@
  * The base of every in-process cluster: a virtual clock, the in-memory network and seeded
  * randomness. Minutes pass in a moment, and every run is the same.
  */
-import { createSeededRandom, type Random } from "../../src/base/random.ts";
+
+import type { Random } from "../../src/base/random.ts";
 import { createMemoryNetwork } from "./memory-network.ts";
+import { createSeededRandom } from "./seeded-random.ts";
 import { StallableNetwork } from "./stallable-network.ts";
 import { VirtualClock } from "./virtual-clock.ts";
 

@@ -1,12 +1,12 @@
 /** Checks that the lock and counter workloads detect injected client bugs, against a real node. */
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { createSeededRandom } from "../../../src/base/random.ts";
 import { Client } from "../../../src/client/client.ts";
 import type { Lock, LockOptions } from "../../../src/client/lock.ts";
 import type { AddOptions, Entry } from "../../../src/client/types.ts";
 import { freePort } from "../../support/free-port.ts";
 import { type GroupNode, startNode, waitUntilReady } from "../../support/kvnode-process.ts";
 import { startLosingProxy } from "../../support/losing-proxy.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { Ledger } from "./ledger.ts";
 import { Programs } from "./programs.ts";

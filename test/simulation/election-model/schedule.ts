@@ -3,9 +3,11 @@
  * vote is in flight or counted lose their data, and leaders and candidates are cut off from each
  * other but not from the other members.
  */
-import { createSeededRandom, type Random, randomBelow } from "../../../src/base/random.ts";
+
+import { type Random, randomBelow } from "../../../src/base/random.ts";
 import { nextEpoch } from "../../../src/entries/epoch.ts";
 import { isStable } from "../../../src/entries/quorum-entry.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { chance, pick } from "../draw.ts";
 import { Group } from "./group.ts";
 import { Violation } from "./invariants.ts";

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { createSeededRandom, randomBelow, systemRandom } from "../../../src/base/random.ts";
+import { randomBelow, systemRandom } from "../../../src/base/random.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 
 const draw = (seed: number, count: number) => {
   const random = createSeededRandom(seed);

@@ -10,7 +10,6 @@ import { FEATURE_LEVEL_MAX, PROTOCOL } from "../../../src/api/protocol.ts";
 import { StorageError } from "../../../src/api/storage.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import { createSeededRandom } from "../../../src/base/random.ts";
 import { Controller, type ControllerOptions } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
 import { FIRST_EPOCH_MS } from "../../../src/entries/epoch.ts";
@@ -19,6 +18,7 @@ import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 import { ScriptedWorker, SETTINGS } from "../../support/scripted-worker.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

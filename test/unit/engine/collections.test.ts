@@ -1,7 +1,6 @@
 /** Collections over the real engine and replica, against obvious models. */
 import { expect, test } from "bun:test";
 import { refusal } from "../../../src/base/errors.ts";
-import { createSeededRandom } from "../../../src/base/random.ts";
 import { runAtOnce } from "../../../src/base/time-slice.ts";
 import { Collection } from "../../../src/engine/types/collection.ts";
 import { List } from "../../../src/engine/types/lists.ts";
@@ -10,6 +9,7 @@ import type { View } from "../../../src/engine/view.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
 import { Recent } from "../../../src/entries/recent.ts";
 import { SEED } from "../../support/seed.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { ViewLeader } from "./view-leader.ts";
 
 const names = (count: number) => Array.from({ length: count }, (_, index) => `m${index}`);

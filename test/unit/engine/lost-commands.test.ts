@@ -1,7 +1,6 @@
 /** After an election that lost writes, a replica may hold any subset of the leader's batches. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { createSeededRandom } from "../../../src/base/random.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
@@ -13,6 +12,7 @@ import { SETS } from "../../redis/collections/sets.ts";
 import { SORTED_SETS } from "../../redis/collections/sorted-sets.ts";
 import { STREAMS } from "../../redis/collections/streams.ts";
 import { SEED } from "../../support/seed.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { cases } from "../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

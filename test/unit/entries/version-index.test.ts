@@ -1,8 +1,9 @@
 /** Compares the version index with an array that is sorted on every query. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
+import { randomBelow } from "../../../src/base/random.ts";
 import { VersionIndex } from "../../../src/entries/version-index.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { cases } from "../../support/tier.ts";
 
 interface Known {

@@ -3,7 +3,6 @@ import { beforeEach, describe, expect, test } from "bun:test";
 import type { GroupMessage, HelloMessage, PeerMessage } from "../../../src/api/messages.ts";
 import type { Waiter } from "../../../src/api/proposer.ts";
 import { type Logger, silentLogger } from "../../../src/base/log.ts";
-import { createSeededRandom } from "../../../src/base/random.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
@@ -23,6 +22,7 @@ import { Pace } from "../../../src/replication/pace.ts";
 import { TombstoneLimits } from "../../../src/replication/tombstone-limits.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { createMemoryNetwork } from "../../support/memory-network.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { StallableNetwork } from "../../support/stallable-network.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

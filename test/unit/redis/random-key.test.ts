@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
-import { createSeededRandom, randomId } from "../../../src/base/random.ts";
+import { randomId } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import { pickKey, type Seek } from "../../../src/redis/commands/random-key.ts";
 import { times } from "../../redis/wire.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 
 function seekIn(sorted: readonly string[]): Seek {
   return async (prefix, after, limit) => {

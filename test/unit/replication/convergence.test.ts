@@ -1,7 +1,8 @@
 /** Checks the guarantee that all nodes have the same keys, values and versions once writes stop. */
 import { describe, expect, test } from "bun:test";
-import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
+import { randomBelow } from "../../../src/base/random.ts";
 import { MemoryCluster, type MemoryClusterOptions } from "../../support/memory-cluster.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { deleteAt, type RemoveAnswer, type WriteAnswer } from "../../support/writes.ts";
 
 async function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<MemoryCluster> {

@@ -5,13 +5,13 @@ import type { PeerMessage } from "../../../src/api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../../../src/api/protocol.ts";
 import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import { createSeededRandom } from "../../../src/base/random.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
 import type { Link } from "../../../src/links/network.ts";
 import { Node } from "../../../src/replication/node.ts";
 import { createGroupService } from "../../../src/routing/group/service.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { createMemoryNetwork } from "../../support/memory-network.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** Records only the order of the calls. */

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { commonPrefixOf, type Grouping, type UsageStep } from "../../../src/api/prefixes.ts";
 import { systemClock } from "../../../src/base/clock.ts";
-import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
+import { randomBelow } from "../../../src/base/random.ts";
 import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import type { KeyRange } from "../../../src/entries/key-walk.ts";
@@ -12,6 +12,7 @@ import { listPage, type Walk } from "../../../src/routing/list-page.ts";
 import { measureUsage } from "../../../src/routing/prefixes/usage.ts";
 import { usagePage } from "../../../src/routing/prefixes/usage-page.ts";
 import { SEED } from "../../support/seed.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
 const NOW_MS = 1_000;

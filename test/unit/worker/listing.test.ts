@@ -1,12 +1,13 @@
 /** Listing keys across all partitions, and across one worker's replicas. */
 import { describe, expect, test } from "bun:test";
 import type { KvService } from "../../../src/api/service.ts";
-import { createSeededRandom, randomBelow } from "../../../src/base/random.ts";
+import { randomBelow } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import { mergeOrdered } from "../../../src/routing/ordered-merge.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
 import { SEED } from "../../support/seed.ts";
+import { createSeededRandom } from "../../support/seeded-random.ts";
 import { putAt } from "../../support/writes.ts";
 
 const LETTERS = ["a", "b", "ö", "z", "𝄞"];

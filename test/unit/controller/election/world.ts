@@ -10,13 +10,14 @@ import { StorageError } from "../../../../src/api/storage.ts";
 import type { Clock } from "../../../../src/base/clock.ts";
 import { KvError } from "../../../../src/base/errors.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
-import { createSeededRandom, type Random } from "../../../../src/base/random.ts";
+import type { Random } from "../../../../src/base/random.ts";
 import { ElectedController } from "../../../../src/controller/election/service.ts";
 import { fromRecords } from "../../../../src/controller/records.ts";
 import { Decisions } from "../../../simulation/partitioned/invariants/decisions.ts";
 import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
 import { ScriptedWorker } from "../../../support/scripted-worker.ts";
+import { createSeededRandom } from "../../../support/seeded-random.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 const SETTINGS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkIntervalMs: 500 };

@@ -1,11 +1,12 @@
 /** Compares the packed store with a map of entries that is sorted on every query. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { createSeededRandom, randomBelow } from "../../../../src/base/random.ts";
+import { randomBelow } from "../../../../src/base/random.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { compareKeys } from "../../../../src/entries/key-order.ts";
 import { EntryStore } from "../../../../src/entries/store/entry-store.ts";
 import { NO_RECORD } from "../../../../src/entries/store/places.ts";
+import { createSeededRandom } from "../../../support/seeded-random.ts";
 import { cases } from "../../../support/tier.ts";
 
 const byKey = (a: Entry, b: Entry) => compareKeys(a.key, b.key);

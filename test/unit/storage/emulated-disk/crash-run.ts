@@ -6,7 +6,8 @@
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
 import { StorageError } from "../../../../src/api/storage.ts";
-import { createSeededRandom, type Random } from "../../../../src/base/random.ts";
+import type { Random } from "../../../../src/base/random.ts";
+import { createSeededRandom } from "../../../support/seeded-random.ts";
 import { EmulatedDisk } from "./disk.ts";
 
 export interface OpenStore<Changes> {
