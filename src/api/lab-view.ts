@@ -1,4 +1,5 @@
 /** The state of a local cluster, as the Lab view receives it from src/lab. */
+import type { LinkFaultRule } from "./link-rules.ts";
 import type { ReplicaStatus } from "./status.ts";
 
 export interface SeenNode {
@@ -14,11 +15,9 @@ export interface SeenNode {
 }
 
 /** One direction between two nodes. The opposite direction is a separate link. */
-export interface SeenLink {
+export interface SeenLink extends LinkFaultRule {
   readonly from: string;
   readonly to: string;
-  readonly cut: boolean;
-  readonly delayMs: number;
 }
 
 export interface LabView {

@@ -1,4 +1,5 @@
 /** The lessons of a local cluster, as its process sends them to the page. */
+import type { SeenLink } from "./lab-view.ts";
 
 /** The description of a lesson, shown before it runs. */
 export interface LessonView {
@@ -41,7 +42,7 @@ export interface LessonScene {
 export interface SceneState {
   readonly nodes: readonly SceneNode[];
   /** Only the links that are cut or delayed, one for each direction. */
-  readonly links: readonly SceneLink[];
+  readonly links: readonly SeenLink[];
 }
 
 export interface SceneNode {
@@ -55,13 +56,6 @@ export interface SceneNode {
   readonly version: string | null;
   /** How the value relates to the last write that was acknowledged to the client. */
   readonly standing: "current" | "stale" | "unacknowledged";
-}
-
-export interface SceneLink {
-  readonly from: string;
-  readonly to: string;
-  readonly cut: boolean;
-  readonly delayMs: number;
 }
 
 /**

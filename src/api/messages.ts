@@ -212,12 +212,9 @@ export interface VoteMessage extends OfEpoch {
   readonly clock?: ClockReading | undefined;
 }
 
-/** Rejects a message because the sender has seen a higher epoch. */
-export interface FencedMessage {
+/** Rejects a message of `epoch` because the sender has seen a higher one. */
+export interface FencedMessage extends OfEpoch {
   readonly type: "fenced";
-  readonly group: number;
-  /** The epoch of the rejected message. */
-  readonly epoch: number;
   readonly promised: number;
 }
 

@@ -58,7 +58,6 @@ const NODE = object({
 export type OverviewNode = TypeOf<typeof NODE>;
 
 const LINK = object({ from: text("db1"), to: text("db2"), up: flag(false) });
-export type OverviewLink = TypeOf<typeof LINK>;
 
 export const OVERVIEW = object({
   partitioned: flag(false),

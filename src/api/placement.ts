@@ -11,7 +11,7 @@
  * is a cheap integer mix of seeds that are computed once per worker and partition.
  */
 
-import { sha256Prefix } from "../base/hash.ts";
+import { mixBits, sha256Prefix } from "../base/hash.ts";
 import { clientKey } from "../entries/databases.ts";
 import type { ClusterIdentity } from "./assignment.ts";
 
@@ -54,12 +54,12 @@ export interface WorkerSeed {
 /** Depends only on the worker's ID, so a worker gets the same partitions at any address. */
 export function workerSeed(id: string): WorkerSeed {
   const hash = sha256Prefix(id);
-  return { first: Math.floor(hash / 2 ** 24) | 0, second: mix((hash % 2 ** 32) | 0) };
+  return { first: Math.floor(hash / 2 ** 24) | 0, second: mixBits((hash % 2 ** 32) | 0) };
 }
 
 /** A partition's input to `scoreOf`. */
 export function partitionSeed(partition: number): number {
-  return mix(Math.imul(partition + 1, 0x9e3779b1));
+  return mixBits(Math.imul(partition + 1, 0x9e3779b1));
 }
 
 /** Returns 0 to 2³² − 1. The worker with the highest score is the partition's first choice. */
@@ -68,15 +68,7 @@ export function scoreOf(partition: number, worker: WorkerSeed): number {
 }
 
 function pairScore(partition: number, first: number, second: number): number {
-  return mix(mix(partition ^ first) + second) >>> 0;
-}
-
-/** The MurmurHash3 finalizer: every output bit depends on every input bit. */
-function mix(value: number): number {
-  let mixed = value;
-  mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
-  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
-  return mixed ^ (mixed >>> 16);
+  return mixBits(mixBits(partition ^ first) + second) >>> 0;
 }
 
 /** The workers that partitions can be assigned to. */
@@ -93,10 +85,6 @@ export class Candidates {
     this.#slots = Int32Array.from(sorted, (worker) => worker.slot);
     this.#first = Int32Array.from(seeds, (seed) => seed.first);
     this.#second = Int32Array.from(seeds, (seed) => seed.second);
-  }
-
-  get size(): number {
-    return this.#slots.length;
   }
 
   /**

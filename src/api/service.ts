@@ -23,7 +23,7 @@ import type {
   UsageStep,
 } from "./prefixes.ts";
 import type { ReadSource } from "./proposer.ts";
-import type { NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
+import type { Delays, NodeStatus, PartitionGeneration, WorkerStatus } from "./status.ts";
 import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
 import type { Wait, Waiting } from "./wait.ts";
@@ -59,10 +59,8 @@ export interface NodeCounters {
 }
 
 /** The settings that can be changed on the leader at run time. */
-export interface LabConfig {
+export interface LabConfig extends Delays {
   readonly writeQuorum: number;
-  readonly minDelayMs: number;
-  readonly maxDelayMs: number;
 }
 
 /** The settings that a temporary change will restore. The others are undefined. */

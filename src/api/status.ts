@@ -177,7 +177,8 @@ export const WORKER_STATUS = {
 };
 export interface WorkerStatus extends Fields<typeof WORKER_STATUS>, Delays {}
 
-interface Delays {
+/** The simulated network delay. */
+export interface Delays {
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
 }

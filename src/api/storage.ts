@@ -98,8 +98,5 @@ export type CreateFile = (name: string) => DraftFile;
 
 /** The disk is full or failing. The message tells the operator what to do. */
 export class StorageError extends Error {
-  constructor(message: string, options?: ErrorOptions) {
-    super(message, options);
-    this.name = "StorageError";
-  }
+  override readonly name = "StorageError";
 }

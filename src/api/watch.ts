@@ -40,10 +40,9 @@ export interface WatchOptions {
   readonly watches?: number;
 }
 
-export interface Watch {
+export interface Watch<Event = WatchEvent> {
   /** Resolves with at least one event, or with an empty array when the watch has ended. */
-  next(): Promise<readonly WatchEvent[]>;
-  /** Ends the watch. */
+  next(): Promise<readonly Event[]>;
   close(): void;
 }
 
@@ -88,9 +87,5 @@ export interface ReplicasWatchOptions
 /** The position after which a watch resumes, or ALL or NOW for a new watch. */
 export type ReplicaStart = number | typeof ALL | typeof NOW;
 
-/** A watch of several partitions on one worker. */
-export interface ReplicasWatch {
-  /** Like Watch.next. Resolves with an empty array if the watch ended or failed; never rejects. */
-  next(): Promise<readonly ReplicaEvent[]>;
-  close(): void;
-}
+/** A watch of several partitions on one worker. If it fails, it ends; `next` never rejects. */
+export type ReplicasWatch = Watch<ReplicaEvent>;

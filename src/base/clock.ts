@@ -125,3 +125,17 @@ export const systemClock: Clock = {
     setImmediate(run);
   },
 };
+
+export function delay(clock: Pick<Clock, "after">, delayMs: number): Promise<void> {
+  return new Promise((resolve) => clock.after(delayMs, resolve));
+}
+
+/** Resolves when the condition holds or the time is up. It is checked at once, too. */
+export async function poll(
+  clock: Clock,
+  holds: () => boolean,
+  { timeoutMs = Number.POSITIVE_INFINITY, everyMs = 5 },
+): Promise<void> {
+  const deadlineMs = clock.nowMs() + timeoutMs;
+  while (!holds() && clock.nowMs() < deadlineMs) await delay(clock, everyMs);
+}

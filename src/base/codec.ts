@@ -119,6 +119,20 @@ export function optional<T>(codec: Codec<T>): Codec<T | undefined> {
   };
 }
 
+/** Rejects a value that is read unless it is valid. */
+export function checked<T>(codec: Codec<T>, isValid: (value: T) => boolean, why: string): Codec<T> {
+  return {
+    write: codec.write,
+    read(from) {
+      const value = codec.read(from);
+      if (!isValid(value)) {
+        throw new FrameError(why);
+      }
+      return value;
+    },
+  };
+}
+
 /** A list with a length prefix. A length that the remaining bytes cannot hold is rejected. */
 export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]> {
   return {

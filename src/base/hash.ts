@@ -24,7 +24,7 @@ export const HASH_SEED = randomBytes(4).readInt32LE();
 /** Odd, so that no step loses a bit. */
 export const HASH_FACTOR = randomBytes(4).readInt32LE() | 1;
 
-/** Spreads differences over all 32 bits: the last step of MurmurHash3. Digests depend on it. */
+/** Spreads differences over all 32 bits: the last step of MurmurHash3. It must never change. */
 export function mixBits(hash: number): number {
   let mixed = hash ^ (hash >>> 16);
   mixed = Math.imul(mixed, 0x85ebca6b);

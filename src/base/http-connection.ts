@@ -236,17 +236,13 @@ export class Chunks {
   #rest = Buffer.alloc(0);
   /** Bytes left in the current chunk, including its CRLF. 0 means that a length comes next. */
   #left = 0;
-  #ended = false;
-
-  get ended(): boolean {
-    return this.#ended;
-  }
+  ended = false;
 
   /** Consumes received bytes and returns the body data in them. */
   take(bytes: Buffer): Buffer {
     let rest = this.#rest.length === 0 ? bytes : Buffer.concat([this.#rest, bytes]);
     const parts: Buffer[] = [];
-    while (rest.length > 0 && !this.#ended) {
+    while (rest.length > 0 && !this.ended) {
       if (this.#left === 0) {
         const end = rest.indexOf(LINE_END);
         if (end < 0) {
@@ -256,7 +252,7 @@ export class Chunks {
         if (Number.isNaN(length)) {
           throw new Error("the stream has a chunk without a length");
         }
-        this.#ended = length === 0;
+        this.ended = length === 0;
         this.#left = length + LINE_END.length;
         rest = rest.subarray(end + LINE_END.length);
         continue;

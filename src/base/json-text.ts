@@ -242,3 +242,12 @@ function toScientific(literal: string): { digits: string; exponent: number } {
 function shorten(literal: string): string {
   return literal.length <= 40 ? literal : `${literal.slice(0, 40)}…`;
 }
+
+/** Returns undefined if the text is not JSON. */
+export function tryParse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

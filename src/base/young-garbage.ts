@@ -30,10 +30,11 @@ const REST_PER_COLLECTION = 19;
 export class YoungGarbage {
   /** It is checked within a turn, because a single turn can bring many large values. */
   limit: ResidentLimit | undefined;
+  /** All garbage so far, which tells how busy the process is. */
+  totalBytes = 0;
   readonly #clock: Pick<Clock, "nowMs" | "endOfTurn">;
   readonly #collect: () => void;
   #bytes = 0;
-  #totalBytes = 0;
   #checkAtBytes = 0;
   #scheduled = false;
   #restUntilMs = Number.NEGATIVE_INFINITY;
@@ -43,17 +44,12 @@ export class YoungGarbage {
     this.#collect = collect;
   }
 
-  /** All garbage so far, which tells how busy the process is. */
-  get totalBytes(): number {
-    return this.#totalBytes;
-  }
-
   /** Records that about this many bytes will soon be garbage. */
   made(bytes: number): void {
     this.#bytes += bytes;
-    this.#totalBytes += bytes;
-    if (this.#totalBytes >= this.#checkAtBytes) {
-      this.#checkAtBytes = this.#totalBytes + CHECK_EVERY_BYTES;
+    this.totalBytes += bytes;
+    if (this.totalBytes >= this.#checkAtBytes) {
+      this.#checkAtBytes = this.totalBytes + CHECK_EVERY_BYTES;
       this.limit?.check();
     }
     if (this.#bytes >= COLLECT_EVERY_BYTES && !this.#scheduled) {

@@ -95,7 +95,6 @@ export class Builds {
     );
   }
 
-  /** Records the `hello` of the node at this address. */
   met(address: string, hello: HelloMessage): void {
     const name = this.#known.get(address)?.node ?? hello.node;
     if (name !== hello.node) this.#formerNames.set(address, name);

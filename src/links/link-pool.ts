@@ -3,37 +3,16 @@
  * connection is opened for its first subscriber and closed shortly after the last one leaves,
  * because a group that releases a link often needs it again.
  */
-import type { DiskStatus } from "../api/disk.ts";
-import {
-  type AnswerMessage,
-  type GroupMessage,
-  type HelloMessage,
-  isAnswer,
-} from "../api/messages.ts";
-import type { Cancel, Clock } from "../base/clock.ts";
-import { type Logger, silentLogger } from "../base/log.ts";
-import type { Random } from "../base/random.ts";
-import type { Builds } from "./builds.ts";
-import type { Network } from "./network.ts";
-import { PeerConnection, type PeerEvents } from "./peer-connection.ts";
+
+import { type AnswerMessage, type GroupMessage, isAnswer } from "../api/messages.ts";
+import type { Cancel } from "../base/clock.ts";
+import { silentLogger } from "../base/log.ts";
+import { type ConnectionParts, PeerConnection, type PeerEvents } from "./peer-connection.ts";
 
 /** How long an unused connection stays open. */
 const LINGER_MS = 1_000;
 /** How long a node has to identify itself during `check`. */
 const CHECK_MS = 1_000;
-
-export interface LinkPoolOptions {
-  readonly hello: HelloMessage;
-  readonly builds: Builds;
-  /** This node's disk, which pings report. */
-  readonly disk?: { readonly status: DiskStatus };
-  /** See PeerConnection. */
-  readonly silenceMs: number;
-  readonly network: Network;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-}
 
 /** A group that uses a connection. */
 export interface Subscriber {
@@ -44,19 +23,20 @@ export interface Subscriber {
   up(): void;
   /** Called with the peer's messages for this group. */
   message(message: AnswerMessage): void;
-  /** Called when the connection is lost. */
   down(): void;
 }
 
 export class PooledConnection implements PeerEvents {
-  readonly connection: PeerConnection;
+  readonly connection: Readonly<PeerConnection>;
+  /** Cancels the timer that closes it while it is not wanted. */
+  cancelEnd: Cancel = () => {};
   /** Indexed by group, to route replies quickly. A group almost always has one subscriber. */
   readonly #subscribers = new Map<number, readonly Subscriber[]>();
   readonly #unwanted: () => void;
 
-  constructor(address: string, options: LinkPoolOptions, unwanted: () => void) {
+  constructor(address: string, options: ConnectionParts, unwanted: () => void) {
     this.#unwanted = unwanted;
-    this.connection = new PeerConnection({ ...options, address, events: this });
+    this.connection = new PeerConnection(address, options, this);
   }
 
   up(): void {
@@ -79,7 +59,6 @@ export class PooledConnection implements PeerEvents {
     return this.#subscribers.size > 0;
   }
 
-  /** Whether the connection has more than one subscriber. */
   get shared(): boolean {
     const { size } = this.#subscribers;
     return size > 1 || [...this.#subscribers.values()].some(({ length }) => length > 1);
@@ -120,37 +99,15 @@ export class PooledConnection implements PeerEvents {
   }
 }
 
-interface Kept {
-  readonly pooled: PooledConnection;
-  cancelEnd: Cancel;
-}
-
 export class LinkPool {
-  readonly #options: LinkPoolOptions;
-  readonly #kept = new Map<string, Kept>();
+  readonly parts: ConnectionParts;
+  readonly #kept = new Map<string, PooledConnection>();
   /** The temporary connections opened by `check`, by address. */
   readonly #checks = new Map<string, PeerConnection>();
   #stopped = false;
 
-  constructor(options: LinkPoolOptions) {
-    this.#options = options;
-  }
-
-  /** What is known about the other nodes' builds. */
-  get builds(): Builds {
-    return this.#options.builds;
-  }
-
-  get clock(): Clock {
-    return this.#options.clock;
-  }
-
-  get random(): Random {
-    return this.#options.random;
-  }
-
-  get hello(): HelloMessage {
-    return this.#options.hello;
+  constructor(parts: ConnectionParts) {
+    this.parts = parts;
   }
 
   /** The number of connections, up or down. */
@@ -159,7 +116,7 @@ export class LinkPool {
   }
 
   subscribe(address: string, subscriber: Subscriber): PooledConnection {
-    const { pooled } = this.#kept.get(address) ?? this.#open(address);
+    const pooled = this.#kept.get(address) ?? this.#open(address);
     pooled.add(subscriber);
     return pooled;
   }
@@ -169,28 +126,24 @@ export class LinkPool {
    * connection keeps reaching the node that was there before.
    */
   check(address: string): void {
-    const connection = this.#kept.get(address)?.pooled.connection;
+    const connection = this.#kept.get(address)?.connection;
     if (connection === undefined || this.#checks.has(address)) {
       return;
     }
-    const found = new PeerConnection({
-      ...this.#options,
-      address,
-      logger: silentLogger,
-      events: {
-        up() {
-          if (connection.connected && connection.peer?.instance !== found.peer?.instance) {
-            connection.redial();
-          }
-          found.stop("the identity check has finished");
-        },
-        message() {},
-        down() {},
+    const parts = { ...this.parts, logger: silentLogger };
+    const found = new PeerConnection(address, parts, {
+      up() {
+        if (connection.connected && connection.peer?.instance !== found.peer?.instance) {
+          connection.redial();
+        }
+        found.stop("the identity check has finished");
       },
+      message() {},
+      down() {},
     });
     this.#checks.set(address, found);
     found.start();
-    this.#options.clock.after(CHECK_MS, () => {
+    this.parts.clock.after(CHECK_MS, () => {
       this.#checks.delete(address);
       found.stop("the identity check timed out");
     });
@@ -198,32 +151,30 @@ export class LinkPool {
 
   /** Called every 500 ms to close connections that were silent for too long and ping the others. */
   tick(): void {
-    for (const { pooled } of [...this.#kept.values()]) {
+    for (const pooled of [...this.#kept.values()]) {
       pooled.connection.tick();
     }
   }
 
-  /** Closes all connections immediately. */
   stop(): void {
     this.#stopped = true;
     for (const check of this.#checks.values()) {
       check.stop("this node is stopping");
     }
-    for (const { pooled, cancelEnd } of this.#kept.values()) {
-      cancelEnd();
+    for (const pooled of this.#kept.values()) {
+      pooled.cancelEnd();
       pooled.connection.stop("this node is stopping");
     }
     this.#kept.clear();
   }
 
-  #open(address: string): Kept {
-    const pooled = new PooledConnection(address, this.#options, () => this.#unwanted(address));
-    const kept: Kept = { pooled, cancelEnd: () => {} };
+  #open(address: string): PooledConnection {
+    const pooled = new PooledConnection(address, this.parts, () => this.#unwanted(address));
     if (!this.#stopped) {
-      this.#kept.set(address, kept);
+      this.#kept.set(address, pooled);
       pooled.connection.start();
     }
-    return kept;
+    return pooled;
   }
 
   #unwanted(address: string): void {
@@ -232,15 +183,12 @@ export class LinkPool {
       return;
     }
     const end = () => {
-      if (!kept.pooled.wanted) {
+      if (!kept.wanted) {
         this.#kept.delete(address);
-        kept.pooled.connection.stop("the connection is no longer needed");
+        kept.connection.stop("the connection is no longer needed");
       }
     };
     kept.cancelEnd();
-    kept.cancelEnd = this.#options.clock.after(
-      kept.pooled.connection.connected ? LINGER_MS : 0,
-      end,
-    );
+    kept.cancelEnd = this.parts.clock.after(kept.connection.connected ? LINGER_MS : 0, end);
   }
 }

@@ -24,7 +24,6 @@ export interface LinkEvents {
   closed(reason: string): void;
 }
 
-/** Accepts a link that another node has opened. */
 export type AcceptLink = (link: Link) => LinkEvents;
 
 export interface Network {

@@ -47,8 +47,8 @@ export interface PeerEvents {
   down(): void;
 }
 
-export interface PeerConnectionOptions {
-  readonly address: string;
+/** What all connections of a node share. */
+export interface ConnectionParts {
   readonly hello: HelloMessage;
   readonly builds: Builds;
   /** This node's disk, which pings report. */
@@ -59,22 +59,27 @@ export interface PeerConnectionOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly events: PeerEvents;
 }
 
 export class PeerConnection {
   readonly address: string;
-  readonly #options: PeerConnectionOptions;
+  /** Whether the connection is open, the handshake is complete, and large messages arrive. */
+  connected = false;
+  /** The `hello` of the node that last replied at this address, if any. */
+  peer: HelloMessage | undefined;
+  /** The peer's disk, from its last `pong`. Releases 0.1 and 0.2 do not report it. */
+  disk: DiskStatus | undefined;
+  /** How many bytes have been sent on this connection. */
+  sentBytes = 0;
+  /** How many of those bytes the peer has received. */
+  confirmedBytes = 0;
+  readonly #options: ConnectionParts;
+  readonly #events: PeerEvents;
   #link: Link | undefined;
   /** Whether the peer has sent its `hello` on this link. */
   #greeted = false;
-  #connected = false;
-  #peer: HelloMessage | undefined;
   #peerLevelMax = 0;
-  #disk: DiskStatus | undefined;
   #lastHeardMs = 0;
-  #sentBytes = 0;
-  #confirmedBytes = 0;
   /** The number of bytes sent up to and including the unanswered ping. */
   #pingedBytes: number | undefined;
   #pings = 0;
@@ -91,34 +96,10 @@ export class PeerConnection {
   #cancelRetry: Cancel = () => {};
   #stopped = false;
 
-  constructor(options: PeerConnectionOptions) {
-    this.address = options.address;
+  constructor(address: string, options: ConnectionParts, events: PeerEvents) {
+    this.address = address;
+    this.#events = events;
     this.#options = options;
-  }
-
-  /** The `hello` of the node that last replied at this address, if any. */
-  get peer(): HelloMessage | undefined {
-    return this.#peer;
-  }
-
-  /** Whether the connection is open, the handshake is complete, and large messages arrive. */
-  get connected(): boolean {
-    return this.#connected;
-  }
-
-  /** The peer's disk, from its last `pong`. Releases 0.1 and 0.2 do not report it. */
-  get disk(): DiskStatus | undefined {
-    return this.#disk;
-  }
-
-  /** How many bytes have been sent on this connection. */
-  get sentBytes(): number {
-    return this.#sentBytes;
-  }
-
-  /** How many of those bytes the peer has received. */
-  get confirmedBytes(): number {
-    return this.#confirmedBytes;
   }
 
   /** The fastest recent ping round trip in ms; undefined before the first. */
@@ -140,7 +121,7 @@ export class PeerConnection {
   send(message: PeerMessage): void {
     // The level may have risen since the handshake. The next tick then closes the link.
     if (this.#peerLevelMax >= this.#options.builds.featureLevel) {
-      this.#sentBytes += this.#link?.send(message) ?? 0;
+      this.sentBytes += this.#link?.send(message) ?? 0;
     }
   }
 
@@ -154,7 +135,7 @@ export class PeerConnection {
   logRejection(reason: string): void {
     if (reason !== this.#rejection) {
       this.#rejection = reason;
-      const fields = { follower: this.#peer?.node, address: this.address, reason };
+      const fields = { follower: this.peer?.node, address: this.address, reason };
       this.#options.logger.error("follower.rejected", fields);
     }
   }
@@ -178,13 +159,13 @@ export class PeerConnection {
    */
   tick(): void {
     const { silenceMs } = this.#options;
-    if (this.#connected && this.#peer !== undefined && this.#rejectsOutdated(this.#peer)) {
+    if (this.connected && this.peer !== undefined && this.#rejectsOutdated(this.peer)) {
       return;
     }
     if (this.#link !== undefined && this.#nowMs() - this.#lastHeardMs > silenceMs) {
-      const isNarrow = this.#greeted && !this.#connected;
+      const isNarrow = this.#greeted && !this.connected;
       this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);
-    } else if (this.#connected && this.#pingedBytes === undefined) {
+    } else if (this.connected && this.#pingedBytes === undefined) {
       // Send one ping at a time: a slow peer already has enough queued.
       this.#ping();
     }
@@ -192,8 +173,8 @@ export class PeerConnection {
 
   #dial(): void {
     this.#lastHeardMs = this.#nowMs();
-    this.#sentBytes = 0;
-    this.#confirmedBytes = 0;
+    this.sentBytes = 0;
+    this.confirmedBytes = 0;
     this.#pingedBytes = undefined;
     this.#pings = 0;
     this.#roundTripsMs = [];
@@ -207,8 +188,8 @@ export class PeerConnection {
 
   #onHello(peer: HelloMessage, helloBytes: number): void {
     this.#lastHeardMs = this.#nowMs();
-    this.#sentBytes = helloBytes;
-    this.#peer = peer;
+    this.sentBytes = helloBytes;
+    this.peer = peer;
     this.#peerLevelMax = levelMaxOf(peer);
     if (this.#rejectsOutdated(peer)) {
       return;
@@ -237,18 +218,18 @@ export class PeerConnection {
     this.#pings += 1;
     this.#pingedAtMs = probes ? undefined : this.#nowMs();
     this.send({ type: "ping", disk: this.#options.disk?.status });
-    this.#pingedBytes = this.#sentBytes;
+    this.#pingedBytes = this.sentBytes;
   }
 
   #up(): void {
-    this.#connected = true;
+    this.connected = true;
     this.#failures = 0;
     if (this.#rejection === "") {
       this.#lastReason = "";
       const { address } = this;
-      this.#options.logger.info("follower.connected", { follower: this.#peer?.node, address });
+      this.#options.logger.info("follower.connected", { follower: this.peer?.node, address });
     }
-    this.#options.events.up();
+    this.#events.up();
   }
 
   #onMessage(message: LinkTraffic): void {
@@ -256,13 +237,13 @@ export class PeerConnection {
     if (message.type === "pong") {
       this.#answered(message);
     } else if (message.type !== "ping" && message.type !== "leave" && message.type !== "calls") {
-      this.#options.events.message(message);
+      this.#events.message(message);
     }
   }
 
   /** Anything sent before the ping has either arrived before it or is lost. */
   #answered({ receivedBytes, disk }: PongMessage): void {
-    this.#disk = disk;
+    this.disk = disk;
     const pingedBytes = this.#pingedBytes ?? 0;
     this.#pingedBytes = undefined;
     if (receivedBytes < pingedBytes) {
@@ -274,19 +255,19 @@ export class PeerConnection {
       const roundTripMs = this.#nowMs() - this.#pingedAtMs;
       this.#roundTripsMs = [...this.#roundTripsMs, roundTripMs].slice(-ROUND_TRIPS_KEPT);
     }
-    if (!this.#connected) {
+    if (!this.connected) {
       this.#up();
     }
   }
 
   #received(bytes: number): void {
-    this.#confirmedBytes = Math.min(this.#sentBytes, Math.max(this.#confirmedBytes, bytes));
+    this.confirmedBytes = Math.min(this.sentBytes, Math.max(this.confirmedBytes, bytes));
   }
 
   #closed(reason: string): void {
-    const wasUp = this.#connected;
+    const wasUp = this.connected;
     this.#link = undefined;
-    this.#connected = false;
+    this.connected = false;
     if (this.#stopped) {
       return;
     }
@@ -300,7 +281,7 @@ export class PeerConnection {
     const jitter = 0.5 + this.#options.random.next() / 2;
     this.#cancelRetry = this.#options.clock.after(backoffMs * jitter, () => this.#dial());
     if (wasUp) {
-      this.#options.events.down();
+      this.#events.down();
     }
   }
 

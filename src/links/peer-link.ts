@@ -42,13 +42,14 @@ export class PeerLink implements Subscriber {
   /** The expected worker ID, in a partitioned cluster. */
   readonly worker: string | undefined;
   readonly group: number;
+  /** Why the peer was last rejected; "" if it was not, or is usable again. */
+  rejection = "";
   readonly #options: PeerLinkOptions;
   #pooled: PooledConnection | undefined;
   #unanswered: Unanswered | undefined;
   /** Set while this group treats the link as down, although the connection may be up. */
   #suspended = false;
   #cancelResume: Cancel = () => {};
-  #rejection = "";
   #stopped = false;
 
   constructor(options: PeerLinkOptions) {
@@ -68,11 +69,6 @@ export class PeerLink implements Subscriber {
   /** Whether the link is up. `peerUp` has been called, or will be in this turn. */
   get connected(): boolean {
     return this.#pooled?.connection.connected === true && !this.#suspended;
-  }
-
-  /** Why the peer was last rejected; "" if it was not, or is usable again. */
-  get rejection(): string {
-    return this.#rejection;
   }
 
   /** How many of the bytes that all groups sent to the peer are unconfirmed. */
@@ -101,7 +97,6 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** Called when the connection comes up. */
   up(): void {
     if (!this.#suspended) {
       this.#notifyUp();
@@ -115,7 +110,6 @@ export class PeerLink implements Subscriber {
     }
   }
 
-  /** Called when the connection is lost. */
   down(): void {
     this.#unanswered = undefined;
     if (!this.#suspended) {
@@ -146,7 +140,7 @@ export class PeerLink implements Subscriber {
 
   /** Records how many bytes the peer has received on this connection. */
   confirmed(receivedBytes: number): void {
-    this.#rejection = "";
+    this.rejection = "";
     this.#pooled?.connection.confirmed(receivedBytes);
   }
 
@@ -159,8 +153,8 @@ export class PeerLink implements Subscriber {
     if (pooled === undefined) {
       return;
     }
-    if (reason !== this.#rejection) {
-      this.#rejection = reason;
+    if (reason !== this.rejection) {
+      this.rejection = reason;
       pooled.connection.logRejection(reason);
     }
     if (!pooled.shared) {
@@ -180,7 +174,7 @@ export class PeerLink implements Subscriber {
     if (unanswered === undefined || connection === undefined) {
       return;
     }
-    const nowMs = this.#options.pool.clock.nowMs();
+    const nowMs = this.#options.pool.parts.clock.nowMs();
     if (connection.confirmedBytes >= unanswered.sentBytes) {
       unanswered.receivedMs ??= nowMs;
       if (nowMs - unanswered.receivedMs > SILENCE_MAX_MS) {
@@ -196,8 +190,8 @@ export class PeerLink implements Subscriber {
     this.#leave();
     this.#unanswered = undefined;
     this.#suspended = true;
-    const jitter = 0.5 + pool.random.next() / 2;
-    this.#cancelResume = pool.clock.after(durationMs * jitter, () => {
+    const jitter = 0.5 + pool.parts.random.next() / 2;
+    this.#cancelResume = pool.parts.clock.after(durationMs * jitter, () => {
       this.#suspended = false;
       if (this.connected) {
         this.#notifyUp();

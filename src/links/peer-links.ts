@@ -36,9 +36,8 @@ export class PeerLinks {
     return this.#peers;
   }
 
-  /** What is known about the other nodes' builds. */
   get builds(): Builds {
-    return this.#options.pool.builds;
+    return this.#options.pool.parts.builds;
   }
 
   /**
@@ -132,7 +131,7 @@ export class PeerLinks {
    * once.
    */
   #rejectsDuplicate(index: number): boolean {
-    const own = this.#options.pool.hello;
+    const own = this.#options.pool.parts.hello;
     const peer = this.#peers[index];
     const instance = peer?.peer?.instance;
     const duplicate = this.#peers.find(

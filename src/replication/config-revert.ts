@@ -75,7 +75,6 @@ export class ConfigRevert {
     if (revertAfterMs === 0) await this.#revert("request");
   }
 
-  /** Called periodically. */
   tick(): void {
     if (this.#waiting > 0) return;
     const leader = this.#parts.leader();

@@ -27,7 +27,6 @@ export class Contact {
     return clock.nowMs() - this.#lostAtMs >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
   }
 
-  /** Called periodically. */
   check(): void {
     const { clock } = this.#state.options;
     this.#lostAtMs = this.#isCurrent() ? undefined : (this.#lostAtMs ?? clock.nowMs());

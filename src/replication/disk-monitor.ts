@@ -55,7 +55,6 @@ export class DiskMonitor {
     this.#next = { startedMs: Number.NaN, endedMs: Number.NaN };
   }
 
-  /** Records a successful commit. */
   committed(startedMs: number, endedMs: number): void {
     this.endTurn(startedMs, endedMs);
     if (this.#commits === 0) {

@@ -40,12 +40,13 @@ export class GroupState {
   readonly options: GroupOptions;
   readonly tombstoneLimits: TombstoneLimits;
   readonly clock: ClockKeeper;
+  /** The controller's latest assignment; undefined without a controller. */
+  assigned: GroupAssignment | undefined;
   readonly #participant: Participant;
   readonly #room: Room;
   readonly #keeper: RecordKeeper;
   #leader: GroupLeader | undefined;
   #follower: GroupFollower;
-  #assigned: GroupAssignment | undefined;
   #afterwards: (() => void)[] = [];
   readonly sightings = new Sightings();
   readonly roster: Roster = new Roster(this);
@@ -80,14 +81,9 @@ export class GroupState {
     return this.#keeper.record;
   }
 
-  /** The controller's latest assignment; undefined without a controller. */
-  get assigned(): GroupAssignment | undefined {
-    return this.#assigned;
-  }
-
   assign(assignment: Assignment, cluster: ClusterIdentity): void {
     const groupId = `${cluster.id}/${assignment.partition}`;
-    this.#assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
+    this.assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
   }
 
   /** Set while this node is the leader. */
@@ -124,7 +120,7 @@ export class GroupState {
 
   /** The replica as clients see it; see Follower. */
   get shown(): Shown {
-    return this.leader?.replica ?? this.#follower.core.shown;
+    return this.leader?.replica ?? this.#follower.core.view.shown;
   }
 
   /** Whether the node is empty: it has never been synced, or has lost its data. */
@@ -182,7 +178,7 @@ export class GroupState {
     this.resetFollower({ epoch: 0, replica, ...nothing });
     this.update({
       // It may have voted in any generation up to the current one; see Roles.assign.
-      ...see(this.record, this.#assigned?.assignment.generation ?? 0),
+      ...see(this.record, this.assigned?.assignment.generation ?? 0),
       ...nothing,
       synced: 0,
       half: false,
@@ -196,8 +192,8 @@ export class GroupState {
   /** The latest quorum that this node knows. */
   get quorum(): QuorumState {
     const { identity } = this.record;
-    if (this.#assigned !== undefined) {
-      return stableQuorum(this.#assigned.writeQuorum);
+    if (this.assigned !== undefined) {
+      return stableQuorum(this.assigned.writeQuorum);
     }
     if (identity === undefined) {
       return stableQuorum(this.options.bootstrap?.writeQuorum ?? 0);
@@ -281,10 +277,6 @@ export class GroupState {
     return new Promise((resolve) => this.afterwards(resolve));
   }
 
-  get incarnationRecords(): readonly IncarnationRecord[] {
-    return this.record.incarnationRecords;
-  }
-
   /** Adds an incarnation record to the next transaction and calls back when it is stored. */
   recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void {
     this.update(withIncarnationRecords(this.record, [incarnationRecord]));
@@ -315,18 +307,10 @@ export class GroupState {
   /** Called when more entries may be held or committed. */
   committed: () => void = () => {};
 
-  changed(): void {
-    this.options.changed();
-  }
-
   /** Warns that acknowledged writes may be lost; see PossibleLosses.raise. */
   possibleLoss(sentence: string, absent?: readonly number[]): void {
     this.options.logger.error("possible.loss", { reason: sentence });
     this.losses.raise(sentence, absent);
-  }
-
-  foundForeignData(slot: number): void {
-    this.losses.onForeignData(slot);
   }
 
   /** Returns the changes to store at the end of a turn. */

@@ -10,7 +10,7 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { DialerMessage, StateMessage } from "../api/messages.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import type { ReplicaUpkeep } from "../api/status.ts";
-import type { GroupChange, StorageError } from "../api/storage.ts";
+import type { GroupChange } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
 import { SharedSlice } from "../base/time-slice.ts";
@@ -21,7 +21,7 @@ import { storedKey } from "../entries/databases.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { METADATA_KEY } from "../entries/group-metadata.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
-import { QUORUM_KEY, type QuorumState } from "../entries/quorum-entry.ts";
+import type { QuorumState } from "../entries/quorum-entry.ts";
 import { type ReadEntry, type ReadScope, readAll, readAt, readEntry } from "../entries/reading.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { KeyRun } from "../entries/store/key-run.ts";
@@ -40,6 +40,7 @@ import { MemoryReports } from "./follower/memory-reports.ts";
 import { ReadBarriers } from "./follower/read-barriers.ts";
 import { SnapshotLoader } from "./follower/snapshot-loader.ts";
 import { GroupState } from "./group-state.ts";
+import type { Holding } from "./holding.ts";
 import type { Participant } from "./journal.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import { moveMembers } from "./members.ts";
@@ -49,9 +50,11 @@ import type { GroupOptions } from "./options.ts";
 
 export class Group implements Participant {
   readonly barriers: ReadBarriers;
+  readonly roster: Roster;
+  readonly sightings: Sightings;
   readonly #state: GroupState;
   readonly #roles: Roles;
-  readonly #acceptor: Acceptor;
+  readonly #acceptor: Readonly<Acceptor>;
   readonly #waiters: Waiters;
   readonly #memoryReports: MemoryReports;
   readonly #contact: Contact;
@@ -64,6 +67,8 @@ export class Group implements Participant {
 
   constructor(options: GroupOptions) {
     this.#state = new GroupState(options, this);
+    this.roster = this.#state.roster;
+    this.sightings = this.#state.sightings;
     this.#state.committed = () => this.#notifyWaiters();
     this.#waiters = new Waiters(options.clock);
     this.#contact = new Contact(this.#state);
@@ -96,18 +101,6 @@ export class Group implements Participant {
 
   get replica(): Replica {
     return this.#state.replica;
-  }
-
-  get roster(): Roster {
-    return this.#state.roster;
-  }
-
-  get sightings(): Sightings {
-    return this.#state.sightings;
-  }
-
-  get hasQuorumEntry(): boolean {
-    return this.replica.get(QUORUM_KEY) !== undefined;
   }
 
   /** Applies MEMBERS to a stored group. */
@@ -152,10 +145,17 @@ export class Group implements Participant {
   /** Whether a read could see a partial batch or a partial state here until catch-up completes. */
   get showsHalf(): boolean {
     const { leader, follower, replica } = this;
-    const { showsHalf, loading } = follower.core;
+    const { view, loading } = follower.core;
     return (
-      leader === undefined && (loading || (showsHalf && replica.get(METADATA_KEY) !== undefined))
+      leader === undefined &&
+      (loading || (view.showsHalf && replica.get(METADATA_KEY) !== undefined))
     );
+  }
+
+  /** A leader counts the writes of the current turn too. */
+  get watermarks(): Pick<Holding, "watermark" | "commitWatermark"> {
+    const { watermark, commitWatermark } = this.#state.holding;
+    return { watermark: this.leader?.sequence ?? watermark, commitWatermark };
   }
 
   get upkeep(): ReplicaUpkeep {
@@ -189,7 +189,8 @@ export class Group implements Participant {
   readSource(): ReadSource | undefined {
     const { leader, shown, clock } = this.#state;
     const { replica, follower } = this;
-    const hasGaps = replica.newest > follower.core.shownUpTo && INJECTED_BUG !== "read-with-gaps";
+    const hasGaps =
+      replica.newest > follower.core.view.shownUpTo && INJECTED_BUG !== "read-with-gaps";
     const isWhole =
       shown === replica ? !this.showsHalf && !hasGaps : INJECTED_BUG === "command-split";
     if (leader === undefined && !isWhole) return undefined;
@@ -230,7 +231,7 @@ export class Group implements Participant {
       const { holding, leader, follower } = this.#state;
       const generation = generationOf(holding.epoch);
       const isWhole = leader !== undefined || follower.core.synced;
-      const reaches = (leader?.sequence ?? follower.core.shownUpTo) >= sequence;
+      const reaches = (leader?.sequence ?? follower.core.view.shownUpTo) >= sequence;
       return isWhole && (generation > epoch || (generation === epoch && reaches));
     }, timeoutMs);
   }
@@ -256,7 +257,7 @@ export class Group implements Participant {
         return INJECTED_BUG === "watch-uncommitted" ? replica.newest : commitWatermark;
       },
       get compactedTo() {
-        return state.leader === undefined ? state.follower.core.compactedTo : 0;
+        return state.leader === undefined ? state.follower.core.view.compactedTo : 0;
       },
       get historyId() {
         return historyIdOf(state.record);
@@ -281,27 +282,21 @@ export class Group implements Participant {
     return this.#memoryReports.pauseReason;
   }
 
-  /** The warnings about possible data loss. */
   get possibleLoss(): readonly string[] {
     return this.#state.losses.warnings;
   }
 
-  /** How many of those warnings may still be withdrawn. */
-  get pendingLosses(): number {
-    return this.#state.losses.pending;
+  /** This replica's share of NodeCounters. */
+  get counters() {
+    const { pendingCount: pendingWrites = 0, pendingBytes = 0 } = this.leader ?? {};
+    const pendingLosses = this.#state.losses.pending;
+    return { ...this.#roles.counters, pendingWrites, pendingBytes, pendingLosses };
   }
 
-  /** How many times this node has become leader. */
-  get elections(): number {
-    return this.#roles.elections;
+  get watched(): boolean {
+    return this.#feed?.idle === false;
   }
 
-  /** How many times this node was deposed by a higher epoch. */
-  get deposed(): number {
-    return this.#roles.deposed;
-  }
-
-  /** The latest assignment that this node has received. */
   get assignment(): Assignment | undefined {
     return this.#state.assigned?.assignment;
   }
@@ -313,11 +308,6 @@ export class Group implements Participant {
 
   start(): void {
     this.#roles.start();
-  }
-
-  /** Whether this replica has any watchers. */
-  get watched(): boolean {
-    return this.#feed?.idle === false;
   }
 
   /**
@@ -351,7 +341,6 @@ export class Group implements Participant {
     this.#countMemory();
   }
 
-  /** Called periodically. */
   tick(): void {
     this.#state.clock.sync();
     this.#countMemory();
@@ -375,7 +364,6 @@ export class Group implements Participant {
     this.#roles.assign(assignment, cluster);
   }
 
-  /** Returns this replica's status for the controller. */
   report(): ReplicaReport {
     const { options, record, holding, blank } = this.#state;
     const synced = generationOf(holding.epoch);
@@ -495,7 +483,7 @@ export class Group implements Participant {
     this.#countedBytes = bytes;
   }
 
-  storageFailed(_error: StorageError): void {
+  storageFailed(): void {
     this.leader?.storageFailed();
     // A follower must not apply entries that it cannot store. The leader keeps reconnecting.
     const { leadership } = this.follower;

@@ -55,7 +55,6 @@ export function* loadInSteps(stored: Iterable<Entry>): Generator<LoadStep, Itera
   return new LoadedEntries(replica);
 }
 
-/** Returns a replica with these entries of a StoredGroup. */
 function replicaOf(stored: Iterable<Entry>): Replica {
   if (stored instanceof LoadedEntries) return stored.take();
   const replica = new Replica();

@@ -6,13 +6,11 @@
 
 import type { DiskStatus } from "../api/disk.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "../api/messages.ts";
-import type { Clock } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
 import { isSamePlace } from "../base/loopback.ts";
-import { type Builds, type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
+import { type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
 import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../links/network.ts";
-import type { DiskMonitor } from "./disk-monitor.ts";
+import type { ConnectionParts } from "../links/peer-connection.ts";
 import type { Group } from "./group.ts";
 
 /** The messages that follow the handshake. */
@@ -39,16 +37,9 @@ export type LinkAcceptors = {
   [Purpose in LinkPurpose]?: (link: Link, from: HelloMessage) => LinkEvents | undefined;
 };
 
-export interface InboundLinksOptions {
-  readonly hello: HelloMessage;
-  readonly builds: Builds;
-  readonly disk: Pick<DiskMonitor, "status">;
+export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "network" | "random">> {
   /** A live view of this node's groups, by number. */
   readonly groups: ReadonlyMap<number, Group>;
-  /** How long a peer may be silent before its link is closed. */
-  readonly silenceMs: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
   /** Called when the link to the leader of one of this node's groups closes. */
   leaderLost(leader: string, reason: string): void;
   readonly acceptors: LinkAcceptors;

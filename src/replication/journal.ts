@@ -30,11 +30,11 @@ export interface Participant {
   /** Returns the changes to store, if any. Called once at the end of the turn. */
   takeChanges(): readonly GroupChange[];
   /** Called when the changes are on disk, so replies may be sent. */
-  persisted(): void;
+  persisted?(): void;
   /** Called after the turn's messages are sent, for work that no client is waiting for. */
   turnEnded?(): void;
   /** Called when the disk fails. The changes are retried until `persisted` is called. */
-  storageFailed(error: StorageError): void;
+  storageFailed?(error: StorageError): void;
 }
 
 /** Notified of each transaction, for the metrics. */
@@ -99,11 +99,11 @@ export class Journal {
 
   readonly #endPass = (): void => {
     this.#passes += 1;
-    if (this.#gathered && this.#passes < GATHERING_PASSES_MAX) {
-      this.#gathered = false;
+    const continues = this.#gathered && this.#passes < GATHERING_PASSES_MAX;
+    this.#gathered = false;
+    if (continues) {
       this.#options.clock.endOfTurn(this.#endPass);
     } else {
-      this.#gathered = false;
       this.#endTurn();
     }
   };
@@ -168,7 +168,7 @@ export class Journal {
     this.#waiting = [];
     this.#together(() => {
       for (const participant of waiting) {
-        participant.persisted();
+        participant.persisted?.();
       }
     });
     for (const participant of waiting) {
@@ -194,7 +194,7 @@ export class Journal {
     }
     this.#failure = error;
     for (const participant of this.#waiting) {
-      participant.storageFailed(error);
+      participant.storageFailed?.(error);
     }
     clock.after(RETRY_AFTER_MS, () => {
       if (!this.#stopped) {

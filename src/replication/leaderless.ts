@@ -25,14 +25,10 @@ export interface Follower {
 }
 
 export class Leaderless {
+  /** The warning text; undefined while there is a leader. */
+  warning: string | undefined;
   #sinceMs: number | undefined;
   #logged = false;
-  #warning: string | undefined;
-
-  /** The warning text; undefined while there is a leader. */
-  get warning(): string | undefined {
-    return this.#warning;
-  }
 
   /** Records that the loss of the leader has already been logged. */
   logged(): void {
@@ -46,22 +42,22 @@ export class Leaderless {
   check(follower: Follower, nowMs: number): boolean {
     if (follower.led || follower.blank) {
       this.#sinceMs = undefined;
-      this.#warning = undefined;
+      this.warning = undefined;
       return false;
     }
     this.#sinceMs ??= nowMs;
-    if (this.#warning !== undefined || nowMs - this.#sinceMs < WARN_AFTER_MS) {
+    if (this.warning !== undefined || nowMs - this.#sinceMs < WARN_AFTER_MS) {
       return false;
     }
     const why = whyLeaderless(follower);
-    this.#warning = `This node has no contact with a leader, so its data may be stale. ${why}`;
+    this.warning = `This node has no contact with a leader, so its data may be stale. ${why}`;
     return !this.#logged;
   }
 }
 
 /** Explains why the follower has no leader and what to do. */
 export function whyLeaderless({ address, leaderAddress, record }: Follower): string {
-  const moved = configuredMembers(record, { address });
+  const moved = configuredMembers(record, address);
   if (moved !== undefined) {
     return (
       `Its group expects it at ${record.identity?.members[record.slot]}, but its ADDRESS is ` +

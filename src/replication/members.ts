@@ -56,10 +56,8 @@ export function moveMembers(
  */
 export function configuredMembers(
   { identity, slot }: GroupRecord,
-  {
-    address,
-    configured = [],
-  }: { readonly address: string; readonly configured?: readonly string[] },
+  address: string,
+  configured: readonly string[] = [],
 ): readonly string[] | undefined {
   const known = identity?.members ?? [];
   const own = known.map((member, at) => (at === slot ? address : member));

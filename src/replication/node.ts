@@ -5,13 +5,11 @@
  */
 
 import { isMuchFaster } from "../api/disk.ts";
-import type { CreateEngine } from "../api/engine.ts";
 import { blankRecord } from "../api/group-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { HelloMessage } from "../api/messages.ts";
 import { FEATURE_LEVEL_MAX } from "../api/protocol.ts";
 import {
-  type CreateFile,
   type GroupChange,
   LEVEL_GROUP,
   levelChange,
@@ -19,10 +17,10 @@ import {
   type StoredGroup,
   storedLevelOf,
 } from "../api/storage.ts";
-import type { Cancel, Clock } from "../base/clock.ts";
+import { type Cancel, type Clock, poll } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
-import { type Random, randomId } from "../base/random.ts";
+import { randomId } from "../base/random.ts";
 import { Builds, instanceOf } from "../links/builds.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
@@ -36,7 +34,7 @@ import { type Follower, Leaderless } from "./leaderless.ts";
 import { type Probed, probe } from "./membership/probe.ts";
 import { REMOVED } from "./membership/roster.ts";
 import { Memory } from "./memory.ts";
-import type { GroupOptions, LabSettings, NodeSettings } from "./options.ts";
+import type { Environment, GroupOptions, LabSettings, NodeSettings } from "./options.ts";
 import { Pace } from "./pace.ts";
 
 /** The group number in a cluster without partitions. */
@@ -44,17 +42,10 @@ const ONLY_GROUP = 0;
 /** The interval of the periodic work on groups and links. */
 const TICK_EVERY_MS = 500;
 
-export interface NodeParts {
+export interface NodeParts extends Environment {
   readonly settings: NodeSettings;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly network: Network;
   readonly storage: Storage;
-  /** Creates the files in which writes are saved that the group has lost. */
-  readonly createFile?: CreateFile | undefined;
-  /** Called for each leadership. */
-  readonly createEngine: CreateEngine;
-  readonly logger: Logger;
   /** Reads the process's resident memory, for the status only. */
   readonly residentBytes?: () => number;
 }
@@ -71,8 +62,9 @@ export class Node {
   readonly durable: boolean;
   /** What the other nodes support. */
   readonly builds: Builds;
+  /** The `hello` that this node sends on each link. */
+  readonly hello: HelloMessage;
   readonly #parts: NodeParts;
-  readonly #hello: HelloMessage;
   readonly #pool: LinkPool;
   readonly #inbound: InboundLinks;
   readonly #groups = new Map<number, Group>();
@@ -110,7 +102,7 @@ export class Node {
     const instance = instanceOf(randomId(parts.random), featureLevelMax);
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
     const builds = new Builds({
-      featureLevel: storedLevelOf(this.#takeStored(LEVEL_GROUP), featureLevelMax),
+      featureLevel: storedLevelOf(this.takeStored(LEVEL_GROUP), featureLevelMax),
       featureLevelMax,
       store: (featureLevel) => {
         this.journal.schedule(once(levelChange(featureLevel)));
@@ -118,7 +110,7 @@ export class Node {
       },
     });
     this.builds = builds;
-    this.#hello = { type: "hello", cluster, node: nodeId, instance, address };
+    this.hello = { type: "hello", cluster, node: nodeId, instance, address };
     const silenceMs = silenceFor(settings.failoverMs);
     const disk = new DiskMonitor({
       windowMs: settings.failoverMs ?? DISK_WINDOW_MS,
@@ -126,15 +118,12 @@ export class Node {
       logger: parts.logger,
     });
     this.disk = disk;
-    this.#pool = new LinkPool({ ...parts, hello: this.#hello, builds, silenceMs, disk });
+    const linkParts = { ...parts, hello: this.hello, builds, silenceMs, disk };
+    this.#pool = new LinkPool(linkParts);
     this.journal = new Journal({ ...parts, disk });
     this.#inbound = new InboundLinks({
-      ...parts,
-      hello: this.#hello,
-      builds,
-      disk,
+      ...linkParts,
       groups: this.#groups,
-      silenceMs,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
       acceptors: this.acceptors,
     });
@@ -148,7 +137,7 @@ export class Node {
           role === "leader"
             ? { members, writeQuorum, defaultQuorum: settings.defaultQuorum }
             : undefined,
-        stored: this.#takeStored(ONLY_GROUP),
+        stored: this.takeStored(ONLY_GROUP),
       });
       if (settings.members !== undefined) this.group.moveMembers(settings.members);
     }
@@ -156,7 +145,7 @@ export class Node {
 
   /** Asks the node at this address for its state, before it is added to the group. */
   probe(address: string): Promise<Probed> {
-    return probe(address, { ...this.#parts, hello: this.#hello });
+    return probe(address, { ...this.#parts, hello: this.hello });
   }
 
   /** The only group of a node that is not a worker. */
@@ -164,11 +153,6 @@ export class Node {
     const group = this.#groups.get(ONLY_GROUP);
     invariant(group !== undefined, "a leader or follower has its group");
     return group;
-  }
-
-  /** The `hello` that this node sends on each link. */
-  get hello(): HelloMessage {
-    return this.#hello;
   }
 
   /** See Builds. A feature of a higher level must answer `upgrade_first`. */
@@ -218,9 +202,11 @@ export class Node {
     return new Map([...this.#stored].map(([group, { record }]) => [group, record.copy ?? 0]));
   }
 
-  /** On a worker, returns the data stored under a group number that is not a partition's, once. */
+  /** Returns the data that was stored under this group number at the start, once. */
   takeStored(group: number): StoredGroup | undefined {
-    return this.#takeStored(group);
+    const stored = this.#stored.get(group);
+    this.#stored.delete(group);
+    return stored;
   }
 
   /**
@@ -234,7 +220,7 @@ export class Node {
     }
     open?.stop();
     const keeps = INJECTED_BUG === "old-copy-kept" && open !== undefined;
-    const stored = keeps ? storedOf(open) : this.#takeStored(group);
+    const stored = keeps ? storedOf(open) : this.takeStored(group);
     const discards = open !== undefined && !keeps;
     const opened = this.#add(group, { copy, bootstrap: undefined, stored, discards });
     opened.start();
@@ -243,7 +229,7 @@ export class Node {
 
   /** On a worker, deletes the replica of this group. */
   discard(group: number): void {
-    const stored = this.#takeStored(group);
+    const stored = this.takeStored(group);
     const open = this.#groups.get(group);
     if (open === undefined && stored === undefined) {
       return;
@@ -252,12 +238,6 @@ export class Node {
     this.#groups.delete(group);
     const record = blankRecord(randomId(this.#parts.random));
     this.journal.schedule(once({ group, clearIncoming: true, adopt: true, record }));
-  }
-
-  #takeStored(group: number): StoredGroup | undefined {
-    const stored = this.#stored.get(group);
-    this.#stored.delete(group);
-    return stored;
   }
 
   #add(
@@ -273,7 +253,7 @@ export class Node {
       logger: this.settings.role === "worker" ? partitionLogger(logger, group) : logger,
       durable: this.durable,
       lab: this.lab,
-      hello: this.#hello,
+      hello: this.hello,
       builds: this.builds,
       pool: this.#pool,
       pace: this.#pace,
@@ -294,7 +274,7 @@ export class Node {
   }
 
   start(): void {
-    this.#stopTicking = this.#parts.clock.every(TICK_EVERY_MS, () => this.#tick());
+    this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {
       group.start();
     }
@@ -312,22 +292,14 @@ export class Node {
     if (this.settings.failoverMs === undefined || leader?.reachesQuorum !== true) {
       return;
     }
-    const { clock } = this.#parts;
-    const deadlineMs = clock.nowMs() + timeoutMs;
-    while (group.follower.leadership === undefined && clock.nowMs() < deadlineMs) {
-      await new Promise<void>((resolve) => clock.after(5, resolve));
-    }
+    await poll(this.clock, () => group.follower.leadership !== undefined, { timeoutMs });
   }
 
   /** Stops accepting writes, and resolves when no request is waiting or after `timeoutMs`. */
   async drain(timeoutMs: number): Promise<void> {
     this.#stopping = true;
-    const { clock } = this.#parts;
-    const deadlineMs = clock.nowMs() + timeoutMs;
-    const busy = () => [...this.#groups.values()].some(({ leader }) => leader?.busy === true);
-    while (busy() && clock.nowMs() < deadlineMs) {
-      await new Promise<void>((resolve) => clock.after(5, resolve));
-    }
+    const isIdle = () => this.#groups.values().every(({ leader }) => leader?.busy !== true);
+    await poll(this.clock, isIdle, { timeoutMs });
   }
 
   /** Closes all links and stops writing to storage. */
@@ -347,7 +319,6 @@ export class Node {
     return this.#inbound.dialers;
   }
 
-  /** Accepts a link that another node has opened. */
   readonly accept = (link: Link): LinkEvents => this.#inbound.accept(link);
 
   #leaderLost(leader: string, reason: string): void {
@@ -375,7 +346,7 @@ export class Node {
   }
 
   #tick(): void {
-    this.disk.tick(this.#parts.clock.nowMs());
+    this.disk.tick(this.clock.nowMs());
     for (const group of this.#groups.values()) {
       group.tick();
     }
@@ -405,16 +376,8 @@ function storedOf({ record, replica }: Group): StoredGroup {
 
 /** Returns a participant that stores one change and needs no callback. */
 function once(change: GroupChange): Participant {
-  let changes = [change];
-  return {
-    takeChanges: () => {
-      const taken = changes;
-      changes = [];
-      return taken;
-    },
-    persisted: () => {},
-    storageFailed: () => {},
-  };
+  const changes = [change];
+  return { takeChanges: () => changes.splice(0) };
 }
 
 /**

@@ -68,7 +68,18 @@ export interface LabSettings {
   maxDelayMs: number;
 }
 
-export interface GroupOptions extends GroupSettings {
+/** What a process injects into its node, and the node passes on to each group. */
+export interface Environment {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Creates the files in which writes are saved that the group has lost. */
+  readonly createFile?: CreateFile | undefined;
+  /** Called for each leadership. */
+  readonly createEngine: CreateEngine;
+}
+
+export interface GroupOptions extends GroupSettings, Environment {
   readonly group: number;
   /** This replica's number (see AssignedReplica); 0 without a controller. */
   readonly copy: number;
@@ -101,12 +112,6 @@ export interface GroupOptions extends GroupSettings {
   readonly disk: DiskMonitor;
   /** The disk of a node that has opened a link to this one, if it reports it. */
   dialerDisk(address: string): DiskStatus | undefined;
-  readonly createEngine: CreateEngine;
-  /** See NodeParts. */
-  readonly createFile?: CreateFile | undefined;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
 }
 
 /** The controller's assignment for a group, as known to one worker. */

@@ -20,7 +20,6 @@ export class Pace {
     return Math.max(0, this.#freeAtMs - this.#clock.nowMs());
   }
 
-  /** Records that a page of about this size was sent. */
   sent(bytes: number): void {
     const from = Math.max(this.#freeAtMs, this.#clock.nowMs());
     this.#freeAtMs = from + (bytes / this.#bytesPerSecond) * 1_000;

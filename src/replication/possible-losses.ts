@@ -19,9 +19,10 @@ interface Bootstrap {
 }
 
 export class PossibleLosses {
+  /** How many warnings have ever been raised. Never decreases. */
+  raised = 0;
   #permanent: readonly string[] = [];
   #bootstrap: Bootstrap | undefined;
-  #raised = 0;
 
   /** The current warnings, oldest first. */
   get warnings(): readonly string[] {
@@ -35,14 +36,9 @@ export class PossibleLosses {
     return this.#bootstrap?.state === "pending" ? 1 : 0;
   }
 
-  /** How many warnings have ever been raised. Never decreases. */
-  get raised(): number {
-    return this.#raised;
-  }
-
   /** With `absent`, the warning is pending until the members in those slots have joined. */
   raise(warning: string, absent?: readonly number[]): void {
-    this.#raised += 1;
+    this.raised += 1;
     if (absent !== undefined && this.#bootstrap?.state !== "confirmed") {
       this.#bootstrap = { warning, absent, state: "pending" };
     } else {

@@ -20,12 +20,13 @@ const RECORD_EVERY_MS = 100;
 const NO_CHANGES: readonly GroupChange[] = [];
 
 export class RecordKeeper {
+  /** The commit watermark in the last record that `take` has returned. */
+  storedCommit: number;
   /** The record's two watermarks change in every turn, so they are kept in the fields below. */
   #record: GroupRecord;
   #watermark: number;
   #commitWatermark: number;
   #changed = false;
-  #storedCommit: number;
   #refreshes = false;
   #storedMs = Number.NEGATIVE_INFINITY;
   #staged: Change[] = [];
@@ -42,12 +43,7 @@ export class RecordKeeper {
     this.#record = record;
     this.#watermark = record.watermark;
     this.#commitWatermark = record.commitWatermark;
-    this.#storedCommit = record.commitWatermark;
-  }
-
-  /** The commit watermark in the last record that `take` has returned. */
-  get storedCommit(): number {
-    return this.#storedCommit;
+    this.storedCommit = record.commitWatermark;
   }
 
   /** Stores the watermarks with this turn if they are due, even if nothing else has changed. */
@@ -75,7 +71,6 @@ export class RecordKeeper {
     }
   }
 
-  /** Appends a change to this turn's storage transaction. */
   stage(change: Change | undefined): void {
     if (change !== undefined) {
       this.#staged.push(change);
@@ -135,14 +130,14 @@ export class RecordKeeper {
       bound ||= change.entries?.some(isMetadata) === true;
     }
     this.#staged = [];
-    const isWanted = changes.length > 0 || this.#commitWatermark !== this.#storedCommit;
+    const isWanted = changes.length > 0 || this.#commitWatermark !== this.storedCommit;
     const isEarly = changes.length > 0 && this.#isEarlyInBurst(nowMs);
     const due = isEarly || (isWanted && nowMs - this.#storedMs >= RECORD_EVERY_MS);
     this.#refreshes = false;
     if (this.#changed || bound || due) {
       this.#changed = false;
       this.#storedMs = nowMs;
-      this.#storedCommit = this.#commitWatermark;
+      this.storedCommit = this.#commitWatermark;
       const reading = this.#readClock();
       const record = stored(this.record);
       changes.push({ group, record: reading ? { ...record, clock: reading } : record });

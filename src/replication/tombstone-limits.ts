@@ -47,7 +47,6 @@ export class TombstoneLimits {
     this.#maxAgeMs = options.tombstoneMaxAgeMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Called periodically. */
   tick(nowMs: number, commitWatermark: number): void {
     const marks = this.#marks;
     this.#nowMs = nowMs;

@@ -1,12 +1,12 @@
 /** Validates the parts of `PATCH /config` that group members and workers share. */
-import type { ConfigureOptions, LabConfig } from "../api/service.ts";
+
+import type { ConfigureOptions } from "../api/service.ts";
+import type { Delays } from "../api/status.ts";
 import { refusal } from "../base/errors.ts";
 import { invalid } from "./refusals.ts";
 
 /** The longest simulated delay. A larger value is probably a mistake in the unit. */
 const DELAY_MS_MAX = 60_000;
-
-type Delays = Pick<LabConfig, "minDelayMs" | "maxDelayMs">;
 
 /** Throws `upgrade_first` for a temporary change that release 0.1 or 0.2 can't revert. */
 export function checkRevertible(

@@ -9,7 +9,7 @@
 
 import type { ForwardPort, Sent } from "../api/forward-port.ts";
 import { partitionIn } from "../api/placement.ts";
-import type { Clock } from "../base/clock.ts";
+import { type Clock, delay } from "../base/clock.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { withoutHttps } from "../base/loopback.ts";
 import { TimeSlice } from "../base/time-slice.ts";
@@ -74,7 +74,7 @@ export async function pull(
     if (left.length === 0 || clock.nowMs() >= deadlineMs || node.stopping) {
       return newer - left.length;
     }
-    await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
+    await delay(clock, POLL_INTERVAL_MS);
   }
 }
 

@@ -1,6 +1,7 @@
 /** The errors that group members and workers have in common. */
 
-import { KvError, refusal } from "../base/errors.ts";
+import type { Readiness } from "../api/service.ts";
+import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
 import { clientKey } from "../entries/databases.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 
@@ -22,7 +23,6 @@ export function stopping(): KvError {
   );
 }
 
-/** A field of the request has an invalid value. */
 export function invalid(field: string, message: string): KvError {
   return refusal("invalid_request", message, { field });
 }
@@ -60,4 +60,8 @@ export function readLost(to: string, details: KvError["details"]): KvError {
       "level=local.",
     details,
   });
+}
+
+export function notReady(reason: string, error: ErrorCode = "recovering"): Readiness {
+  return { ready: false, reason, error };
 }

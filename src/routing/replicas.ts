@@ -10,18 +10,17 @@ import type { Group } from "../replication/group.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage } from "./list-page.ts";
 
-/** Adds up a number over the replicas. */
 export function sumOver({ groups }: Node, count: (group: Group) => number): number {
   return groups.values().reduce((sum, group) => sum + count(group), 0);
 }
 
 export function countersOf(node: Node): NodeCounters {
   return {
-    elections: sumOver(node, ({ elections }) => elections),
-    fenced: sumOver(node, ({ deposed }) => deposed),
-    pendingWrites: sumOver(node, ({ leader }) => leader?.pendingCount ?? 0),
-    pendingBytes: sumOver(node, ({ leader }) => leader?.pendingBytes ?? 0),
-    pendingLosses: sumOver(node, ({ pendingLosses }) => pendingLosses),
+    elections: sumOver(node, ({ counters }) => counters.elections),
+    fenced: sumOver(node, ({ counters }) => counters.fenced),
+    pendingWrites: sumOver(node, ({ counters }) => counters.pendingWrites),
+    pendingBytes: sumOver(node, ({ counters }) => counters.pendingBytes),
+    pendingLosses: sumOver(node, ({ counters }) => counters.pendingLosses),
   };
 }
 
@@ -38,11 +37,7 @@ export function databaseStatsOf({ groups }: Node, database: number): DatabaseSta
 }
 
 /** See KvService.backupFormat. */
-export function backupFormatOf({
-  groups,
-}: {
-  readonly groups: ReadonlyMap<number, Group>;
-}): number {
+export function backupFormatOf({ groups }: Pick<Node, "groups">): number {
   const isPlain = (group: Group) =>
     group.replica.collections.keys === 0 &&
     ALL_DATABASES.every((database) => database === 0 || group.databaseStats(database).keys === 0);
@@ -56,7 +51,6 @@ export function* digestOf(node: Node): Generator<undefined, KeysDigest> {
   return keysDigestOf(digest, [...node.groups.values()]);
 }
 
-/** Describes the digest of these replicas. */
 export function keysDigestOf(digest: Digest, groups: readonly Group[]): KeysDigest {
   const otherDatabases = ALL_DATABASES.filter(
     (database) => database > 0 && groups.some((group) => group.databaseStats(database).keys > 0),

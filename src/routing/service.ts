@@ -6,13 +6,14 @@ import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../api/prefi
 import type { ReadSource } from "../api/proposer.ts";
 import type { FoundEntry, KvService } from "../api/service.ts";
 import type { Timing } from "../api/timing.ts";
-import type {
-  InDoubtRequest,
-  Settled,
-  Transaction,
-  TransactionAnswer,
+import {
+  type InDoubtRequest,
+  keysIn,
+  type Settled,
+  type Transaction,
+  type TransactionAnswer,
+  transactionOf,
 } from "../api/transaction.ts";
-import { keysIn, transactionOf } from "../api/transaction.ts";
 import type { Wait, Waiting } from "../api/wait.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
@@ -45,6 +46,7 @@ const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
 /** Serves the requests that belong to one partition. With Ranges and Admin, it is a KvService. */
 export class Service {
   readonly nodeId: string;
+  readonly readLevel: KvService["readLevel"];
   readonly #node: Node;
   readonly #topology: Topology;
   readonly #router: Router | undefined;
@@ -53,14 +55,11 @@ export class Service {
   /** Without a router, it never forwards or waits: it refuses requests for another leader. */
   constructor(node: Node, topology: Topology, router?: Router) {
     this.nodeId = node.settings.nodeId;
+    this.readLevel = node.settings.readLevel;
     this.#node = node;
     this.#topology = topology;
     this.#router = router;
     this.#waits = router && new RoutedWaits(router);
-  }
-
-  get readLevel(): KvService["readLevel"] {
-    return this.#node.settings.readLevel;
   }
 
   get warning(): string | undefined {
@@ -194,7 +193,6 @@ export class Service {
     return call.here(leader, request, timing);
   }
 
-  /** Runs a write again when a pause has ended. */
   #after<A>(paused: Promise<void>, again: () => Promise<A>, timing?: Timing): Promise<A> {
     const { clock } = this.#node;
     timing?.start("queue", clock.nowMs());

@@ -17,7 +17,6 @@ export interface Topology {
   partitionToWrite(key: string): number;
   /** The partitions that may have keys with this prefix. Throws like `partitionOf`. */
   partitionsWith(prefix: string): readonly number[];
-  /** Looks up the partition's leader. */
   route(partition: number): Route;
   /** Called while requests wait for a leader, because `route` may be out of date. */
   outdated(): void;

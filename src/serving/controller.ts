@@ -2,7 +2,6 @@
 import { version } from "../../package.json";
 import type { ControllerService } from "../api/controller-service.ts";
 import type { ControllerStore } from "../api/controller-store.ts";
-import type { OnLinkRules } from "../api/link-rules.ts";
 import { systemClock } from "../base/clock.ts";
 import { refusal } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
@@ -26,11 +25,8 @@ const SYSTEM = { clock: systemClock, random: systemRandom };
 const STARTING = "The controller is connecting to etcd; try again in a few seconds.";
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
-export function serveController(
-  given: ServeInput<ControllerSettings> & { readonly onLinkRules?: OnLinkRules | undefined },
-): Promise<void> {
-  const { onLinkRules, ...options } = given;
-  const { configured, logger } = options;
+export function serveController(options: ServeInput<ControllerSettings>): Promise<void> {
+  const { configured, logger, onLinkRules } = options;
   injectFaults(onLinkRules);
   return serveProcess({
     ...options,

@@ -1,24 +1,20 @@
 /** Runs a leader or follower process until it is asked to stop. */
 
-import { systemClock } from "../base/clock.ts";
-import { systemRandom } from "../base/random.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
 import { MembershipCheck } from "../replication/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { createForwardingService, createRedirectingService } from "../routing/group/service.ts";
 import { groupDirectory } from "../routing/peers/directory.ts";
 import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
-import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
+import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
 /** How long a stopping leader waits for its handover to complete. */
 const HAND_OVER_MS = 2_000;
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
-export function serveGroupNode(
-  options: ServeInput<GroupNodeSettings> & Pick<ServeOptions<GroupNodeSettings>, "onLinkRules">,
-): Promise<void> {
-  const { configured, logger } = options;
+export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<void> {
+  const { configured } = options;
   const { replicationTimeoutMs, failoverMs } = configured;
   const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
   const autoFailover = failoverMs !== undefined;
@@ -27,23 +23,11 @@ export function serveGroupNode(
     // A forwarded request first waits for a leader, and then for its response.
     requestMsMax: replicationTimeoutMs + timeoutMs,
     create: (parts) => {
-      const node = new Node({
-        ...parts,
-        clock: systemClock,
-        random: systemRandom,
-        logger,
-        residentBytes: process.memoryUsage.rss,
-      });
+      const node = new Node(parts);
       const forward = createForward(node, parts.network);
-      const anyKey = createForwardingService(node, { forward, clock: systemClock });
+      const anyKey = createForwardingService(node, { forward, clock: parts.clock });
       const overTls = configured.security.tls.TLS_CERT !== undefined;
-      const membership = new MembershipCheck({
-        ...parts,
-        node,
-        clock: systemClock,
-        logger,
-        overTls,
-      });
+      const membership = new MembershipCheck({ ...parts, node, overTls });
       return {
         node,
         directory: groupDirectory(node),

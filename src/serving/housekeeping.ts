@@ -34,7 +34,6 @@ export class Housekeeping {
   readonly #parts: HousekeepingParts;
   readonly #unused = new UnusedMemory();
   readonly #stopChecking: Cancel;
-  /** The passes in progress. */
   readonly #running = new Map<Task, Cancel>();
   #dataBytes = 0;
   #garbageBytes = 0;

@@ -2,11 +2,10 @@
 
 import { version } from "../../package.json";
 import type { CreateEngine } from "../api/engine.ts";
-import type { OnLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
 import { SlowLog } from "../api/slow-log.ts";
-import type { CreateFile, Storage } from "../api/storage.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
+import { systemRandom } from "../base/random.ts";
 import { ResidentLimit } from "../base/resident-limit.ts";
 import {
   MESSAGE_GARBAGE_BYTES,
@@ -19,9 +18,8 @@ import { createEngine } from "../engine/engine.ts";
 import { createApp } from "../http/app.ts";
 import { Metrics } from "../http/metrics/metrics.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
-import type { Network } from "../links/network.ts";
 import { RedisListener } from "../redis/listener.ts";
-import type { Node } from "../replication/node.ts";
+import type { Node, NodeParts } from "../replication/node.ts";
 import { Callee } from "../routing/calls/callee.ts";
 import type { Directory } from "../routing/peers/directory.ts";
 import { Mesh } from "../routing/peers/mesh.ts";
@@ -43,6 +41,8 @@ export const DRAIN_MS = 1_500;
 /** How long it then waits for other nodes to receive the replies to their calls. */
 const LAST_REPLIES_MS = 500;
 
+const SYSTEM = { clock: systemClock, random: systemRandom, residentBytes: process.memoryUsage.rss };
+
 export interface Served {
   readonly node: Node;
   readonly directory: Directory;
@@ -59,15 +59,7 @@ export interface Served {
 export interface ServeOptions<S> extends ServeInput<S> {
   /** The longest time that a request may take. */
   readonly requestMsMax: number;
-  /** Supplies link faults, if fault injection is enabled. */
-  readonly onLinkRules?: OnLinkRules | undefined;
-  create(parts: {
-    readonly settings: S;
-    readonly network: Network;
-    readonly storage: Storage;
-    readonly createFile: CreateFile;
-    readonly createEngine: CreateEngine;
-  }): Served;
+  create(parts: Omit<NodeParts, "settings"> & { readonly settings: S }): Served;
 }
 
 /** Serves until asked to stop. Throws CommandError if a port, directory or setting is unusable. */
@@ -103,8 +95,9 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const network = createWebSocketNetwork(meter, faults);
       // The interpreter needs the node, which needs an engine only once it has started.
       const engine: CreateEngine = (leader) => createEngine(leader, interpreter);
-      const parts = { settings, network, createFile: filesIn(directory), createEngine: engine };
-      served = startupStep(() => create({ ...parts, storage: metrics.storage.measure(storage) }));
+      const files = { storage: metrics.storage.measure(storage), createFile: filesIn(directory) };
+      const parts = { ...SYSTEM, ...files, settings, network, logger, createEngine: engine };
+      served = startupStep(() => create(parts));
       const { node, here, anyKey, end } = served;
       const peers = new Mesh({ ...served, network, clock: systemClock, logger });
       closeLast(peers);

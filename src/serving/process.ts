@@ -2,6 +2,7 @@
 
 import type { Server } from "bun";
 import { version } from "../../package.json";
+import type { OnLinkRules } from "../api/link-rules.ts";
 import type { KvService } from "../api/service.ts";
 import type { ReadStalls } from "../api/status.ts";
 import { systemClock } from "../base/clock.ts";
@@ -26,6 +27,8 @@ export interface ServeInput<S> {
   readonly logger: CountingLogger;
   /** Set if the node is one of several in this process. It then ignores signals. */
   readonly owner?: Owner | undefined;
+  /** Supplies link faults, if fault injection is enabled. */
+  readonly onLinkRules?: OnLinkRules | undefined;
 }
 
 /** The ports and the service through which a node can be reached. */

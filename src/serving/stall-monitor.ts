@@ -45,7 +45,6 @@ export class StallMonitor {
     this.#stop();
   }
 
-  /** See ReadStalls. */
   readonly read = (): StallStatus => {
     this.#dropOld(this.#parts.clock.nowMs());
     const longestMs = this.#recent.reduce((max, { durationMs }) => Math.max(max, durationMs), 0);

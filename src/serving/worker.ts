@@ -1,14 +1,12 @@
 /** Runs a worker process until it is asked to stop. */
 
-import { systemClock } from "../base/clock.ts";
-import { systemRandom } from "../base/random.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { WorkerSettings } from "../config/settings.ts";
 import { createHttpController } from "../transport/http-controller.ts";
 import { ControllerList } from "../worker/controller-list.ts";
 import { Worker } from "../worker/worker.ts";
 import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
-import { DRAIN_MS, type ServeOptions, servePeerNode } from "./peer-node.ts";
+import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
 /** How long a stopping worker waits for others to become primaries of its partitions. */
@@ -19,11 +17,9 @@ const HEARTBEAT_ANSWER_MS = { least: 500, most: 2_000 };
 
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveWorker(
-  options: ServeInput<WorkerSettings> &
-    Pick<ReadSettings, "given"> &
-    Pick<ServeOptions<WorkerSettings>, "onLinkRules">,
+  options: ServeInput<WorkerSettings> & Pick<ReadSettings, "given">,
 ): Promise<void> {
-  const { configured, given, logger } = options;
+  const { configured, given } = options;
   const { controllers, heartbeatIntervalMs, replicationTimeoutMs } = configured;
   const { least, most } = HEARTBEAT_ANSWER_MS;
   const answerMs = Math.min(most, Math.max(least, 2 * heartbeatIntervalMs));
@@ -31,32 +27,25 @@ export function serveWorker(
     ...options,
     // A request first waits for a primary, and then for its response.
     requestMsMax: 2 * replicationTimeoutMs + FORWARD_MARGIN_MS,
-    create: ({ settings, network, storage, createFile, createEngine }) => {
+    create: ({ settings, ...parts }) => {
       const controller = new ControllerList({
         controllers: controllers.map((address) => {
           return createHttpController({ address, timeoutMs: answerMs });
         }),
-        clock: systemClock,
+        clock: parts.clock,
         intervalMs: heartbeatIntervalMs,
         presence: { id: settings.nodeId, address: settings.address },
         onNewLeader: () => worker.heartbeats.sendNow(),
       });
       const worker: Worker = new Worker({
+        ...parts,
         settings: {
           ...settings,
           controller: controller.address,
           partitionsGiven: given.has("PARTITIONS"),
         },
-        clock: systemClock,
-        random: systemRandom,
-        network,
-        storage,
-        createFile,
-        logger,
-        residentBytes: process.memoryUsage.rss,
         controller,
-        createEngine,
-        forward: (node) => createForward(node, network),
+        forward: (node) => createForward(node, parts.network),
       });
       return {
         node: worker.node,

@@ -20,6 +20,7 @@ import type {
 import {
   COUNT,
   type Codec,
+  checked,
   constant,
   EPOCH,
   FLAG,
@@ -29,8 +30,10 @@ import {
   NAME,
   NUMBER,
   optional,
+  TEXT,
   UINT32,
 } from "../base/codec.ts";
+import { tryParse } from "../base/json-text.ts";
 import { isValidBody } from "../entries/body.ts";
 import { DATABASE_PREFIX_LENGTH } from "../entries/databases.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -96,7 +99,7 @@ function validated({ write, read }: Codec<Entry>): Codec<Entry> {
  */
 function isQuorum(value: string | undefined): boolean {
   const match = QUORUM_VALUE.exec(value ?? "");
-  const hasValidMembers = match?.[4] === undefined || membershipIn(match[4]) !== undefined;
+  const hasValidMembers = match?.[4] === undefined || isMembership(tryParse(match[4]));
   return match !== null && Number(match[2]) <= Number(match[1]) && hasValidMembers;
 }
 
@@ -111,21 +114,12 @@ const QUORUM_VALUE = new RegExp(
   "s",
 );
 
-function membershipIn(json: string): Membership | undefined {
-  try {
-    const value: unknown = JSON.parse(json);
-    return isMembership(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 /** The same JSON as in the quorum entry. */
 export const MEMBERSHIP = optional<Membership>({
   write: (to, membership) => to.text(JSON.stringify(membership)),
   read(from) {
-    const membership = membershipIn(from.text());
-    if (membership === undefined) {
+    const membership = tryParse(from.text());
+    if (!isMembership(membership)) {
       throw new FrameError("a membership is invalid");
     }
     return membership;
@@ -137,34 +131,17 @@ export const ENTRIES = list(validated(ENTRY), SMALLEST_ENTRY_BYTES);
 export const OLD_ENTRIES = list(validated(SEALED_ENTRY), SMALLEST_ENTRY_BYTES);
 
 /** The empty key is the quorum entry's; see entries/quorum-entry.ts. */
-const KEY: Codec<string> = {
-  write: (to, key) => to.text(key),
-  read(from) {
-    const key = from.text();
-    if (key.length > LONGEST_KEY_UNITS) {
-      throw new FrameError(KEY_TOO_LONG);
-    }
-    return key;
-  },
-};
+const KEY = checked(TEXT, (key) => key.length <= LONGEST_KEY_UNITS, KEY_TOO_LONG);
 
 /** A list of keys or other short strings. */
 export const TEXTS = list(KEY, SMALLEST_TEXT_BYTES);
 
-const IDENTITY_FIELDS = { groupId: NAME, members: TEXTS, firstQuorum: UINT32 };
-
 function identityOf(defaultQuorum: Codec<boolean | undefined>): Codec<GroupIdentity> {
-  const { write, read } = fields<GroupIdentity>({ ...IDENTITY_FIELDS, defaultQuorum });
-  return {
-    write,
-    read(from) {
-      const identity = read(from);
-      if (identity.firstQuorum >= Math.max(1, identity.members.length)) {
-        throw new FrameError("the quorum is larger than its group");
-      }
-      return identity;
-    },
-  };
+  return checked(
+    fields<GroupIdentity>({ groupId: NAME, members: TEXTS, firstQuorum: UINT32, defaultQuorum }),
+    ({ firstQuorum, members }) => firstQuorum < Math.max(1, members.length),
+    "the quorum is larger than its group",
+  );
 }
 
 export const IDENTITY = identityOf(optional(FLAG));
@@ -236,16 +213,7 @@ export const VOTE_STATE = fields<VoteState>({
   provenance: optional(PROVENANCE),
 });
 
-const DURATION: Codec<number> = {
-  write: NUMBER.write,
-  read(from) {
-    const ms = NUMBER.read(from);
-    if (!(Number.isFinite(ms) && ms >= 0)) {
-      throw new FrameError("a duration is invalid");
-    }
-    return ms;
-  },
-};
+const DURATION = checked(NUMBER, (ms) => ms >= 0, "a duration is invalid");
 
 export const DISK = optional(fields<DiskStatus>({ commitMs: DURATION, slow: FLAG }));
 

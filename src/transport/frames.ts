@@ -66,7 +66,6 @@ function plain<K extends Kind>(type: K, others: Fields<K>): Codec<MessageOf<K>> 
   return fields({ type: constant(type), ...others } as never);
 }
 
-/** A message for a group in an epoch. */
 function inEpoch<K extends Kind>(
   type: K,
   others: Fields<K, "type" | "group" | "epoch">,
@@ -134,20 +133,13 @@ const HEARTBEAT_MESSAGE: Codec<HeartbeatMessage> = {
   }),
 };
 
-/** The messages that contain entries, whose encoding depends on the protocol. */
-function withEntries(entries: Codec<readonly Entry[]>) {
-  const fetched = { incarnation: NAME, above: COUNT, upTo: COUNT, last: FLAG, entries };
-  return {
-    fetched: inEpoch("fetched", fetched),
-    entries: entriesMessage(entries),
-  };
+function fetchedMessage(entries: Codec<readonly Entry[]>) {
+  return inEpoch("fetched", { incarnation: NAME, above: COUNT, upTo: COUNT, last: FLAG, entries });
 }
 
 function comparedWith(entries: Codec<readonly Entry[]>) {
   return { from: COUNT, upTo: COUNT, entries, absent: TEXTS };
 }
-
-const WITH_ENTRIES = withEntries(ENTRIES);
 
 /** The fields of `preVote` in both protocols. */
 const PRE_VOTE = { group: UINT32, copy: COUNT, generation: COUNT };
@@ -206,7 +198,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
   }),
   fenced: inEpoch("fenced", { promised: EPOCH }),
   fetch: inEpoch("fetch", { above: COUNT }),
-  fetched: WITH_ENTRIES.fetched,
+  fetched: fetchedMessage(ENTRIES),
   recordIncarnation: inEpoch("recordIncarnation", {
     sequence: COUNT,
     slot: UINT32,
@@ -217,7 +209,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } = {
     incarnation: NAME,
     blank: FLAG,
   }),
-  entries: WITH_ENTRIES.entries,
+  entries: entriesMessage(ENTRIES),
   page: inEpoch("page", { page: PAGE, incarnationRecords: INCARNATION_RECORDS }),
   compare: inEpoch("compare", { from: COUNT, keys: TEXTS }),
   compared: inEpoch("compared", { ...comparedWith(ENTRIES), horizon: NEW_COUNT }),
@@ -244,7 +236,8 @@ const CODECS: readonly Codec<PeerMessage>[] = Object.values(MESSAGES);
 /** Protocol 3 ends with `leave`. */
 const OLD_CODECS: readonly Codec<PeerMessage>[] = Object.values({
   ...MESSAGES,
-  ...withEntries(OLD_ENTRIES),
+  fetched: fetchedMessage(OLD_ENTRIES),
+  entries: entriesMessage(OLD_ENTRIES),
   preVote: plain("preVote", { ...PRE_VOTE, defers: constant(undefined), ...NO_POSITIONS }),
   lead: inEpoch("lead", {
     ...LEAD,

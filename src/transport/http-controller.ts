@@ -5,6 +5,7 @@ import { DialError, whyClosed } from "../base/dial.ts";
 import { errorIn } from "../base/errors.ts";
 import { requestTo } from "../base/http-connection.ts";
 import { HttpPool } from "../base/http-pool.ts";
+import { tryParse } from "../base/json-text.ts";
 
 export interface HttpControllerOptions {
   /** The controller's URL, without a trailing slash. */
@@ -26,15 +27,14 @@ export function createHttpController({
   return {
     address,
     async announce(presence) {
-      const { leads } = (parse((await post("/presence", JSON.stringify(presence))).body) ?? {}) as {
-        leads?: unknown;
-      };
+      const { body } = await post("/presence", JSON.stringify(presence));
+      const { leads } = (tryParse(body) ?? {}) as { leads?: unknown };
       if (typeof leads !== "boolean") throw strangeAnswer(address, "no presence response");
       return leads;
     },
     async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
       const response = await post("/heartbeat", JSON.stringify(heartbeat));
-      const answer = parse(response.body);
+      const answer = tryParse(response.body);
       if (response.status !== 200) {
         const error = errorIn(answer);
         if (error?.code === "controller_unavailable") throw new Error(error.message);
@@ -62,14 +62,6 @@ export function createHttpController({
 
   function silent(how: "in time" | "at all"): Error {
     return new Error(`The controller at ${address} did not answer ${how}; is it running?`);
-  }
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }
 

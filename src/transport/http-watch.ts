@@ -5,25 +5,21 @@ import { streamFrom } from "../base/http-stream.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ReadEntry } from "../entries/reading.ts";
+import type { HttpSender } from "./http-sender.ts";
 import { readEntry } from "./read-entry.ts";
 
 /** The other worker sends a keep-alive every 2 s. */
 const SILENCE_MS_MAX = 10_000;
 
-export interface HttpWatchOptions {
-  /** The header line that identifies the requesting node. */
-  readonly mark: string;
-  /** How long the other worker may take to respond. */
-  readonly timeoutMs: number;
-}
+type Sender = Pick<HttpSender, "mark" | "timeoutMs">;
 
 export function watchOverHttp(
   to: string,
   asked: ReplicasWatchOptions,
-  options: HttpWatchOptions,
+  http: Sender,
 ): ReplicasWatch {
   const connection = new AbortController();
-  const events = readEvents(to, asked, { ...options, connection });
+  const events = readEvents(to, asked, http, connection);
   return {
     async next() {
       try {
@@ -42,7 +38,8 @@ export function watchOverHttp(
 async function* readEvents(
   to: string,
   { after, requireLeader, ...asked }: ReplicasWatchOptions,
-  { mark, timeoutMs, connection }: HttpWatchOptions & { readonly connection: AbortController },
+  { mark, timeoutMs }: Sender,
+  connection: AbortController,
 ): AsyncGenerator<readonly ReplicaEvent[], void> {
   const isOfAll = asked.prefix === EVERY_DATABASE;
   const prefix = isOfAll ? "" : asked.prefix;

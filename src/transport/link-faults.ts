@@ -37,7 +37,6 @@ class Route {
 export class LinkFaults {
   readonly #routes = new Map<number, Route>();
 
-  /** Replaces all rules. */
   set(rules: readonly LinkRule[]): void {
     for (const { port } of rules) this.#routeTo(port);
     for (const [port, route] of this.#routes) {

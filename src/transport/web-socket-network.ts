@@ -28,7 +28,6 @@ const HELD_BYTES_MAX = 64 * 1024;
 /** The links that are holding frames until `together` returns; undefined outside `together`. */
 let holding: SocketLink[] | undefined;
 
-/** See Network. */
 function together(send: () => void): void {
   if (holding !== undefined) {
     send();
@@ -109,7 +108,6 @@ class SocketLink implements Link {
     }
   }
 
-  /** Sends the held frames. */
   flush(): void {
     const frames = this.#held;
     if (frames !== undefined) {

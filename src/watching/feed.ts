@@ -15,7 +15,7 @@
  * range is committed, and watchers scan across it.
  */
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import { NOW, type WatchOptions } from "../api/watch.ts";
+import type { WatchOptions } from "../api/watch.ts";
 import type { SharedSlice } from "../base/time-slice.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
@@ -26,7 +26,7 @@ import { Recent } from "../entries/recent.ts";
 import type { Replica } from "../entries/replica.ts";
 import { isCollection } from "../entries/value.ts";
 import { GroupWatch, type Page, type Scanner, type Feed as WatchedFeed } from "./group-watch.ts";
-import { formatToken, readToken, shorten } from "./token.ts";
+import { formatToken } from "./token.ts";
 import { Watches } from "./watches.ts";
 
 /** What the feed needs from its group. */
@@ -48,6 +48,8 @@ export interface FeedSource {
 const PAGE_BUDGET = 64 * 1024;
 
 export class Feed implements WatchedFeed {
+  /** Live watchers have received everything up to this sequence number. */
+  position = 0;
   readonly #source: FeedSource;
   readonly #slice: SharedSlice;
   readonly #watches = new Watches();
@@ -55,8 +57,6 @@ export class Feed implements WatchedFeed {
   #epoch = 0;
   #compactedTo = 0;
   #recent = new Recent(0);
-  /** Live watchers have received everything up to this sequence number. */
-  #position = 0;
   /**
    * Until this sequence number is committed, the values that earlier writes replaced are unknown.
    */
@@ -71,37 +71,17 @@ export class Feed implements WatchedFeed {
     this.#slice = slice;
   }
 
-  /** Whether there are no watchers. */
   get idle(): boolean {
     return this.#watches.size === 0;
   }
 
-  /** Live watchers have received everything up to this sequence number. */
-  get position(): number {
-    return this.#position;
-  }
-
-  /** Whether the feed knows the committed state, so that watchers may scan. */
   get started(): boolean {
     // The replica changes before `turn` is called, which a failing disk can delay.
     return this.#started && !this.#isOutdated();
   }
 
   watch(options: WatchOptions): GroupWatch {
-    const { after, prefix, exact = false, requireLeader = false, watches } = options;
-    const asked = after === undefined || after === NOW ? undefined : readToken(after);
-    const isKnown = asked?.historyId === shorten(this.#source.historyId);
-    const watch = new GroupWatch({
-      prefix,
-      exact,
-      fromNow: after === NOW,
-      requireLeader,
-      watches,
-      position: isKnown ? asked.sequence : 0,
-      whole: isKnown,
-      reset: asked !== undefined && !isKnown,
-      feed: this,
-    });
+    const watch = new GroupWatch(this, options);
     this.#watches.add(watch);
     this.turn();
     return watch;
@@ -109,12 +89,12 @@ export class Feed implements WatchedFeed {
 
   /** Closes all watches because this replica is shutting down. */
   end(): void {
-    this.#watches.end();
+    this.#watches.each((watch) => watch.close());
   }
 
   /** Closes the watches that require a leader. */
   cutOff(): void {
-    this.#watches.end((watch) => watch.requireLeader);
+    this.#watches.each((watch) => watch.requireLeader && watch.close());
   }
 
   leave(watch: GroupWatch): void {
@@ -149,18 +129,18 @@ export class Feed implements WatchedFeed {
     if (!this.#started && committed >= this.#knownFrom) {
       this.#started = true;
       this.#moveTo(committed);
-      this.#watches.wake();
-    } else if (this.#started && committed > this.#position) {
+      this.#watches.each((watch) => watch.wake());
+    } else if (this.#started && committed > this.position) {
       this.#notifyUpTo(committed);
     }
     if (this.#awaited) {
       this.#awaited = false;
-      this.#watches.wake();
+      this.#watches.each((watch) => watch.wake());
     }
   }
 
   committedAt(key: string): Entry | undefined {
-    return this.#recent.at(key, this.#position, this.#source.replica.get(key));
+    return this.#recent.at(key, this.position, this.#source.replica.get(key));
   }
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
@@ -169,7 +149,7 @@ export class Feed implements WatchedFeed {
     if (replica === undefined || !this.started) {
       return undefined;
     }
-    const upTo = this.#position;
+    const upTo = this.position;
     if (position > upTo) {
       this.#awaited = true;
       return undefined;
@@ -211,7 +191,7 @@ export class Feed implements WatchedFeed {
       if (this.#source.replica.collections.isOwned(id)) return true;
       replacedIds ??= new Set(
         this.#recent
-          .changedSince(this.#position)
+          .changedSince(this.position)
           .filter(({ type }) => isCollection(type))
           .map(({ value = "" }) => parseMetadata(value).id),
       );
@@ -219,7 +199,6 @@ export class Feed implements WatchedFeed {
     };
   }
 
-  /** Tombstones up to this sequence number may have been dropped. */
   get forgotten(): number {
     return this.#replica?.forgotten ?? 0;
   }
@@ -234,7 +213,7 @@ export class Feed implements WatchedFeed {
       this.#replica.record(undefined);
       this.#replica = undefined;
       this.#started = false;
-      this.#watches.scanAgain();
+      this.#watches.each((watch) => watch.scanAgain());
     }
   }
 
@@ -257,18 +236,18 @@ export class Feed implements WatchedFeed {
     };
     this.#started = false;
     replica.record(this.#recent);
-    this.#watches.scanAgain();
+    this.#watches.each((watch) => watch.scanAgain());
   }
 
   #moveTo(committed: number): void {
-    this.#position = committed;
+    this.position = committed;
     this.#recent.raise(committed);
   }
 
   /** Sends each write up to this sequence number to the live watchers. */
   #notifyUpTo(committed: number): void {
     const isShown = this.#visibility();
-    for (let sequence = this.#position + 1; sequence <= committed; sequence++) {
+    for (let sequence = this.position + 1; sequence <= committed; sequence++) {
       const write = this.#recent.write(sequence);
       if (write === undefined) {
         // No entry has this sequence number, for example after an election. Live watchers scan

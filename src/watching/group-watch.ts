@@ -2,13 +2,15 @@
  * One watcher of a group: its position and its unread events. The buffer is limited, so a watcher
  * that reads too slowly later receives only the net changes.
  */
+
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Watch, WatchEvent } from "../api/watch.ts";
+import { NOW, type Watch, type WatchEvent, type WatchOptions } from "../api/watch.ts";
 import type { Entry } from "../entries/entry.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
-import { BEGUN } from "./token.ts";
+import { EventWaiter } from "./event-waiter.ts";
+import { BEGUN, readToken, shorten } from "./token.ts";
 
 /**
  * Limits on unread live events: the number of entries, and their values' size in UTF-16 code units.
@@ -51,27 +53,6 @@ export interface Feed {
   leave(watch: GroupWatch): void;
 }
 
-export interface GroupWatchOptions {
-  readonly feed: Feed;
-  readonly prefix: string;
-  /** Watch only the key that equals the prefix. */
-  readonly exact: boolean;
-  /** Skip the existing keys. */
-  readonly fromNow: boolean;
-  /** The client has received everything committed up to this sequence number. */
-  readonly position: number;
-  /**
-   * Whether the client has the complete state at that position, even an empty one. If not, it gets
-   * all keys.
-   */
-  readonly whole: boolean;
-  /** Whether the client's state belongs to another history and must be discarded. */
-  readonly reset: boolean;
-  readonly requireLeader: boolean;
-  /** How many watches share the client's buffer limit; 1 by default. */
-  readonly watches?: number | undefined;
-}
-
 export interface Size {
   readonly entries: number;
   readonly units: number;
@@ -84,8 +65,9 @@ export class GroupWatch implements Watch {
   readonly requireLeader: boolean;
   /** Set for a backup. */
   readonly dropped: DroppedDeletes | undefined;
+  readonly #waiter = new EventWaiter<WatchEvent>();
   /** Called when more events may be available, or when the watch has closed. */
-  onWake: () => void = () => {};
+  onWake = this.#waiter.wake;
   readonly #feed: Feed;
   /** Everything committed up to this sequence number has been read. */
   #position: number;
@@ -106,17 +88,19 @@ export class GroupWatch implements Watch {
   /** The client's own position while a scan collects changes for it. */
   #gatheredFrom: number | undefined;
   #gatheredSize = NOTHING;
-  #closed = false;
   #historyId: string;
   readonly #waitingMax: Size;
   readonly #exact: boolean;
   /** Set to start at the feed's position at the time of the first read. */
   #fromNow: boolean;
 
-  constructor(options: GroupWatchOptions) {
-    const { feed, prefix, exact, fromNow, position, whole, reset, watches = 1 } = options;
+  /** Throws `invalid_request` for a malformed token. */
+  constructor(feed: Feed, options: WatchOptions) {
+    const { after, prefix, exact = false, requireLeader = false, watches = 1 } = options;
+    const asked = after === undefined || after === NOW ? undefined : readToken(after);
+    const isKnown = asked?.historyId === shorten(feed.historyId);
     this.#exact = exact;
-    this.#fromNow = fromNow || exact;
+    this.#fromNow = after === NOW || exact;
     this.#feed = feed;
     this.#historyId = feed.historyId;
     this.#waitingMax = {
@@ -125,32 +109,22 @@ export class GroupWatch implements Watch {
     };
     this.prefix = prefix;
     this.dropped = prefix === EVERY_DATABASE ? new DroppedDeletes() : undefined;
-    this.#position = position;
-    this.#whole = whole;
-    this.#owesGap = whole || reset;
-    this.requireLeader = options.requireLeader;
-    if (reset) {
+    this.#position = isKnown ? asked.sequence : 0;
+    this.#whole = isKnown;
+    this.#owesGap = asked !== undefined;
+    this.requireLeader = requireLeader;
+    if (asked !== undefined && !isKnown) {
+      // The client's state belongs to another history.
       this.#waiting.push({ type: "reset", token: feed.token(0) });
     }
   }
 
-  async next(): Promise<readonly WatchEvent[]> {
-    for (;;) {
-      if (this.#closed) {
-        return [];
-      }
-      const events = this.take();
-      if (events.length > 0) {
-        return events;
-      }
-      await new Promise<void>((resolve) => {
-        this.onWake = resolve;
-      });
-    }
+  next(): Promise<readonly WatchEvent[]> {
+    return this.#waiter.next(() => this.take());
   }
 
   get closed(): boolean {
-    return this.#closed;
+    return this.#waiter.closed;
   }
 
   /** Returns the events that are available now. No more arrive until `onWake` is called. */
@@ -175,8 +149,7 @@ export class GroupWatch implements Watch {
   }
 
   close(): void {
-    if (!this.#closed) {
-      this.#closed = true;
+    if (this.#waiter.close()) {
       this.#feed.leave(this);
       this.onWake();
     }

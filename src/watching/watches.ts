@@ -75,21 +75,7 @@ export class Watches {
     }
   }
 
-  /** Wakes the watches that are waiting for the feed to start. */
-  wake(): void {
-    this.#each((watch) => watch.wake());
-  }
-
-  scanAgain(): void {
-    this.#each((watch) => watch.scanAgain());
-  }
-
-  /** Closes the watches that match; by default all. */
-  end(matches: (watch: GroupWatch) => boolean = () => true): void {
-    this.#each((watch) => matches(watch) && watch.close());
-  }
-
-  #each(call: (watch: GroupWatch) => void): void {
+  each(call: (watch: GroupWatch) => void): void {
     for (const watches of this.#byPrefix.values()) {
       for (const watch of watches) {
         call(watch);

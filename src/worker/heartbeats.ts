@@ -44,15 +44,14 @@ export interface HeartbeatsOptions {
 
 /** The state of the connection to the controller. `reason` is a message for the operator. */
 export type Contact =
-  | { readonly state: "none" }
-  | { readonly state: "heard" }
+  | { readonly state: "none" | "heard"; readonly reason?: undefined }
   | { readonly state: "lost" | "refused"; readonly reason: string };
 
 export class Heartbeats {
+  contact: Contact = { state: "none" };
   readonly #options: HeartbeatsOptions;
   /** The last acknowledged report of each partition. If undefined, the next heartbeat sends all. */
   #acknowledged: ReadonlyMap<number, string> | undefined;
-  #contact: Contact = { state: "none" };
   #wasAccepted = false;
   #inFlight = false;
   #hasChanges = false;
@@ -65,10 +64,6 @@ export class Heartbeats {
 
   constructor(options: HeartbeatsOptions) {
     this.#options = options;
-  }
-
-  get contact(): Contact {
-    return this.#contact;
   }
 
   start(): void {
@@ -164,8 +159,8 @@ export class Heartbeats {
   }
 
   #succeeded(): void {
-    const { state } = this.#contact;
-    this.#contact = { state: "heard" };
+    const { state } = this.contact;
+    this.contact = { state: "heard" };
     // A worker may start before its controller, so the first response can follow failures.
     if (!this.#wasAccepted) {
       this.#wasAccepted = true;
@@ -180,14 +175,14 @@ export class Heartbeats {
       return;
     }
     const reason = error instanceof Error ? error.message : String(error);
-    const before = this.#contact;
+    const before = this.contact;
     if (error instanceof KvError) {
-      this.#contact = { state: "refused", reason };
+      this.contact = { state: "refused", reason };
       if (before.state !== "refused" || before.reason !== reason) {
         this.#options.logger.error("controller.refuses", { reason });
       }
     } else {
-      this.#contact = { state: "lost", reason };
+      this.contact = { state: "lost", reason };
       if (before.state !== "lost") {
         this.#options.logger.warn("controller.lost", { reason });
       }

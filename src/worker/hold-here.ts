@@ -1,8 +1,9 @@
 /** Pauses or resumes writes to the partitions that this worker leads. */
+
 import { FIRST_BACKUP_FORMAT } from "../api/backup.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { PartitionGeneration } from "../api/status.ts";
-import type { Clock } from "../base/clock.ts";
+import { type Clock, poll } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
@@ -20,11 +21,12 @@ export interface HoldOptions {
 
 /** A hold waits for pending writes to finish, but no longer than the hold itself lasts. */
 export async function holdHere(options: HoldOptions, { id, does }: HoldCall): Promise<Held> {
-  const { gate } = options;
+  const { gate, clock } = options;
   const led = leadersOf(options);
   if (does === "hold") {
     gate.hold(id);
-    await pendingWritesDone(options, led);
+    const isIdle = () => led.every(([, { pendingCount }]) => pendingCount === 0);
+    await poll(clock, () => gate.closed === undefined || isIdle(), { everyMs: POLL_INTERVAL_MS });
     return { held: true, partitions: led.map(generationFor) };
   }
   // If this worker still leads a partition, no other worker has led it since the hold.
@@ -41,12 +43,6 @@ function leadersOf({ node }: HoldOptions): readonly Led[] {
   return [...node.groups].flatMap(([partition, { leader }]) =>
     leader === undefined ? [] : [[partition, leader] as const],
   );
-}
-
-async function pendingWritesDone({ gate, clock }: HoldOptions, led: readonly Led[]): Promise<void> {
-  while (gate.closed !== undefined && led.some(([, { pendingCount }]) => pendingCount > 0)) {
-    await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
-  }
 }
 
 function generationFor([partition, leader]: Led): PartitionGeneration {

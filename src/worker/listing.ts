@@ -9,7 +9,7 @@ import { partitionIn } from "../api/placement.ts";
 import type { ListedEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import type { PartitionGeneration } from "../api/status.ts";
-import type { Clock } from "../base/clock.ts";
+import { type Clock, delay } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
@@ -18,6 +18,7 @@ import type { ListOptions } from "../entries/replica.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage, type Walk } from "../routing/list-page.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";
+import { firstFew } from "./refusals.ts";
 
 /** The pause before the workers are queried again. */
 export const PAUSE_MS = 50;
@@ -68,7 +69,7 @@ export async function listEverywhere(
     if (clock.nowMs() + PAUSE_MS > deadlineMs) {
       throw noPrimariesError(missing);
     }
-    await new Promise<void>((resolve) => clock.after(PAUSE_MS, resolve));
+    await delay(clock, PAUSE_MS);
   }
 }
 
@@ -151,11 +152,10 @@ function currentItems(
 }
 
 export function noPrimariesError(missing: readonly number[]): KvError {
-  const some = missing.slice(0, 5).join(", ");
-  const more = missing.length > 5 ? ", …" : "";
+  const some = firstFew(missing);
   return new KvError({
     code: "recovering",
-    message: `No primary responded for ${missing.length} partitions (${some}${more}); try again.`,
+    message: `No primary responded for ${missing.length} partitions (${some}); try again.`,
     details: { partitions: missing },
   });
 }

@@ -3,16 +3,17 @@ import type { ClusterIdentity } from "../api/assignment.ts";
 
 /** The message says what to do. */
 export class OtherClusterError extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = "OtherClusterError";
-  }
+  override readonly name = "OtherClusterError";
 }
 
-/** Throws OtherClusterError on a mismatch. `partitions` is undefined if PARTITIONS is unset. */
+/** Throws OtherClusterError on a mismatch. PARTITIONS counts only if it was given. */
 export function checkCluster(
   stored: ClusterIdentity,
-  asked: { readonly cluster: string; readonly partitions: number | undefined },
+  asked: {
+    readonly cluster: string;
+    readonly partitions: number;
+    readonly partitionsGiven?: boolean;
+  },
 ): void {
   if (stored.name !== asked.cluster) {
     throw new OtherClusterError(
@@ -20,7 +21,7 @@ export function checkCluster(
         `"${stored.name}"; use that name, or give this worker another DATA_DIR.`,
     );
   }
-  if (asked.partitions !== undefined && asked.partitions !== stored.partitions) {
+  if (asked.partitionsGiven && asked.partitions !== stored.partitions) {
     throw new OtherClusterError(
       `PARTITIONS="${asked.partitions}" is not allowed: the data directory belongs to a ` +
         `cluster with ${stored.partitions} partitions, which can't be changed; leave it ` +

@@ -152,7 +152,6 @@ export function clusterRanges(parts: RangeParts) {
     return new OwnReplicas({ ...asked, groupOf: (partition) => topology.readable(partition) });
   }
 
-  /** Ends every watch. */
   function stop(): void {
     for (const each of watches) each.close();
   }

@@ -1,9 +1,11 @@
 /** A worker is ready when a controller has accepted it and its replicas are synced. */
+
 import { replicasOf } from "../api/assignment.ts";
 import type { Readiness } from "../api/service.ts";
 import type { Node } from "../replication/node.ts";
+import { notReady } from "../routing/refusals.ts";
 import type { Contact } from "./heartbeats.ts";
-import { notRegistered } from "./refusals.ts";
+import { firstFew, notRegistered } from "./refusals.ts";
 import type { WorkerMap } from "./worker-map.ts";
 
 export interface ReadinessOptions {
@@ -17,39 +19,32 @@ export interface ReadinessOptions {
 /** Learners count too, so that a rolling restart waits until each worker has fully caught up. */
 export function readinessOf({ node, map, controller, contact }: ReadinessOptions): Readiness {
   if (node.stopping) {
-    return { ready: false, reason: "This worker is stopping.", error: "stopping" };
+    return notReady("This worker is stopping.", "stopping");
   }
   if (node.journal.failure !== undefined) {
-    return { ready: false, reason: node.journal.failure.message, error: "storage_failed" };
+    return notReady(node.journal.failure.message, "storage_failed");
   }
   const { tooSlow } = node;
-  if (tooSlow !== undefined) return { ready: false, reason: tooSlow, error: "overloaded" };
+  if (tooSlow !== undefined) return notReady(tooSlow, "overloaded");
   const how = contact();
   if (how.state === "refused") {
-    return { ready: false, reason: how.reason, error: "recovering" };
+    return notReady(how.reason);
   }
   if (map.cluster === undefined) {
-    const { code: error, message: reason } = notRegistered(
-      controller(),
-      "reason" in how ? how.reason : undefined,
-    );
-    return { ready: false, reason, error };
+    return notReady(notRegistered(controller(), how).message);
   }
   const paused = node.groups.values().find(({ pauseReason }) => pauseReason !== undefined);
   if (paused?.pauseReason !== undefined) {
-    return { ready: false, reason: paused.pauseReason, error: "recovering" };
+    return notReady(paused.pauseReason);
   }
   const behind = partitionsBehind(node, map);
   if (behind.length === 0) {
     return { ready: true };
   }
-  const some = behind.slice(0, 5).join(", ");
-  const more = behind.length > 5 ? ", …" : "";
-  const advice =
-    "reason" in how ? how.reason : "Run kvnode status to see what they are waiting for.";
+  const advice = how.reason ?? "Run kvnode status to see what they are waiting for.";
   const late = `${behind.length} of this worker's replicas are not up to date`;
-  const reason = `${late} (partitions ${some}${more}). ${advice}`;
-  return { ready: false, reason, error: "recovering" };
+  const reason = `${late} (partitions ${firstFew(behind)}). ${advice}`;
+  return notReady(reason);
 }
 
 /** The partitions whose local replica is not up to date. */

@@ -3,6 +3,7 @@
 import type { Assignment } from "../api/assignment.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import type { Route } from "../routing/topology.ts";
+import type { Contact } from "./heartbeats.ts";
 
 /** The partition's primary according to this assignment. */
 export function routeOf(partition: number, assignment: Assignment | undefined): Route {
@@ -33,8 +34,8 @@ export function notPrimary(where: Route): KvError {
   );
 }
 
-/** No controller has accepted this worker yet. `reason` replaces the default message. */
-export function notRegistered(controller: string, reason: string | undefined): KvError {
+/** No controller has accepted this worker yet. A reason replaces the default message. */
+export function notRegistered(controller: string, { reason }: Contact): KvError {
   return refusal(
     "recovering",
     reason ?? `This worker is waiting to register with its controller at ${controller}; try again.`,
@@ -49,4 +50,8 @@ export function notMember(partition: number): KvError {
       "the workers that do.",
     { partition },
   );
+}
+
+export function firstFew(partitions: readonly number[]): string {
+  return partitions.slice(0, 5).join(", ") + (partitions.length > 5 ? ", …" : "");
 }

@@ -43,7 +43,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     *digest(partition) {
       const group = topology.copyOf(partition);
       const digest = yield* group.replica.digesting();
-      const watermark = group.leader?.sequence ?? group.follower.core.summary.watermark;
+      const { watermark } = group.watermarks;
       const generation = group.report().synced;
       return { partition, generation, watermark, ...keysDigestOf(digest, [group]) };
     },

@@ -15,8 +15,6 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
   const partitions = groups.map(([partition, group]): ReplicaStatus => {
     const assignment = map.get(partition);
     const { leads, blank, synced: generation } = group.report();
-    const { sequence, commitWatermark } = group.leader ?? {};
-    const { core } = group.follower;
     return {
       partition,
       generation: assignment?.generation ?? generation,
@@ -24,8 +22,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
       primary: routeOf(partition, assignment).primary ?? null,
       synced: isSynced(node, partition, assignment?.primary ?? ""),
       blank,
-      watermark: sequence ?? core.summary.watermark,
-      commitWatermark: commitWatermark ?? core.commitWatermark,
+      ...group.watermarks,
       keys: group.replica.keys,
       ...group.upkeep,
       followers: (leads?.followers ?? []).map(({ worker, connected, synced, lagEntries }) => {
@@ -38,7 +35,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     role: "worker",
     controller: controller(),
     controllerState: how.state,
-    controllerReason: "reason" in how ? how.reason : null,
+    controllerReason: how.reason ?? null,
     cluster: map.cluster ?? null,
     minDelayMs: lab.minDelayMs,
     maxDelayMs: lab.maxDelayMs,

@@ -27,14 +27,13 @@ export class WorkerTopology implements Topology {
     this.gate = new WriteGate(parts.clock);
     this.outdated = parts.outdated;
     this.#parts = parts;
-    this.#pending = new PendingBudget(parts.node, parts.clock);
+    this.#pending = new PendingBudget(parts.node);
   }
 
   partitionOf(key: string): number {
     const { map, controller, contact } = this.#parts;
     if (map.cluster !== undefined) return partitionIn(map.cluster, key);
-    const how = contact();
-    throw notRegistered(controller(), "reason" in how ? how.reason : undefined);
+    throw notRegistered(controller(), contact());
   }
 
   partitionToWrite(key: string): number {

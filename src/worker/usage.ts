@@ -1,5 +1,7 @@
 /** Reads the pages of a usage scan from the primaries, so that each key is counted once. */
+
 import type { UsagePage, UsageStep } from "../api/prefixes.ts";
+import { delay } from "../base/clock.ts";
 import type { Node } from "../replication/node.ts";
 import { usagePage } from "../routing/prefixes/usage-page.ts";
 import { type ListingOptions, noPrimariesError, PAUSE_MS } from "./listing.ts";
@@ -35,7 +37,7 @@ export async function readUsage(reader: UsageReader, step: UsageStep): Promise<U
     }
     if (missing.size === 0) return pages;
     if (clock.nowMs() + PAUSE_MS > deadlineMs) throw noPrimariesError([...missing]);
-    await new Promise<void>((resolve) => clock.after(PAUSE_MS, resolve));
+    await delay(clock, PAUSE_MS);
   }
 }
 

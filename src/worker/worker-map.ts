@@ -5,12 +5,7 @@
  * An assignment takes effect when it arrives, before it is durable. That is safe because whatever a
  * replica does in response is stored in the same transaction.
  */
-import {
-  type AssignedReplica,
-  type Assignment,
-  type ClusterIdentity,
-  isNewer,
-} from "../api/assignment.ts";
+import { type Assignment, type ClusterIdentity, isNewer } from "../api/assignment.ts";
 import { blankRecord } from "../api/group-record.ts";
 import type { HeartbeatAnswer } from "../api/heartbeat.ts";
 import type { GroupChange, StoredGroup } from "../api/storage.ts";
@@ -78,12 +73,6 @@ export class WorkerMap implements Participant {
     return this.#assignments.get(partition);
   }
 
-  /** The partition's primary according to this map. */
-  primaryOf(partition: number): AssignedReplica | undefined {
-    const assignment = this.#assignments.get(partition);
-    return assignment?.members.find(({ worker }) => worker === assignment.primary);
-  }
-
   /** Stores and returns the assignments that are newer than the known ones. */
   take({ cluster, mapVersion, assignments }: HeartbeatAnswer): readonly Assignment[] {
     const updates = assignments.filter((assignment) => this.#isUpdate(assignment));
@@ -91,7 +80,8 @@ export class WorkerMap implements Participant {
       this.#assignments.set(assignment.partition, assignment);
       this.#unsaved.add(assignment.partition);
     }
-    if (mapVersion !== this.#head.version || !isSameCluster(cluster, this.#head.cluster)) {
+    const isSameCluster = JSON.stringify(cluster) === JSON.stringify(this.#head.cluster);
+    if (mapVersion !== this.#head.version || !isSameCluster) {
       this.#head = { cluster, version: mapVersion };
       this.#headUnsaved = true;
     }
@@ -120,10 +110,6 @@ export class WorkerMap implements Participant {
     return [{ group: MAP_GROUP, entries, ...record }];
   }
 
-  persisted(): void {}
-
-  storageFailed(): void {}
-
   #isUpdate(assignment: Assignment): boolean {
     const known = this.#assignments.get(assignment.partition);
     return known === undefined || isNewer(assignment, known);
@@ -136,8 +122,4 @@ function entryOf(
   { generation, revision }: Pick<Assignment, "generation" | "revision">,
 ): Entry {
   return { key, value: JSON.stringify(value), epoch: generation, sequence: revision };
-}
-
-function isSameCluster(one: ClusterIdentity, other: ClusterIdentity | undefined): boolean {
-  return JSON.stringify(one) === JSON.stringify(other);
 }

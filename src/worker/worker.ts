@@ -15,14 +15,11 @@ import {
   WORKER_BUILD,
 } from "../api/heartbeat.ts";
 import { PROTOCOL } from "../api/protocol.ts";
-import type { CreateFile, Storage } from "../api/storage.ts";
-import type { Clock } from "../base/clock.ts";
+import { delay } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
-import type { Logger } from "../base/log.ts";
-import { type Random, randomId } from "../base/random.ts";
+import { randomId } from "../base/random.ts";
 import { createEngine } from "../engine/engine.ts";
-import type { AcceptLink, Network } from "../links/network.ts";
-import { Node } from "../replication/node.ts";
+import { Node, type NodeParts } from "../replication/node.ts";
 import type { NodeSettings } from "../replication/options.ts";
 import { WorkerDirectory } from "./directory.ts";
 import { Heartbeats } from "./heartbeats.ts";
@@ -33,24 +30,9 @@ import { MAP_GROUP, WorkerMap } from "./worker-map.ts";
 const POLL_INTERVAL_MS = 10;
 const LINGER_MS = 300;
 
-type OfNode =
-  | "featureLevelMax"
-  | "rebalanceBytesPerSecond"
-  | "nodeId"
-  | "address"
-  | "cluster"
-  | "writeQuorum"
-  | "minDelayMs"
-  | "maxDelayMs"
-  | "replicationTimeoutMs"
-  | "linkQueueBytes"
-  | "pendingBytes"
-  | "maxMemoryBytes"
-  | "tombstoneMaxAgeMs"
-  | "tombstoneMaxBytes"
-  | "eviction";
+type OfGroupOnly = "role" | "followers" | "members" | "defaultQuorum" | "failoverMs" | "readLevel";
 
-export interface WorkerSettings extends Pick<NodeSettings, OfNode> {
+export interface WorkerSettings extends Omit<NodeSettings, OfGroupOnly> {
   /** The controller's URL, for messages. */
   readonly controller: string;
   readonly partitions: number;
@@ -60,20 +42,11 @@ export interface WorkerSettings extends Pick<NodeSettings, OfNode> {
   readonly heartbeatIntervalMs: number;
 }
 
-export interface WorkerParts {
+export interface WorkerParts extends Omit<NodeParts, "settings" | "createEngine"> {
   readonly settings: WorkerSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly network: Network;
-  readonly storage: Storage;
-  readonly logger: Logger;
   readonly controller: ControllerPort;
-  /** See NodeParts. */
-  readonly residentBytes?: () => number;
-  readonly createFile?: CreateFile | undefined;
   /** By default, the engines run no scripts. */
   readonly createEngine?: CreateEngine;
-  /** Creates the port through which this node forwards requests. */
   forward(node: Node): ForwardPort;
 }
 
@@ -82,7 +55,7 @@ export class Worker {
   readonly map: WorkerMap;
   readonly directory: WorkerDirectory;
   readonly service: WorkerService;
-  readonly heartbeats: Heartbeats;
+  readonly heartbeats: Readonly<Heartbeats>;
   readonly #parts: WorkerParts;
   readonly #forward: ForwardPort;
   readonly #instance: string;
@@ -105,11 +78,7 @@ export class Worker {
     this.map = new WorkerMap(this.node.takeStored(MAP_GROUP), this.node.journal);
     this.directory = new WorkerDirectory(this.map, settings.nodeId);
     if (this.map.cluster !== undefined) {
-      const { cluster, partitions, partitionsGiven } = settings;
-      checkCluster(this.map.cluster, {
-        cluster,
-        partitions: partitionsGiven ? partitions : undefined,
-      });
+      checkCluster(this.map.cluster, settings);
     }
     this.heartbeats = new Heartbeats({
       controller,
@@ -136,11 +105,6 @@ export class Worker {
     };
   }
 
-  /** Accepts a link that another node opened. */
-  get accept(): AcceptLink {
-    return this.node.accept;
-  }
-
   /** Resumes from the stored map and starts sending heartbeats. */
   start(): void {
     this.node.start();
@@ -160,7 +124,7 @@ export class Worker {
     const isConnected = () => this.heartbeats.contact.state === "heard";
     while (isConnected() && this.#hasSuccessors && clock.nowMs() < deadlineMs) {
       this.heartbeats.sendSoon();
-      await new Promise<void>((resolve) => clock.after(POLL_INTERVAL_MS, resolve));
+      await delay(clock, POLL_INTERVAL_MS);
     }
   }
 
@@ -171,7 +135,7 @@ export class Worker {
    */
   async drain(timeoutMs: number): Promise<void> {
     await this.node.drain(timeoutMs);
-    await new Promise<void>((resolve) => this.#parts.clock.after(LINGER_MS, resolve));
+    await delay(this.#parts.clock, LINGER_MS);
   }
 
   /** Closes every link and stops writing to storage. */
@@ -185,13 +149,10 @@ export class Worker {
   /** Whether this worker is a member of a partition whose primary it has lost contact with. */
   #hasOrphan(): boolean {
     const { nodeId } = this.#parts.settings;
-    for (const { leader, follower, assignment } of this.node.groups.values()) {
-      const counts = assignment?.members.some(({ worker }) => worker === nodeId);
-      if (counts === true && leader === undefined && follower.leadership === undefined) {
-        return true;
-      }
-    }
-    return false;
+    return this.node.groups.values().some(({ leader, follower, assignment }) => {
+      const isMember = assignment?.members.some(({ worker }) => worker === nodeId);
+      return isMember && leader === undefined && follower.leadership === undefined;
+    });
   }
 
   #describeWorker(): Omit<Heartbeat, "protocol" | "copies" | "complete"> {

@@ -5,8 +5,7 @@ import type { Cancel, Clock } from "../base/clock.ts";
 export class WriteGate {
   readonly #clock: Clock;
   readonly #holders = new Map<string, Cancel>();
-  #closed: Promise<void> | undefined;
-  #open: () => void = () => {};
+  #closed: PromiseWithResolvers<void> | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -14,7 +13,7 @@ export class WriteGate {
 
   /** A promise that resolves when writes resume, or undefined if they are not paused. */
   get closed(): Promise<void> | undefined {
-    return this.#closed;
+    return this.#closed?.promise;
   }
 
   hold(id: string): void {
@@ -23,9 +22,7 @@ export class WriteGate {
       id,
       this.#clock.after(HOLD_MS_MAX, () => this.release(id)),
     );
-    this.#closed ??= new Promise((resolve) => {
-      this.#open = resolve;
-    });
+    this.#closed ??= Promise.withResolvers();
   }
 
   /** Returns false if the hold had already expired or been released. */
@@ -33,9 +30,9 @@ export class WriteGate {
     const cancel = this.#holders.get(id);
     cancel?.();
     this.#holders.delete(id);
-    if (this.#holders.size === 0 && this.#closed !== undefined) {
+    if (this.#holders.size === 0) {
+      this.#closed?.resolve();
       this.#closed = undefined;
-      this.#open();
     }
     return cancel !== undefined;
   }

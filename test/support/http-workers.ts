@@ -96,7 +96,7 @@ export function startHttpWorker({
   Pick<WorkerSettings, "nodeId" | "controller"> &
   Pick<HttpWorkersOptions, "watchLateMs" | "withoutHold">): HttpWorker {
   let worker: Worker;
-  const server = new HttpServer(PATIENT_MS, (link) => worker.accept(link));
+  const server = new HttpServer(PATIENT_MS, (link) => worker.node.accept(link));
   const { url, port, logger, errors } = server;
   const settings: WorkerSettings = {
     address: url,

@@ -97,7 +97,7 @@ export class WorkerPlace {
       clock,
       logger,
     });
-    const stopListening = network.listen(settings.address, worker.accept);
+    const stopListening = network.listen(settings.address, worker.node.accept);
     this.#running = { worker, callee, stopListening };
     this.address = settings.address;
     worker.start();
@@ -219,7 +219,7 @@ export class MemoryPartitioned extends VirtualWorld {
     const place = this.workers.find((one) => one.running) as WorkerPlace;
     const { map } = place.worker;
     const partition = partitionOf(key, map.cluster?.partitions ?? 1);
-    return this.place(map.primaryOf(partition)?.worker ?? "nobody");
+    return this.place(map.get(partition)?.primary ?? "nobody");
   }
 
   /** The ID of the primary that the controller has assigned to the key's partition. */

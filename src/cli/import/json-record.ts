@@ -59,15 +59,6 @@ const CAUSES: Readonly<Record<string, string>> = {
   InvalidCharacter: "control character in a string; write a tab as \\t",
 };
 
-/** The parsed value, or undefined if the text is not JSON. */
-export function tryParse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** The first problem of a text that `JSON.parse` has rejected. */
 export function findSyntaxProblem(text: string): SyntaxProblem {
   if (text.trim() === "") return { at: 0, cause: "the file is empty" };

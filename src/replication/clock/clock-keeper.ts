@@ -81,7 +81,6 @@ export class ClockKeeper {
     this.#restart = undefined;
   }
 
-  /** The reading to store with the group record. */
   toStore(): ClockReading | undefined {
     const report = this.report();
     // A reading that was derived from the wall clock would make a wrong one permanent.

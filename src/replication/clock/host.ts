@@ -1,20 +1,15 @@
 /** What the clock needs from the group that hosts it. GroupState provides it. */
+
 import type { GroupRecord } from "../../api/group-record.ts";
-import type { Clock } from "../../base/clock.ts";
-import type { Logger } from "../../base/log.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Builds } from "../../links/builds.ts";
+import type { GroupOptions } from "../options.ts";
 
 interface OfEpoch {
   readonly epoch: number;
 }
 
 export interface ClockHost {
-  readonly options: {
-    readonly clock: Clock;
-    readonly logger: Logger;
-    readonly builds: Builds;
-  };
+  readonly options: Pick<GroupOptions, "clock" | "logger" | "builds">;
   readonly record: GroupRecord;
   readonly replica: Replica;
   readonly blank: boolean;

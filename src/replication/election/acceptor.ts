@@ -31,9 +31,10 @@ import type { Roles } from "./roles.ts";
 const PAGE_BUDGET = 256 * 1024;
 
 export class Acceptor {
+  /** URL of the current or most recent leader. */
+  leaderAddress: string | null = null;
   readonly #state: AcceptorHost;
   readonly #roles: Roles;
-  #leaderAddress: string | null = null;
   /**
    * Links that already caused a log message, so that a peer that repeats itself cannot flood the
    * log.
@@ -45,11 +46,6 @@ export class Acceptor {
   constructor(state: AcceptorHost, roles: Roles) {
     this.#state = state;
     this.#roles = roles;
-  }
-
-  /** URL of the current or most recent leader. */
-  get leaderAddress(): string | null {
-    return this.#leaderAddress;
   }
 
   message(
@@ -254,12 +250,12 @@ export class Acceptor {
     const { shared, last } = forkOf(state.lineage, successor);
     // The lost writes may include deletes without a tombstone, which only a full transfer undoes.
     const hasLost = state.holding.commitWatermark > last;
-    const isForced = follower.core.summary.synced < forcedEpoch;
+    const isForced = follower.core.holding.epoch < forcedEpoch;
     const keeps = isForced || hasLost ? 0 : Math.min(message.vouched, shared);
     state.expect(successor);
     state.roster.led(message.membership);
     follower.follow({ link, epoch, address }, keeps);
-    this.#leaderAddress = address;
+    this.leaderAddress = address;
     state.afterwards(() => this.#sendState(link, epoch));
   }
 
@@ -282,14 +278,8 @@ export class Acceptor {
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
         const { group } = state.options;
-        link.send({
-          type: "incarnationRecorded",
-          group,
-          epoch,
-          slot,
-          incarnation,
-          blank: state.blank,
-        });
+        const { blank } = state;
+        link.send({ type: "incarnationRecorded", group, epoch, slot, incarnation, blank });
       }
     });
   }
@@ -309,7 +299,7 @@ export class Acceptor {
       identity: record.identity,
       promised: record.promised,
       voteState,
-      building: leads ? undefined : follower.core.summary.building,
+      building: leads ? undefined : follower.core.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
       witness: this.#state.sightings.witness,
       featureLevel: options.builds.featureLevel,

@@ -131,11 +131,7 @@ export function assignedCampaign(state: GroupView): Campaign | undefined {
  * ones; see configuredMembers.
  */
 export function movedMembers({ options, record }: GroupView): readonly string[] | undefined {
-  const { address, bootstrap } = options;
-  return configuredMembers(record, {
-    address,
-    ...(bootstrap && { configured: bootstrap.members }),
-  });
+  return configuredMembers(record, options.address, options.bootstrap?.members);
 }
 
 export interface NewGroup {

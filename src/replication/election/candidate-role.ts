@@ -6,24 +6,19 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import type { Member } from "../../links/peer-link.ts";
-import type { PeerLinks } from "../../links/peer-links.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
 import { REMOVED } from "../membership/roster.ts";
 import { type Campaign, newGroup } from "./campaign.ts";
 import { Candidate, type Outcome } from "./candidate.ts";
 import type { CandidateRoleHost } from "./hosts.ts";
-import type { Elected } from "./leader-role.ts";
+import type { Elected, RoleParts } from "./leader-role.ts";
 import { superseded } from "./refusals.ts";
 import type { SettingsCheck } from "./settings-check.ts";
 import type { Inherited, Victory } from "./state-merge.ts";
 
-export interface CandidateRoleParts {
+export interface CandidateRoleParts extends RoleParts {
   readonly state: CandidateRoleHost;
   readonly settingsCheck: SettingsCheck;
-  linksTo(members: readonly Member[], slot: number): PeerLinks;
-  /** Delays this node's next automatic campaign. */
-  backOff(): void;
   /** Called when an empty node has learned which group it belongs to. */
   onJoined(): void;
   /** Called when the new leader's state is stored. */
@@ -31,10 +26,10 @@ export interface CandidateRoleParts {
 }
 
 export class CandidateRole {
+  /** Set while this node campaigns. */
+  candidate: Candidate | undefined;
   readonly #parts: CandidateRoleParts;
   readonly #state: CandidateRoleHost;
-  #candidate: Candidate | undefined;
-  #links: PeerLinks | undefined;
   /** Set from a victory until the end of that turn. */
   #won: { readonly candidate: Candidate | undefined; readonly victory: Victory } | undefined;
   /** Set while an operator waits for the outcome of a manual election. */
@@ -43,16 +38,6 @@ export class CandidateRole {
   constructor(parts: CandidateRoleParts) {
     this.#parts = parts;
     this.#state = parts.state;
-  }
-
-  /** Set while this node campaigns. */
-  get candidate(): Candidate | undefined {
-    return this.#candidate;
-  }
-
-  /** Set while this node campaigns. */
-  get links(): PeerLinks | undefined {
-    return this.#links;
   }
 
   start(campaign: Campaign): void {
@@ -64,8 +49,7 @@ export class CandidateRole {
       leaderClock: new LeaderClock(this.#state),
       onOutcome: (outcome) => this.#onOutcome(outcome),
     });
-    this.#links = links;
-    this.#candidate = candidate;
+    this.candidate = candidate;
     links.start();
     candidate.start();
   }
@@ -82,17 +66,15 @@ export class CandidateRole {
 
   /** Ends the current campaign, if any. */
   stop(): void {
-    if (this.#candidate !== undefined) {
-      this.#candidate.stop();
-      this.#candidate = undefined;
-      this.#links?.stop();
-      this.#links = undefined;
-    }
+    const candidate = this.candidate;
+    this.candidate = undefined;
+    candidate?.stop();
+    candidate?.links.stop();
   }
 
   /** Yields to another leader or candidate. A manual campaign in its pre-vote continues. */
   yieldToRival(epoch: number): void {
-    const candidate = this.#candidate;
+    const candidate = this.candidate;
     if (candidate === undefined || (candidate.manual && !candidate.voting)) {
       return;
     }
@@ -114,7 +96,7 @@ export class CandidateRole {
     }
     const { epoch, stateMerge, known } = won.victory;
     // A rival with a higher epoch may have arrived in the same turn.
-    if (this.#candidate !== won.candidate || !this.#mayLead(epoch)) {
+    if (this.candidate !== won.candidate || !this.#mayLead(epoch)) {
       return;
     }
     const state = this.#state;
@@ -134,7 +116,7 @@ export class CandidateRole {
     const state = this.#state;
     switch (outcome.step) {
       case "lead":
-        this.#won = { candidate: this.#candidate, victory: outcome };
+        this.#won = { candidate: this.candidate, victory: outcome };
         state.schedule();
         return;
       case "bootstrap":
@@ -161,7 +143,7 @@ export class CandidateRole {
   /** Starts the campaign again with the voters that it has heard of. */
   #widen(): void {
     const { roster } = this.#state;
-    const campaign = this.#candidate?.campaign;
+    const campaign = this.candidate?.campaign;
     if (roster.removed && INJECTED_BUG !== "removed-gets-votes") {
       this.fail(refusal("not_member", REMOVED));
     } else if (campaign !== undefined) {
@@ -204,10 +186,10 @@ export class CandidateRole {
     state.stage(inherited.change);
     state.resetFollower({ epoch, replica, watermark: sequence, commitWatermark });
     state.update({ ...state.record, led: epoch });
-    const candidate = this.#candidate;
+    const candidate = this.candidate;
     state.afterwards(() => {
       // In the meantime the controller may have assigned it again, with other members.
-      if (this.#candidate === candidate && this.#mayLead(epoch)) {
+      if (this.candidate === candidate && this.#mayLead(epoch)) {
         this.#becomeLeader({ epoch, inherited, bootstrapped });
       }
     });
@@ -220,15 +202,13 @@ export class CandidateRole {
 
   #becomeLeader(won: Pick<Elected, "epoch" | "inherited" | "bootstrapped">): void {
     const { identity } = this.#state.record;
-    const candidate = this.#candidate;
-    const links = this.#links;
-    if (identity === undefined || candidate === undefined || links === undefined) {
+    const candidate = this.candidate;
+    if (identity === undefined || candidate === undefined) {
       return;
     }
     candidate.stop();
-    this.#candidate = undefined;
-    this.#links = undefined;
-    const { manual, leaderClock } = candidate;
+    this.candidate = undefined;
+    const { manual, links, leaderClock } = candidate;
     this.#parts.onElected({ ...won, identity, links, manual, leaderClock });
     this.#promotion?.resolve();
     this.#promotion = undefined;

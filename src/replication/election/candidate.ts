@@ -14,7 +14,6 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type {
   AnswerMessage,
-  FencedMessage,
   FetchedMessage,
   StateMessage,
   VoteMessage,
@@ -35,6 +34,7 @@ import {
   newVoteCount,
   PreVote,
   type PreVoteEnd,
+  type PreVoteOptions,
   whyUnsafe,
 } from "./pre-vote.ts";
 import { electionInProgress, lookingForLeader, overtaken, tookTooLong } from "./refusals.ts";
@@ -50,10 +50,8 @@ const RETRY_DELAY_MS_MAX = 300;
 /** How a campaign ends: with a victory, or with a result of the pre-vote. */
 export type Outcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
 
-export interface CandidateOptions {
-  readonly campaign: Campaign;
+export interface CandidateOptions extends PreVoteOptions {
   readonly state: CandidateHost;
-  readonly links: PeerLinks;
   /** Collects the members' reports of the time. */
   readonly leaderClock: LeaderClock;
   /** Called at most once. */
@@ -61,10 +59,11 @@ export interface CandidateOptions {
 }
 
 export class Candidate {
+  readonly campaign: Campaign;
+  readonly links: PeerLinks;
+  readonly leaderClock: LeaderClock;
   readonly #options: CandidateOptions;
-  readonly #campaign: Campaign;
   readonly #state: CandidateHost;
-  readonly #links: PeerLinks;
   readonly #startedMs: number;
   readonly #timeouts: ElectionTimeouts;
   #phase: "pre-vote" | "voting" | "fetching" | "done" = "pre-vote";
@@ -85,9 +84,10 @@ export class Candidate {
   constructor(options: CandidateOptions) {
     this.#options = options;
     const { campaign, state, links } = options;
-    this.#campaign = campaign;
+    this.campaign = campaign;
     this.#state = state;
-    this.#links = links;
+    this.links = links;
+    this.leaderClock = options.leaderClock;
     this.#startedMs = this.#nowMs;
     this.#phaseStartedMs = this.#startedMs;
     this.#timeouts = electionTimeouts(state.options.failoverMs);
@@ -109,25 +109,17 @@ export class Candidate {
 
   /** Whether an operator started this election. */
   get manual(): boolean {
-    return this.#campaign.manual !== undefined;
-  }
-
-  get campaign(): Campaign {
-    return this.#campaign;
-  }
-
-  get leaderClock(): LeaderClock {
-    return this.#options.leaderClock;
+    return this.campaign.manual !== undefined;
   }
 
   start(): void {
-    this.#links.peers.forEach((peer, index) => {
+    this.links.peers.forEach((peer, index) => {
       if (peer.connected) {
         this.peerUp(index);
       }
     });
     this.#evaluatePreVote();
-    if (this.#campaign.assigned !== undefined && this.#phase === "pre-vote") {
+    if (this.campaign.assigned !== undefined && this.#phase === "pre-vote") {
       this.#state.options.clock.after(LAST_LEADER_MS, () => this.#evaluatePreVote());
     }
   }
@@ -142,12 +134,12 @@ export class Candidate {
       this.#preVote.query(index);
     } else if (this.voting) {
       // Also request votes while fetching: a late voter may have to replace a source that stalls.
-      this.#requestVote(this.#links.slotOf(index));
+      this.#requestVote(this.links.slotOf(index));
     }
   }
 
   peerDown(index: number): void {
-    const slot = this.#links.slotOf(index);
+    const slot = this.links.slotOf(index);
     this.#preVote.forget(slot);
     if (this.#phase === "voting") {
       this.#voteCount?.disconnected(slot);
@@ -158,26 +150,21 @@ export class Candidate {
   }
 
   message(index: number, message: AnswerMessage): void {
-    const slot = this.#links.slotOf(index);
+    const slot = this.links.slotOf(index);
     if (this.#hears(message)) {
       return;
     }
-    this.#options.leaderClock.receive(message);
+    this.leaderClock.receive(message);
     if (message.type === "state") {
       this.#onState(slot, message);
     } else if (message.epoch === this.#epoch && this.voting) {
-      switch (message.type) {
-        case "vote":
-          this.#onVote(slot, message);
-          break;
-        case "fenced":
-          this.#onFenced(message);
-          break;
-        case "fetched":
-          this.#onFetched(slot, message);
-          break;
-        default:
-          break;
+      if (message.type === "vote") {
+        this.#onVote(slot, message);
+      } else if (message.type === "fenced") {
+        this.#seen = Math.max(this.#seen, message.promised);
+        this.#restart();
+      } else if (message.type === "fetched") {
+        this.#onFetched(slot, message);
       }
     }
   }
@@ -191,7 +178,7 @@ export class Candidate {
     } else if (this.#widens()) {
       return;
     } else if (this.#phase === "pre-vote") {
-      this.#links.peers.forEach((_, index) => {
+      this.links.peers.forEach((_, index) => {
         this.#preVote.query(index);
       });
       this.#evaluatePreVote();
@@ -219,7 +206,7 @@ export class Candidate {
   /** Ends the campaign if there are voters that it has no link to, or if this node was removed. */
   #widens(): boolean {
     const { roster, record } = this.#state;
-    const { assigned, members, slot } = this.#campaign;
+    const { assigned, members, slot } = this.campaign;
     if (assigned !== undefined || record.slot !== slot || record.identity === undefined) {
       return false;
     }
@@ -269,9 +256,9 @@ export class Candidate {
 
   #warnOfAbsent(slots: readonly number[]): void {
     const warning =
-      `A new group was created without ${addressesOf(this.#campaign, slots).join(", ")}: ` +
+      `A new group was created without ${addressesOf(this.campaign, slots).join(", ")}: ` +
       "any data that they hold from an earlier group is not included.";
-    if (this.#campaign.assigned?.begun === true) {
+    if (this.campaign.assigned?.begun === true) {
       // The controller knows that this partition has accepted writes before.
       this.#state.possibleLoss(warning);
       return;
@@ -301,8 +288,8 @@ export class Candidate {
     state.afterwards(() => {
       if (this.#phase === "voting" && this.#epoch === epoch) {
         this.#voteCount = newVoteCount(this.#options);
-        this.#links.peers.forEach((_, index) => {
-          this.#requestVote(this.#links.slotOf(index));
+        this.links.peers.forEach((_, index) => {
+          this.#requestVote(this.links.slotOf(index));
         });
         this.#count();
       }
@@ -314,7 +301,7 @@ export class Candidate {
    * superseded.
    */
   #newEpoch(): number | undefined {
-    const { members, slot, assigned } = this.#campaign;
+    const { members, slot, assigned } = this.campaign;
     const random = this.#state.options.random.next();
     const seen = Math.max(this.#state.record.promised, this.#seen, this.#preVote.promised);
     // Slots are not reused, so they outgrow the number of members.
@@ -326,7 +313,7 @@ export class Candidate {
 
   #requestVote(slot: number): void {
     const { identity, incarnation } = this.#state.record;
-    const peer = this.#links.at(slot);
+    const peer = this.links.at(slot);
     if (this.#voteCount === undefined || identity === undefined || !peer?.connected) {
       return;
     }
@@ -336,20 +323,14 @@ export class Candidate {
       epoch: this.#epoch,
       identity,
       slot,
-      copy: copyOf(this.#campaign, slot),
+      copy: copyOf(this.campaign, slot),
       number: this.#voteCount.requestVote(slot),
-      candidate: this.#campaign.slot,
+      candidate: this.campaign.slot,
       incarnation,
       blank: this.#state.blank,
       membership: this.#state.roster.newest,
       positions: this.#state.knownPositions,
     });
-  }
-
-  /** A member has voted in a higher epoch. */
-  #onFenced({ promised }: FencedMessage): void {
-    this.#seen = Math.max(this.#seen, promised);
-    this.#restart();
   }
 
   // Step 3: count the votes.
@@ -365,7 +346,7 @@ export class Candidate {
 
   /** One voter may know that another was rolled back. A new request lets that one find out. */
   #recheckVoters(): void {
-    for (const { slot } of this.#campaign.members) {
+    for (const { slot } of this.campaign.members) {
       const vote = this.#voteCount?.answerOf(slot);
       if (vote !== undefined && isSuspect(this.#state, vote)) {
         this.#voteCount?.forget(slot);
@@ -379,36 +360,35 @@ export class Candidate {
     if (voteCount === undefined || this.#phase !== "voting") {
       return;
     }
-    const forced = this.#campaign.manual?.force === true;
+    const forced = this.campaign.manual?.force === true;
     const mayWait = this.#nowMs - this.#phaseStartedMs < this.#timeouts.allRepliesMs;
     let decision = voteCount.decide({ force: forced && !mayWait });
     if (decision.step === "wait") {
       this.#waitBecause(whyUnsafe(decision, this.#options));
-      const canAnswer = (slot: number) => this.#links.at(slot)?.connected ?? false;
+      const canAnswer = (slot: number) => this.links.at(slot)?.connected ?? false;
       if (!forced || decision.missing.some(canAnswer)) {
         return;
       }
       decision = voteCount.decide({ force: true });
     }
-    this.#beginFetching(decision);
+    if (decision.step !== "wait") {
+      this.#beginFetching(decision);
+    }
   }
 
   // Step 4: fetch the entries that the voters have and this node lacks.
 
-  #beginFetching(decision: ElectionDecision): void {
-    if (decision.step === "wait") {
-      return;
-    }
+  #beginFetching(decision: Exclude<ElectionDecision, { step: "wait" }>): void {
     const epoch = this.#epoch;
     if (decision.step === "merge" && decision.mayLoseWrites) {
-      const missing = addressesOf(this.#campaign, decision.missing).join(", ");
+      const missing = addressesOf(this.campaign, decision.missing).join(", ");
       this.#state.possibleLoss(
         `This node became leader in epoch ${Math.floor(epoch)} with too few votes to rule ` +
           "out data loss. Acknowledged writes stored only on " +
           `${missing || "nodes that lost their data"} are lost.`,
       );
     }
-    const { members, slot } = this.#campaign;
+    const { members, slot } = this.campaign;
     const { kept: holding, voteState } = this.#state;
     const votes = new Map(
       members.map((member) => {
@@ -436,7 +416,7 @@ export class Candidate {
       this.#options.onOutcome({ step: "lead", ...victory });
       return;
     }
-    const peer = this.#links.at(next.slot);
+    const peer = this.links.at(next.slot);
     if (peer?.connected) {
       const { group } = this.#state.options;
       peer.send({ type: "fetch", group, epoch: this.#epoch, above: next.above });
@@ -477,7 +457,7 @@ export class Candidate {
     const decision = without === undefined ? undefined : this.#voteCount?.decide({ without });
     const isEnough =
       decision?.step === "again" || (decision?.step === "merge" && !decision.mayLoseWrites);
-    if (decision !== undefined && isEnough) {
+    if (isEnough) {
       this.#beginFetching(decision);
     }
     return isEnough;

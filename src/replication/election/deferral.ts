@@ -28,22 +28,18 @@ export interface DeferralOptions {
 }
 
 export class Deferral {
+  /** The slot of the member that the candidate is waiting for, if any. */
+  preferred: number | undefined;
   readonly #options: DeferralOptions;
-  #preferred: number | undefined;
   #sinceMs: number | undefined;
 
   constructor(options: DeferralOptions) {
     this.#options = options;
   }
 
-  /** The slot of the member that the candidate is waiting for, if any. */
-  get preferred(): number | undefined {
-    return this.#preferred;
-  }
-
   /** Called when the candidate could not win an election itself. */
   end(): void {
-    this.#preferred = undefined;
+    this.preferred = undefined;
   }
 
   /** Whether a candidate that could request votes should wait, given the replies by slot. */
@@ -68,10 +64,10 @@ export class Deferral {
       return false;
     }
     // Each member that is told campaigns at once, so changing between equals would create rivals.
-    const told = better.find(({ slot }) => slot === this.#preferred) ?? first;
+    const told = better.find(({ slot }) => slot === this.preferred) ?? first;
     const best = better.reduce((one, other) => (advantageOf(other, one) ? other : one), told);
-    if (best.slot !== this.#preferred) {
-      this.#preferred = best.slot;
+    if (best.slot !== this.preferred) {
+      this.preferred = best.slot;
       const reason = `${links.at(best.slot)?.address} has ${advantageOf(best, own)}`;
       logger.info("takeover.defers", { reason });
       onPreferred(best.slot);

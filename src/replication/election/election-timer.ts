@@ -44,7 +44,6 @@ export class ElectionTimer {
     this.#dueAtMs = Math.max(nowMs, lastHeardMs + this.#timeoutMs) + spreadMs;
   }
 
-  /** Lets the timer expire now. */
   expire(): void {
     this.#dueAtMs = this.#clock.nowMs();
   }

@@ -28,27 +28,33 @@ export interface Elected {
   readonly leaderClock: LeaderClock;
 }
 
-export interface LeaderRoleParts {
-  readonly state: LeaderRoleHost;
-  /** Undefined if automatic failover is off. */
-  readonly electionTimer: ElectionTimer | undefined;
+/** What Roles provides to the candidate and the leader alike. */
+export interface RoleParts {
   linksTo(members: readonly Member[], slot: number): PeerLinks;
   /** Delays this node's next automatic campaign. */
   backOff(): void;
 }
 
+export interface LeaderRoleParts extends RoleParts {
+  readonly state: LeaderRoleHost;
+  /** Undefined if automatic failover is off. */
+  readonly electionTimer: ElectionTimer | undefined;
+}
+
 export class LeaderRole {
+  /** See NodeCounters. */
+  readonly counters = { elections: 0, fenced: 0 };
+  /** Set while this node is the leader. */
+  links: PeerLinks | undefined;
+  /** Whether the process is shutting down, so that this node must not lead again. */
+  retired = false;
   readonly #parts: LeaderRoleParts;
   readonly #state: LeaderRoleHost;
   /** Undefined if automatic failover is off. */
   readonly #slowLeader: SlowLeader | undefined;
-  #links: PeerLinks | undefined;
   /** Set from a manual election until the leader first has a quorum. It does not give up before. */
   #manual = false;
-  #retired = false;
   #stopped = false;
-  #elections = 0;
-  #deposed = 0;
 
   constructor(parts: LeaderRoleParts) {
     this.#parts = parts;
@@ -56,26 +62,6 @@ export class LeaderRole {
     const { failoverMs, copy } = parts.state.options;
     const isAutomatic = failoverMs !== undefined && copy === 0;
     this.#slowLeader = isAutomatic ? new SlowLeader(parts.state, failoverMs) : undefined;
-  }
-
-  /** Set while this node is the leader. */
-  get links(): PeerLinks | undefined {
-    return this.#links;
-  }
-
-  /** How many times this node has become leader. */
-  get elections(): number {
-    return this.#elections;
-  }
-
-  /** How many times this node was deposed by a higher epoch. */
-  get deposed(): number {
-    return this.#deposed;
-  }
-
-  /** Whether the process is shutting down, so that this node must not lead again. */
-  get retired(): boolean {
-    return this.#retired;
   }
 
   start({ links: voterLinks, leaderClock, ...elected }: Elected): void {
@@ -93,7 +79,7 @@ export class LeaderRole {
     const areSame = others.length === voterLinks.peers.length && others.every(isLinked);
     const links =
       assignment === undefined && areSame ? voterLinks : this.#parts.linksTo(members, slot);
-    this.#links = links;
+    this.links = links;
     const leader = new GroupLeader(
       {
         ...inherited,
@@ -123,7 +109,7 @@ export class LeaderRole {
     }
     const { sequence, inherited: uncommitted } = inherited;
     options.logger.info("leader.leads", { epoch: generationOf(epoch), sequence, uncommitted });
-    this.#elections += 1;
+    this.counters.elections += 1;
     leader.start();
     if (assignment !== undefined) {
       applyAssignment(leader, assignment);
@@ -134,7 +120,7 @@ export class LeaderRole {
   stop(): void {
     this.#stopped = true;
     this.#state.leader?.end("stops");
-    this.#links?.stop();
+    this.links?.stop();
   }
 
   /**
@@ -158,26 +144,23 @@ export class LeaderRole {
   /** With automatic failover, a leader with a slow disk makes way for a much faster follower. */
   checkDisk(): void {
     const { leader } = this.#state;
-    if (leader && this.#links && this.#slowLeader?.shouldHandOver(leader, this.#links)) {
+    if (leader && this.links && this.#slowLeader?.shouldHandOver(leader, this.links)) {
       this.handOver();
     }
   }
 
   /** Commits the pending writes and steps down for good, so that a successor is elected at once. */
   retire(): void {
-    this.#retired = true;
+    this.retired = true;
     this.#state.follower.leave();
     this.handOver();
   }
 
   /** Commits the pending writes, steps down and calls back, unless the leader is deposed first. */
   handOver(steppedDown?: () => void): void {
-    const { leader } = this.#state;
-    leader?.handOver(() => {
-      if (this.#state.leader === leader && !this.#stopped) {
-        this.stepDown();
-        steppedDown?.();
-      }
+    this.#whenDrained(() => {
+      this.stepDown();
+      steppedDown?.();
     });
   }
 
@@ -193,16 +176,16 @@ export class LeaderRole {
       options.logger.info("leader.handed_over", { epoch, promised });
     } else if (record.promised > leader.epoch) {
       options.logger.warn("leader.deposed", { epoch, promised });
-      this.#deposed += 1;
+      this.counters.fenced += 1;
     }
     options.changed();
     leader.end("deposed");
     state.stopLeading();
-    if (this.#retired) {
+    if (this.retired) {
       state.follower.leave();
     }
-    this.#links?.stop();
-    this.#links = undefined;
+    this.links?.stop();
+    this.links = undefined;
     this.#parts.backOff();
     state.schedule();
   }
@@ -212,14 +195,20 @@ export class LeaderRole {
     if (leader === undefined || leader.handsOver) {
       return;
     }
-    leader.handOver(() => {
+    this.#whenDrained(() => {
+      const successor = this.links?.slotOf(follower) ?? 0;
+      for (const peer of this.links?.peers ?? []) {
+        peer.send({ type: "campaign", group: options.group, epoch: leader.epoch, successor });
+      }
+      this.stepDown();
+    });
+  }
+
+  #whenDrained(stepDown: () => void): void {
+    const { leader } = this.#state;
+    leader?.handOver(() => {
       if (this.#state.leader === leader && !this.#stopped) {
-        const { epoch } = leader;
-        const successor = this.#links?.slotOf(follower) ?? 0;
-        for (const peer of this.#links?.peers ?? []) {
-          peer.send({ type: "campaign", group: options.group, epoch, successor });
-        }
-        this.stepDown();
+        stepDown();
       }
     });
   }

@@ -68,7 +68,7 @@ export class PreVote {
   readonly #options: PreVoteOptions;
   readonly #startedMs: number;
   readonly #answers = new Map<number, StateMessage>();
-  readonly #deferral: Deferral;
+  readonly #deferral: Readonly<Deferral>;
 
   constructor(options: PreVoteOptions) {
     this.#options = options;

@@ -1,26 +1,25 @@
 /** The errors that explain why a node has not become leader. */
 
-import { type ErrorCode, KvError } from "../../base/errors.ts";
+import { type KvError, refusal } from "../../base/errors.ts";
 import { anyOf, list } from "../../base/words.ts";
 import { howToMove } from "../members.ts";
 
 /** This node has no replies from the other members yet. `required` is the write quorum. */
 export function lookingForLeader(required: number): KvError {
-  return refused(
+  return refusal(
     "not_enough_replicas",
     "This node is looking for the leader; try again in a moment.",
     { connected: 0, required },
   );
 }
 
-/** Returned to clients during an election. */
 export function electionInProgress(): KvError {
-  return refused("recovering", "This node is being elected leader; try again in a moment.");
+  return refusal("recovering", "This node is being elected leader; try again in a moment.");
 }
 
 /** A manual election timed out although no member was missing. */
 export function tookTooLong(): KvError {
-  return refused(
+  return refusal(
     "recovering",
     "The election timed out; check kvnode status and this node's log, and try again.",
   );
@@ -49,7 +48,7 @@ export function unsafeElection(missing: Missing, asked: boolean): KvError {
   const force =
     " If they are permanently lost, repeat kvnode promote with --force-unclean; writes stored " +
     "only there will be lost.";
-  return refused(
+  return refusal(
     "unsafe",
     "Acknowledged writes could be lost if this node became leader now: " +
       `${whatItTakes(missing)}${orMove}.` +
@@ -61,7 +60,7 @@ export function unsafeElection(missing: Missing, asked: boolean): KvError {
 /** An automatic election would produce a leader that cannot write. `silent` holds URLs. */
 export function tooFewNodes(silent: readonly string[], needed: number): KvError {
   const who = silent.length === 0 ? "the others" : anyOf(silent, Math.max(1, needed));
-  return refused(
+  return refusal(
     "recovering",
     `Too few nodes are reachable to elect a leader: start ${who}, or see kvnode status.`,
     { missing: silent, needed },
@@ -83,14 +82,14 @@ function whatItTakes({ silent, blank, needed, inMemory }: Missing): string {
 
 /** An empty node cannot be promoted. */
 export function blankElection(members: readonly string[]): KvError {
-  return refused("unsafe", "This node has none of the group's data; promote a node that does.", {
+  return refusal("unsafe", "This node has none of the group's data; promote a node that does.", {
     missing: members,
     needed: 1,
   });
 }
 
 export function notVoter(): KvError {
-  return refused("unsafe", "This node is not a voter of its group; promote one that is.", {
+  return refusal("unsafe", "This node is not a voter of its group; promote one that is.", {
     missing: [],
     needed: 0,
   });
@@ -98,7 +97,7 @@ export function notVoter(): KvError {
 
 /** Another candidate or another `promote` request came first. */
 export function superseded(): KvError {
-  return refused(
+  return refusal(
     "unsafe",
     "Another election interrupted this one; check kvnode status before you try again.",
     { missing: [], needed: 0 },
@@ -107,7 +106,7 @@ export function superseded(): KvError {
 
 /** The controller has started a later generation. */
 export function overtaken(): KvError {
-  return refused(
+  return refusal(
     "recovering",
     "The controller has changed this partition's assignment; this node is waiting for the new one.",
   );
@@ -115,12 +114,10 @@ export function overtaken(): KvError {
 
 /** This node defers to a live leader. */
 export function anotherLeads(leader: string): KvError {
-  return refused(
+  return refusal(
     "not_leader",
     `This node is waiting to follow the leader at ${leader}; send the request there.`,
-    {
-      leader,
-    },
+    { leader },
   );
 }
 
@@ -128,7 +125,7 @@ export function anotherLeads(leader: string): KvError {
  * The other nodes have a leader and do not list this node, so starting more nodes would not help.
  */
 export function ledWithoutThisNode(leader: string): KvError {
-  return refused(
+  return refusal(
     "recovering",
     `The other nodes follow ${leader}, and their group does not list this node's address; check ` +
       "ADDRESS and MEMBERS.",
@@ -137,7 +134,7 @@ export function ledWithoutThisNode(leader: string): KvError {
 
 /** The other nodes have stored a group that does not include this node. */
 export function notMember(members: readonly string[], address: string): KvError {
-  return refused(
+  return refusal(
     "recovering",
     `This node is empty, and the other nodes hold data of the group ${members.join(", ")}, ` +
       `to which ${address} does not belong. It waits to be added with kvnode member add.`,
@@ -147,7 +144,7 @@ export function notMember(members: readonly string[], address: string): KvError 
 
 /** The nodes in the settings have no data, but `witness` shows that their group runs elsewhere. */
 export function groupExists(witness: string): KvError {
-  return refused(
+  return refusal(
     "recovering",
     `This node is empty and does not create a group, because ${witness} holds the data of an ` +
       "existing one. If no leader contacts this node, list the current members in its MEMBERS " +
@@ -158,14 +155,10 @@ export function groupExists(witness: string): KvError {
 /** The other nodes have stored different groups. `groups` holds the URLs of each group's nodes. */
 export function conflict(groups: readonly (readonly string[])[]): KvError {
   const sides = groups.map((names) => names.join(", ")).join(" and ");
-  return refused(
+  return refusal(
     "recovering",
     `This node is empty, and ${sides} hold data of different groups. Stop the nodes that do ` +
       "not belong to this group and keep their directories; they can join with new, empty " +
       "ones.",
   );
-}
-
-function refused(code: ErrorCode, message: string, details: KvError["details"] = {}): KvError {
-  return new KvError({ code, message, outcome: "refused", details });
 }

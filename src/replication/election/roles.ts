@@ -32,8 +32,8 @@ export class Roles {
   /** Undefined if automatic failover is off. */
   readonly #electionTimer: ElectionTimer | undefined;
   readonly #settingsCheck: SettingsCheck;
-  readonly #candidateRole: CandidateRole;
-  readonly #leaderRole: LeaderRole;
+  readonly #candidateRole: Readonly<CandidateRole>;
+  readonly #leaderRole: Readonly<LeaderRole>;
   #backOffUntilMs = 0;
   /** Set from the naming of a successor until the leader's link closes or another node leads. */
   #expectsSuccessor = false;
@@ -65,17 +65,11 @@ export class Roles {
 
   /** Set while this node is a leader or candidate. */
   get links(): PeerLinks | undefined {
-    return this.#leaderRole.links ?? this.#candidateRole.links;
+    return this.#leaderRole.links ?? this.candidate?.links;
   }
 
-  /** How many times this node has become leader. */
-  get elections(): number {
-    return this.#leaderRole.elections;
-  }
-
-  /** How many times this node was deposed by a higher epoch. */
-  get deposed(): number {
-    return this.#leaderRole.deposed;
+  get counters(): Readonly<LeaderRole["counters"]> {
+    return this.#leaderRole.counters;
   }
 
   start(): void {
@@ -90,11 +84,9 @@ export class Roles {
     this.#candidateRole.stop();
   }
 
-  /** Called periodically. */
   tick(): void {
     const { leader } = this.#state;
     this.links?.checkSilence();
-    leader?.resend();
     leader?.tick();
     this.candidate?.tick();
     this.#leaderRole.checkQuorum();
@@ -194,7 +186,6 @@ export class Roles {
     }
   }
 
-  /** See CandidateRole. */
   applyVictory(): void {
     this.#candidateRole.applyVictory();
   }
@@ -241,7 +232,7 @@ export class Roles {
     }
     const { leadership } = state.follower;
     state.markRolledBack();
-    state.changed();
+    state.options.changed();
     // A leader admits an empty node only on a new link.
     leadership?.link.close("this node was rolled back");
   }

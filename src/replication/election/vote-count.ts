@@ -100,13 +100,31 @@ interface Tally {
   readonly present: number;
 }
 
+export interface VoteCountOptions {
+  readonly slot: number;
+  /**
+   * The sets of slots that vote; the candidate needs a quorum in each. Without a controller there
+   * is one, with all members. With a controller there is one for each generation that may hold
+   * acknowledged writes that later generations lack.
+   */
+  readonly electorates: readonly (readonly number[])[];
+  /** The candidate's state after its own vote. It may be empty. */
+  readonly own: VoteState;
+  /**
+   * The members have no disks. Once all have replied, no more data can turn up, so the candidate
+   * proceeds with what there is.
+   */
+  readonly inMemory?: boolean;
+  /** The controller assigns primaries, so all epochs of a generation belong to one node. */
+  readonly assigned?: boolean;
+  /** Also require as many nodes as a write needs; see Campaign.automatic. */
+  readonly quorate?: boolean;
+}
+
 export class VoteCount {
+  readonly #options: VoteCountOptions;
   readonly #slot: number;
-  readonly #electorates: readonly (readonly number[])[];
   readonly #own: VoteState;
-  readonly #inMemory: boolean;
-  readonly #assigned: boolean;
-  readonly #quorate: boolean;
   #requests = 0;
   /** The number of the latest request to each slot. */
   readonly #lastRequest = new Map<number, number>();
@@ -115,32 +133,10 @@ export class VoteCount {
   readonly #firstSeen = new Map<string, number>();
   #incarnationRecords: readonly IncarnationRecord[];
 
-  constructor(options: {
-    readonly slot: number;
-    /**
-     * The sets of slots that vote; the candidate needs a quorum in each. Without a controller there
-     * is one, with all members. With a controller there is one for each generation that may hold
-     * acknowledged writes that later generations lack.
-     */
-    readonly electorates: readonly (readonly number[])[];
-    /** The candidate's state after its own vote. It may be empty. */
-    readonly own: VoteState;
-    /**
-     * The members have no disks. Once all have replied, no more data can turn up, so the candidate
-     * proceeds with what there is.
-     */
-    readonly inMemory?: boolean;
-    /** The controller assigns primaries, so all epochs of a generation belong to one node. */
-    readonly assigned?: boolean;
-    /** Also require as many nodes as a write needs; see Campaign.automatic. */
-    readonly quorate?: boolean;
-  }) {
+  constructor(options: VoteCountOptions) {
+    this.#options = options;
     this.#slot = options.slot;
-    this.#electorates = options.electorates;
     this.#own = options.own;
-    this.#inMemory = options.inMemory ?? false;
-    this.#assigned = options.assigned ?? false;
-    this.#quorate = options.quorate ?? false;
     this.#incarnationRecords = options.own.incarnationRecords;
     this.#trackIncarnations(options.own.incarnationRecords);
   }
@@ -219,11 +215,12 @@ export class VoteCount {
     const newest = [...counted].filter(([, answer]) => answer.synced === epoch);
     const electorates = this.#electoratesOf(newest);
     const tallies = electorates.map(({ slots, quorums }) => this.#tally(slots, counted, quorums));
-    const mayLead = electorates[0]?.slots.includes(this.#slot) || this.#assigned;
+    const mayLead = electorates[0]?.slots.includes(this.#slot) || this.#options.assigned;
     if (!mayLead && INJECTED_BUG !== "removed-gets-votes") {
       return { ...this.#wait({ needed: 1, counted: [] }), notVoter: true };
     }
-    const alone = this.#quorate && tallies.find(({ present, together }) => present < together);
+    const alone =
+      this.#options.quorate && tallies.find(({ present, together }) => present < together);
     if (alone) {
       return { ...this.#wait({ ...alone, needed: alone.together }), tooFewReachable: true };
     }
@@ -242,7 +239,8 @@ export class VoteCount {
       const slots = electorates[at]?.slots ?? [];
       return length + rolledBack.filter(([slot]) => slots.includes(slot)).length >= needed;
     });
-    const proceeds = options.force === true || (everybody && (this.#inMemory || wereRestored));
+    const proceeds =
+      options.force === true || (everybody && (this.#options.inMemory || wereRestored));
     const sources = withLastResort(chooseSources(counted, newest), rolledBack);
     if (sources.length === 0 || (short !== undefined && !proceeds)) {
       return this.#wait(short ?? { needed: 1, counted: [] });
@@ -265,7 +263,6 @@ export class VoteCount {
     return { step: "wait", needed, counted, blank, missing } as const;
   }
 
-  /** Discards this incarnation's votes for all other slots. */
   #forgetElsewhere(slot: number, incarnation: string): void {
     for (const [other, { answer }] of this.#received) {
       if (other !== slot && answer.incarnation === incarnation) {
@@ -325,7 +322,7 @@ export class VoteCount {
       .map(([, { quorum }]) => quorum)
       .filter((quorum) => quorum.membership?.revision === membership?.revision);
     if (membership === undefined) {
-      return this.#electorates.map((slots) => ({ slots, quorums }));
+      return this.#options.electorates.map((slots) => ({ slots, quorums }));
     }
     const { outgoing } = membership;
     const previous = outgoing && { ...outgoing, quorums: [stableQuorum(outgoing.writeQuorum)] };
@@ -364,7 +361,8 @@ export class VoteCount {
    */
   #ledLast(counted: readonly VoteState[]): boolean {
     const { blank, led, synced } = this.#own;
-    const own = (epoch: number) => this.#assigned && generationOf(epoch) <= generationOf(led);
+    const own = (epoch: number) =>
+      this.#options.assigned && generationOf(epoch) <= generationOf(led);
     return (
       !blank &&
       synced > 0 &&

@@ -17,23 +17,19 @@ export type Shown = Pick<Replica, "get" | "walk"> & Partial<Pick<Replica, "peek"
 export class Before implements Shown {
   /** The view contains everything up to this sequence number. */
   readonly watermark: number;
+  /** Whether the replica has changed since the view was created. */
+  differs = false;
   readonly #replica: Replica;
   /**
    * The old entries of the changed keys. A key that did not exist has a tombstone with version 0.0.
    */
   readonly #changed: Replica;
-  #differs = false;
 
   /** `changed` must be an empty replica. */
   constructor(replica: Replica, changed: Replica, watermark: number) {
     this.#replica = replica;
     this.#changed = changed;
     this.watermark = watermark;
-  }
-
-  /** Whether the replica has changed since the view was created. */
-  get differs(): boolean {
-    return this.#differs;
   }
 
   /** The memory of the old entries; see Replica.bytes. */
@@ -43,7 +39,7 @@ export class Before implements Shown {
 
   /** Saves the key's current entry before it is overwritten. */
   keep(key: string): void {
-    this.#differs = true;
+    this.differs = true;
     if (this.#changed.get(key) === undefined) {
       const nothing = { key, value: undefined, epoch: 0, sequence: 0 };
       this.#changed.apply(this.#replica.get(key) ?? nothing);
@@ -62,7 +58,6 @@ export class Before implements Shown {
     return entry?.epoch === 0 && entry.value === undefined ? undefined : entry;
   }
 
-  /** See Replica.walk. */
   *walk(range: KeyRange): Generator<Entry> {
     const changed = this.#changed.walk(range);
     let next = changed.next();

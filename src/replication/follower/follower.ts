@@ -19,6 +19,7 @@
  */
 
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { HeartbeatMessage } from "../../api/messages.ts";
 import type {
   Acknowledgement,
   Building,
@@ -31,8 +32,7 @@ import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Holding } from "../holding.ts";
 import type { Lookup } from "../rollback/missing-writes.ts";
-import { type Allowance, TombstoneDropper } from "../tombstone-dropper.ts";
-import type { Shown } from "./before.ts";
+import { TombstoneDropper } from "../tombstone-dropper.ts";
 import { Changes } from "./changes.ts";
 import { OverlayState } from "./incoming.ts";
 import { OwnState } from "./own-state.ts";
@@ -52,7 +52,6 @@ export class Follower {
   #incoming: Snapshot | OverlayState | undefined;
   /** Belongs to the state that votes; see `#votesWith`. */
   #tail = new UncommittedTail();
-  #leaderSequence = 0;
   #round = 0;
   #above: number[] = [];
   #ackDue = false;
@@ -72,6 +71,11 @@ export class Follower {
     this.#own = new OwnState(createReplica, this.#changes, holding);
   }
 
+  /** What clients read. */
+  get view(): Readonly<Pick<OwnState, "shown" | "showsHalf" | "shownUpTo" | "compactedTo">> {
+    return this.#own;
+  }
+
   get replica(): Replica {
     return this.#own.target.replica;
   }
@@ -83,23 +87,12 @@ export class Follower {
     return (built ?? 0) + this.#own.viewBytes + this.#tail.bytes;
   }
 
+  get #overlay(): OverlayState | undefined {
+    return this.#incoming instanceof OverlayState ? this.#incoming : undefined;
+  }
+
   get #unstaged(): SortedStaging | undefined {
     return this.#incoming instanceof Snapshot ? this.#incoming.unstaged : undefined;
-  }
-
-  /** What clients read. It never contains a partial batch (before.ts). */
-  get shown(): Shown {
-    return this.#own.shown;
-  }
-
-  /** Whether the state may contain a partial batch until catch-up is complete. */
-  get showsHalf(): boolean {
-    return this.#own.showsHalf;
-  }
-
-  /** Clients see everything up to this sequence number. */
-  get shownUpTo(): number {
-    return this.#own.shownUpTo;
   }
 
   /** Whether the follower is empty, that is, has never been synced. */
@@ -131,37 +124,21 @@ export class Follower {
     return this.#dropper.busy || (this.#hasLeader && this.#unstaged?.collecting === false);
   }
 
-  /**
-   * Catch-up sends only the newest entry of each key, so the group's states before this sequence
-   * number cannot be reconstructed here.
-   */
-  get compactedTo(): number {
-    return this.#own.compactedTo;
-  }
-
   get holding(): Holding {
     return this.#own.holding;
   }
 
-  get summary(): FollowerSummary {
-    const { epoch, watermark, commitWatermark } = this.holding;
-    const incoming = this.#incoming;
-    const building = incoming && {
-      epoch: incoming.epoch,
-      watermark: incoming.watermark.value,
-      pagedTo: incoming.pagedTo,
-    };
-    return { synced: epoch, watermark, commitWatermark, building };
+  /** The progress of the new state that it is building, if any. */
+  get building(): Building | undefined {
+    const state = this.#incoming;
+    return (
+      state && { epoch: state.epoch, watermark: state.watermark.value, pagedTo: state.pagedTo }
+    );
   }
 
   /** The commit watermark reported by the leader, limited to this follower's own watermark. */
   get commitWatermark(): number {
     return this.#own.commitWatermark;
-  }
-
-  /** The highest sequence number that the leader has reported. */
-  get leaderSequence(): number {
-    return this.#leaderSequence;
   }
 
   /**
@@ -186,7 +163,7 @@ export class Follower {
           : new OverlayState(epoch, this.#createReplica(), base, { keeps, ...this.#room });
     }
     this.#hasLeader = true;
-    this.#incoming?.reconnected();
+    this.#overlay?.reconnected();
     if (this.synced) {
       this.#own.keepView();
     }
@@ -201,7 +178,6 @@ export class Follower {
     this.#dropper.allow(undefined);
   }
 
-  /** Applies a catch-up page from the leader of this epoch. */
   takePage(epoch: number, page: CatchUpPage): void {
     if (page.reset && this.blank && this.#incoming?.epoch !== epoch) {
       this.#beginSnapshot(epoch, page);
@@ -248,7 +224,6 @@ export class Follower {
       incoming.deferStaging(this.#room.stagingBytes);
     }
     target.pagedTo = Math.max(target.pagedTo, page.upTo);
-    this.#leaderSequence = Math.max(this.#leaderSequence, page.needs);
     if (page.last) {
       target.jump = { to: page.upTo, needs: page.needs };
     }
@@ -268,7 +243,6 @@ export class Follower {
       // The entries of a batch are adjacent and share one sequence number.
       if (entry.sequence !== sequence) {
         ({ sequence } = entry);
-        this.#leaderSequence = Math.max(this.#leaderSequence, sequence);
         // The tombstone that follows an older entry may be missing from a snapshot.
         isNew = sequence > target.since && target.watermark.add(sequence);
         if (isNew && sequence > target.watermark.value) {
@@ -292,19 +266,11 @@ export class Follower {
   }
 
   /** Applies the leader's watermarks. A `round` above 0 must be acknowledged. */
-  takeHeartbeat(
-    heartbeat: Allowance & {
-      epoch: number;
-      sequence: number;
-      commitWatermark: number;
-      round: number;
-    },
-  ): void {
+  takeHeartbeat(heartbeat: Omit<HeartbeatMessage, "type" | "group">): void {
     const target = this.#targetOf(heartbeat.epoch);
     if (target === undefined) {
       return;
     }
-    this.#leaderSequence = Math.max(this.#leaderSequence, heartbeat.sequence);
     target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
     if (target === this.#own.target) {
       // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
@@ -324,14 +290,13 @@ export class Follower {
    * Returns the next keys to compare with the new leader, if any. Each is sent once per connection.
    */
   takeComparison(): Comparison | undefined {
-    return this.#incoming?.takeComparison();
+    return this.#overlay?.takeComparison();
   }
 
-  /** Applies the leader's reply to a comparison. */
   takeCompared(epoch: number, compared: Compared): void {
     const target = this.#targetOf(epoch);
     if (target !== undefined && target === this.#incoming) {
-      this.#incoming.takeCompared(compared);
+      this.#overlay?.takeCompared(compared);
       this.#advance(target);
       this.#ackDue = true;
     }
@@ -514,14 +479,4 @@ function needsSnapshot(target: Target, { horizon = 0, upTo }: CatchUpPage): bool
     !target.watermark.wouldReach(has, Math.min(horizon, upTo)) &&
     INJECTED_BUG !== "stale-caught-up";
   return isStale || (target instanceof OverlayState && target.hopeless);
-}
-
-/** What a follower reports when a leader connects. */
-export interface FollowerSummary {
-  /** The epoch of the leader that its state comes from; 0 if it is empty. */
-  readonly synced: number;
-  readonly watermark: number;
-  readonly commitWatermark: number;
-  /** The progress of the new state that it is building, if any. */
-  readonly building: Building | undefined;
 }

@@ -28,8 +28,8 @@ export interface Leadership {
 export type FlowMessage = EntriesMessage | PageMessage | ComparedMessage | HeartbeatMessage;
 
 export class GroupFollower {
+  readonly core: Follower;
   readonly #group: number;
-  readonly #follower: Follower;
   #leadership: Leadership | undefined;
   /** The leader's incarnation records, held until this follower is synced. */
   #incarnationRecords: readonly IncarnationRecord[] = [];
@@ -39,11 +39,7 @@ export class GroupFollower {
 
   constructor(group: number, holding: Holding | undefined, room?: Room) {
     this.#group = group;
-    this.#follower = new Follower(() => new Replica(), holding, room);
-  }
-
-  get core(): Follower {
-    return this.#follower;
+    this.core = new Follower(() => new Replica(), holding, room);
   }
 
   get leadership(): Leadership | undefined {
@@ -63,7 +59,7 @@ export class GroupFollower {
     this.#leadership = leadership;
     this.#silent = this.#leaves;
     this.#incarnationRecords = [];
-    this.#follower.ledBy(leadership.epoch, keeps);
+    this.core.ledBy(leadership.epoch, keeps);
   }
 
   /**
@@ -71,7 +67,7 @@ export class GroupFollower {
    */
   unfollow(): void {
     this.#leadership = undefined;
-    this.#follower.unfollow();
+    this.core.unfollow();
   }
 
   /** Returns false and ignores the message if it is not from the current leader. */
@@ -83,20 +79,20 @@ export class GroupFollower {
     const { epoch } = message;
     switch (message.type) {
       case "entries":
-        this.#follower.takeEntries(epoch, message.entries);
-        this.#follower.takeCommitted(epoch, message.commitWatermark);
+        this.core.takeEntries(epoch, message.entries);
+        this.core.takeCommitted(epoch, message.commitWatermark);
         break;
       case "page":
-        this.#follower.takePage(epoch, message.page);
+        this.core.takePage(epoch, message.page);
         this.#incarnationRecords = message.page.last
           ? message.incarnationRecords
           : this.#incarnationRecords;
         break;
       case "compared":
-        this.#follower.takeCompared(epoch, message);
+        this.core.takeCompared(epoch, message);
         break;
       case "heartbeat":
-        this.#follower.takeHeartbeat(message);
+        this.core.takeHeartbeat(message);
         break;
     }
     return true;
@@ -104,7 +100,7 @@ export class GroupFollower {
 
   /** Returns the leader's incarnation records once, as soon as this follower is synced. */
   takeIncarnationRecords(): readonly IncarnationRecord[] | undefined {
-    if (this.#incarnationRecords.length === 0 || !this.#follower.synced) {
+    if (this.#incarnationRecords.length === 0 || !this.core.synced) {
       return undefined;
     }
     const incarnationRecords = this.#incarnationRecords;
@@ -120,11 +116,11 @@ export class GroupFollower {
     }
     const { link, epoch } = leadership;
     const group = this.#group;
-    const comparison = this.#follower.takeComparison();
+    const comparison = this.core.takeComparison();
     if (comparison !== undefined) {
       link.send({ type: "compare", group, epoch, ...comparison });
     }
-    const ack = this.#follower.takeAcknowledgement(storedCommit);
+    const ack = this.core.takeAcknowledgement(storedCommit);
     if (ack !== undefined) {
       link.send({ type: "acknowledge", group, epoch, receivedBytes: link.receivedBytes, ack });
     }

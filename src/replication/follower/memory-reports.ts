@@ -40,7 +40,8 @@ export class MemoryReports {
   send(replicaBytes: number, isTick: boolean): void {
     const { follower, options } = this.#state;
     const { leadership } = follower;
-    const { limited, limitBytes, roomBytes, full } = options.memory;
+    const { group, memory } = options;
+    const { limited, limitBytes, dataBytes, roomBytes, full } = memory;
     if (!limited || leadership === undefined || leadership.link.protocol === OLD_PROTOCOL) {
       return;
     }
@@ -50,15 +51,7 @@ export class MemoryReports {
       this.#reportedTo = leadership;
       this.#roomBytes = roomBytes;
       const { link, epoch } = leadership;
-      const { dataBytes } = options.memory;
-      link.send({
-        type: "memory",
-        group: options.group,
-        epoch,
-        limitBytes,
-        dataBytes,
-        replicaBytes,
-      });
+      link.send({ type: "memory", group, epoch, limitBytes, dataBytes, replicaBytes });
     }
   }
 

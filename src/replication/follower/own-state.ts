@@ -17,19 +17,22 @@ import { type Target, Watermark } from "./watermark.ts";
 
 export class OwnState {
   target: Target;
-  /** See Follower.compactedTo. */
+  /**
+   * Catch-up sends only the newest entry of each key, so the group's states before this sequence
+   * number cannot be reconstructed here.
+   */
   compactedTo = 0;
+  /** The view is lost, after a restart or for lack of memory, so a batch may show in part. */
+  showsHalf: boolean;
   readonly #createReplica: () => Replica;
   readonly #changes: Changes;
   /** What clients read while catch-up is incomplete. */
   #before: Before | undefined;
-  /** The view from before the catch-up is lost, after a restart or for lack of memory. */
-  #half: boolean;
 
   constructor(createReplica: () => Replica, changes: Changes, holding: Holding | undefined) {
     this.#createReplica = createReplica;
     this.#changes = changes;
-    this.#half = holding?.half ?? false;
+    this.showsHalf = holding?.half ?? false;
     this.target = {
       epoch: holding?.epoch ?? 0,
       replica: holding?.replica ?? createReplica(),
@@ -50,7 +53,7 @@ export class OwnState {
   get holding(): Holding {
     const { epoch, replica, watermark } = this.target;
     const { commitWatermark } = this;
-    const half = this.#half || this.#before?.differs === true;
+    const half = this.showsHalf || this.#before?.differs === true;
     return { epoch, replica, watermark: watermark.value, commitWatermark, half };
   }
 
@@ -60,17 +63,13 @@ export class OwnState {
     return INJECTED_BUG === "shown-half-way" ? replica : (this.#before ?? replica);
   }
 
-  get showsHalf(): boolean {
-    return this.#half;
-  }
-
   /** Clients see everything up to this sequence number. */
   get shownUpTo(): number {
     return this.#before?.watermark ?? this.target.watermark.value;
   }
 
   get catchingUp(): boolean {
-    return this.#before !== undefined || this.#half;
+    return this.#before !== undefined || this.showsHalf;
   }
 
   /** The memory of the view; see Replica.bytes. */
@@ -92,7 +91,7 @@ export class OwnState {
   /** Starts showing clients the current state until catch-up is complete. */
   keepView(): void {
     const { replica, watermark } = this.target;
-    if (!this.#half) {
+    if (!this.showsHalf) {
       this.#before ??= new Before(replica, this.#createReplica(), watermark.value);
     }
   }
@@ -112,13 +111,13 @@ export class OwnState {
   dropView(): void {
     if (this.#before?.differs === true) {
       this.#before = undefined;
-      this.#half = true;
+      this.showsHalf = true;
     }
   }
 
   caughtUp(): void {
     this.#before = undefined;
-    this.#half = false;
+    this.showsHalf = false;
   }
 
   /** Frees the entries' memory, except for those that describe the group. They stay on disk. */
@@ -164,6 +163,6 @@ export class OwnState {
     this.compactedTo = 0;
     this.#before = undefined;
     // Another catch-up may have begun while a snapshot was loading.
-    this.#half = !target.jumped;
+    this.showsHalf = !target.jumped;
   }
 }

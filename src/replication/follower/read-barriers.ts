@@ -75,7 +75,6 @@ export class ReadBarriers {
     return this.#serving ? reached.clockMs : Math.max(reached.clockMs, this.#state.clock.read());
   }
 
-  /** Handles the leader's answer. */
   answered(link: Link, answer: BarrierMessage): void {
     const barrier = this.#sent.find(({ number }) => number === answer.number);
     if (barrier?.leadership.link === link && barrier.leadership.epoch === answer.epoch) {
@@ -107,7 +106,7 @@ export class ReadBarriers {
       return "unknown";
     }
     const overdue = this.#overdue?.leadership === leadership ? this.#overdue.answer : undefined;
-    return core.catchingUp || core.shownUpTo < (overdue?.sequence ?? 0) ? "behind" : undefined;
+    return core.catchingUp || core.view.shownUpTo < (overdue?.sequence ?? 0) ? "behind" : undefined;
   }
 
   readonly #send = (): void => {
@@ -151,7 +150,7 @@ export class ReadBarriers {
     if (follower.leadership !== leadership || follower.core.catchingUp) {
       return this.#knownFreshness() ?? "behind";
     }
-    const upTo = INJECTED_BUG === "barrier-unawaited" ? Infinity : follower.core.shownUpTo;
+    const upTo = INJECTED_BUG === "barrier-unawaited" ? Infinity : follower.core.view.shownUpTo;
     return answer !== undefined && answer.sequence <= upTo ? "reached" : undefined;
   }
 

@@ -35,7 +35,6 @@ export class SnapshotLoader {
     this.#waiting.delete(link);
   }
 
-  /** Called when a turn's changes are stored. */
   persisted(): void {
     const { loading } = this.#state.follower.core;
     if (loading && this.#phase === "idle") {

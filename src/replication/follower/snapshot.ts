@@ -3,7 +3,6 @@
  * This file is pure.
  */
 
-import type { Compared } from "../../api/replica-state.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Changes } from "./changes.ts";
@@ -83,12 +82,4 @@ export class Snapshot implements Target {
     this.unstaged?.start();
     this.replica = empty;
   }
-
-  reconnected(): void {}
-
-  takeComparison(): undefined {
-    return undefined;
-  }
-
-  takeCompared(_compared: Compared): void {}
 }

@@ -11,9 +11,9 @@ import { ENTRY_BYTES, type Replica } from "../../entries/replica.ts";
 
 export class SortedStaging {
   readonly replica: Replica;
+  done = false;
   /** Set by `start`. */
   #entries: Iterator<Entry | undefined> | undefined;
-  #done = false;
 
   constructor(replica: Replica) {
     this.replica = replica;
@@ -22,10 +22,6 @@ export class SortedStaging {
   /** Whether new entries are left to this. From `start` on they must be staged as they arrive. */
   get collecting(): boolean {
     return this.#entries === undefined;
-  }
-
-  get done(): boolean {
-    return this.#done;
   }
 
   start(): void {
@@ -37,7 +33,7 @@ export class SortedStaging {
     for (let bytes = 0; this.#entries !== undefined && bytes <= bytesMax; ) {
       const next = this.#entries.next();
       if (next.done === true) {
-        this.#done = true;
+        this.done = true;
         return;
       }
       bytes += ENTRY_BYTES;

@@ -11,15 +11,11 @@ import { sizeOf, unpacked } from "../../entries/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/replica.ts";
 
 export class UncommittedTail {
+  /** The approximate memory; see Replica.bytes. */
+  bytes = 0;
   /** By sequence number, not by key: a jump needs its entries even if later pages replace them. */
   readonly #batches = new Map<number, readonly Entry[]>();
-  #bytes = 0;
   #takenTo = 0;
-
-  /** The approximate memory; see Replica.bytes. */
-  get bytes(): number {
-    return this.#bytes;
-  }
 
   /** Keeps these entries of one page, which must be above everything that was taken. */
   keep(entries: readonly Entry[]): void {
@@ -28,7 +24,7 @@ export class UncommittedTail {
       const known = this.#batches.get(sequence) ?? [];
       if (batch.length > known.length) {
         this.#batches.set(sequence, batch.map(unpacked));
-        this.#bytes += bytesOf(batch) - bytesOf(known);
+        this.bytes += bytesOf(batch) - bytesOf(known);
       }
     }
   }
@@ -44,7 +40,7 @@ export class UncommittedTail {
       if (sequence <= upTo) {
         taken.push(batch);
         this.#batches.delete(sequence);
-        this.#bytes -= bytesOf(batch);
+        this.bytes -= bytesOf(batch);
       }
     }
     return taken.flat();

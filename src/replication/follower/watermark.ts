@@ -12,7 +12,6 @@ export class Watermark {
   #value: number;
   readonly #above = new Set<number>();
 
-  /** Starts with everything up to `value` held. */
   constructor(value = 0) {
     this.#value = value;
   }
@@ -20,11 +19,6 @@ export class Watermark {
   /** Everything up to and including this sequence number is held; 0 if nothing is. */
   get value(): number {
     return this.#value;
-  }
-
-  /** How many sequence numbers are held above the first gap. */
-  get aboveCount(): number {
-    return this.#above.size;
   }
 
   /** Returns the sequence numbers held above the first gap, in no particular order. */

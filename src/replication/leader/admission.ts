@@ -67,29 +67,26 @@ interface Newcomer {
   reported: boolean;
 }
 
+export interface Admitter {
+  readonly slot: number;
+  /** The slots of all members. */
+  readonly members: readonly number[];
+  readonly epoch: number;
+  /** Whether this process bootstrapped the group in this epoch. */
+  readonly bootstrapped: boolean;
+}
+
 export class Admissions {
-  readonly #slot: number;
+  readonly #leader: Admitter;
   #members: readonly number[];
   #outgoing: Electorate | undefined;
-  readonly #epoch: number;
-  readonly #bootstrapped: boolean;
   /** The newest incarnation of each slot. */
   readonly #newcomers = new Map<number, Newcomer>();
   #begun = 0;
 
-  constructor(options: {
-    /** The leader's slot. */
-    readonly slot: number;
-    /** The slots of all members. */
-    readonly members: readonly number[];
-    readonly epoch: number;
-    /** Whether this process bootstrapped the group in this epoch. */
-    readonly bootstrapped: boolean;
-  }) {
-    this.#slot = options.slot;
-    this.#members = options.members;
-    this.#epoch = options.epoch;
-    this.#bootstrapped = options.bootstrapped;
+  constructor(leader: Admitter) {
+    this.#leader = leader;
+    this.#members = leader.members;
   }
 
   /** Changes the voters. In a joint configuration, each half must store a record. */
@@ -117,15 +114,21 @@ export class Admissions {
       return known.incarnationRecord;
     }
     this.#begun += 1;
-    const incarnationRecord = { slot, incarnation, epoch: this.#epoch, sequence: this.#begun };
+    const incarnationRecord = {
+      slot,
+      incarnation,
+      epoch: this.#leader.epoch,
+      sequence: this.#begun,
+    };
     this.#newcomers.set(slot, {
       incarnation,
       incarnationRecord,
-      recordedBy: new Set([this.#slot]),
+      recordedBy: new Set([this.#leader.slot]),
       blank: new Set([slot]),
       connected: true,
       synced: false,
-      because: this.#bootstrapped && known === undefined && !mayBeKnown ? "first" : undefined,
+      because:
+        this.#leader.bootstrapped && known === undefined && !mayBeKnown ? "first" : undefined,
       reported: false,
     });
     return incarnationRecord;
@@ -155,7 +158,6 @@ export class Admissions {
     }
   }
 
-  /** Marks this node as disconnected. */
   left(slot: number): void {
     const newcomer = this.#newcomers.get(slot);
     if (newcomer !== undefined) {
@@ -183,17 +185,16 @@ export class Admissions {
       .map(([, { incarnationRecord }]) => incarnationRecord);
   }
 
-  /** Whether this incarnation has been admitted. */
   has(slot: number, incarnation: string): boolean {
     const newcomer = this.#newcomers.get(slot);
     return newcomer?.incarnation === incarnation && newcomer.because !== undefined;
   }
 
-  /** Returns the connected nodes that may now catch up. Each is returned once per connection. */
-  take(
-    /** The write quorum. During a quorum change, this is the higher value. */
-    writes: number,
-  ): Admitted[] {
+  /**
+   * Returns the connected nodes that may now catch up, each once per connection. During a change of
+   * the write quorum, `writes` is the higher value.
+   */
+  take(writes: number): Admitted[] {
     const admitted: Admitted[] = [];
     this.#countLost(writes);
     for (const [slot, newcomer] of this.#newcomers) {

@@ -26,7 +26,6 @@ export class BarrierAnswers {
     }
   }
 
-  /** Called when this turn's entries have been sent. */
   entriesSent(): void {
     if (this.#waiting.length > 0) {
       const waiting = this.#waiting;

@@ -15,8 +15,8 @@ import type { Replica } from "../../entries/replica.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { Handover } from "./handover.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
-import type { PendingWrite, ReleasedWrite } from "./pending-writes.ts";
-import { QuorumChange, type WantedQuorum } from "./quorum-change.ts";
+import type { PendingWrite } from "./pending-writes.ts";
+import { QuorumChange } from "./quorum-change.ts";
 import { Reads } from "./reads.ts";
 import {
   handingOver,
@@ -40,13 +40,12 @@ export class Clients implements Proposer {
   readonly reads: Reads;
   readonly memory: GroupMemory;
   readonly engine: Engine;
+  readonly quorumChange: QuorumChange;
+  readonly handover: Handover;
   readonly #parts: SendingParts;
-  readonly #quorumChange: QuorumChange;
-  readonly #handover: Handover;
   /** How many batches are waiting for their outcome. */
   #writes = 0;
-  #sweeping = false;
-  #cancelSweep: Cancel = () => {};
+  #cancelSweep: Cancel | undefined;
 
   constructor(parts: SendingParts) {
     this.#parts = parts;
@@ -56,21 +55,15 @@ export class Clients implements Proposer {
     this.partition = leader.assigned ? parts.group : undefined;
     this.downtime = parts.leaderClock;
     this.reads = new Reads(parts);
-    this.#quorumChange = new QuorumChange(parts);
-    this.#handover = new Handover({ clock, busy: () => leader.pendingCount > 0 });
+    this.quorumChange = new QuorumChange(parts);
+    this.handover = new Handover(clock, () => leader.pendingCount > 0);
     this.memory = new GroupMemory(parts);
     this.engine = parts.createEngine(this);
     this.memory.start(this.engine.evictor);
   }
 
-  /** Whether any write or linearizable read is waiting for its outcome. */
   get busy(): boolean {
     return this.#writes > 0 || this.reads.busy || this.engine.busy;
-  }
-
-  /** Whether writes are rejected because of a handover. */
-  get handsOver(): boolean {
-    return this.#handover.underWay;
   }
 
   get sequence(): number {
@@ -154,19 +147,13 @@ export class Clients implements Proposer {
     return this.#parts.clock.after(delayMs, run);
   }
 
-  /** See GroupLeader. */
-  changeQuorum(wanted: WantedQuorum): Promise<void> {
-    return this.#quorumChange.ask(wanted, this.deadlineMs());
-  }
-
-  /** The reason why writes are rejected right now, if they are. */
   get refusal(): KvError | undefined {
     const { host, leader, links, pendingBytes } = this.#parts;
     const failure = host.storageFailure;
     if (failure !== undefined) {
       return storageFailed(failure);
     }
-    if (this.#handover.underWay) {
+    if (this.handover.underWay) {
       return handingOver();
     }
     if (leader.availableCount < leader.writeQuorum) {
@@ -176,11 +163,6 @@ export class Clients implements Proposer {
       return overloaded("Too many writes are waiting for followers", "PENDING_BYTES");
     }
     return undefined;
-  }
-
-  /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */
-  handOver(drained: () => void): void {
-    this.#handover.begin(drained, this.#parts.disk.status);
   }
 
   /** Completes the writes that an acknowledgement or the leader's own disk has just committed. */
@@ -197,34 +179,26 @@ export class Clients implements Proposer {
     }
     this.#parts.host.committed();
     this.#parts.sender.committed();
-    if (!isStable(this.#parts.leader.quorum) || this.#quorumChange.busy) {
-      this.#quorumChange.advance();
+    if (!isStable(this.#parts.leader.quorum) || this.quorumChange.busy) {
+      this.quorumChange.advance();
     }
-    this.#handover.check();
+    this.handover.check();
   }
 
-  /** Fails the writes that can no longer reach their quorum after a follower was lost. */
-  unreachable(released: readonly ReleasedWrite<Waiter>[]): void {
-    this.#markIndeterminate(released, "followers lost");
-  }
-
-  /** Fails all waiting writes as indeterminate because this node's disk has failed. */
-  storageFailed(): void {
-    this.#markIndeterminate(this.#parts.leader.expired(Number.POSITIVE_INFINITY), "storage failed");
-  }
-
-  /** Fails all waiting requests because this node is stopping or is no longer leader. */
   end(why: "stops" | "deposed"): void {
-    this.#cancelSweep();
+    this.#cancelSweep?.();
     this.memory.end();
-    this.reads.fail(why === "stops" ? stopping : leaderChanged);
+    this.reads.expire(Number.POSITIVE_INFINITY, why === "stops" ? stopping : leaderChanged);
     this.engine.end(handingOver);
-    this.#quorumChange.end();
-    this.#markIndeterminate(this.#parts.leader.expired(Number.POSITIVE_INFINITY), why);
+    this.quorumChange.end();
+    this.markIndeterminate(why);
   }
 
-  /** Tells the clients of these writes that the outcome is indeterminate, and why. */
-  #markIndeterminate(released: readonly ReleasedWrite<Waiter>[], why: IndeterminateReason): void {
+  /** Tells the clients of these writes, or of all, that the outcome is indeterminate, and why. */
+  markIndeterminate(
+    why: IndeterminateReason,
+    released = this.#parts.leader.expired(Infinity),
+  ): void {
     const { epoch } = this;
     this.#writes -= released.length;
     for (const { write, waiter } of released) {
@@ -234,21 +208,18 @@ export class Clients implements Proposer {
   }
 
   #scheduleSweep(): void {
-    if (!this.#sweeping) {
-      this.#sweeping = true;
-      this.#cancelSweep = this.#parts.clock.after(SWEEP_EVERY_MS, () => this.#sweep());
-    }
+    this.#cancelSweep ??= this.#parts.clock.after(SWEEP_EVERY_MS, () => this.#sweep());
   }
 
   #sweep(): void {
-    this.#sweeping = false;
+    this.#cancelSweep = undefined;
     const { clock, leader, replicationTimeoutMs } = this.#parts;
     const nowMs = clock.nowMs();
-    this.#markIndeterminate(leader.expired(nowMs - replicationTimeoutMs), "timed out");
+    this.markIndeterminate("timed out", leader.expired(nowMs - replicationTimeoutMs));
     this.reads.expire(nowMs);
     this.engine.expire(nowMs);
-    this.#quorumChange.expire(nowMs);
-    if (this.busy || this.#quorumChange.busy) {
+    this.quorumChange.expire(nowMs);
+    if (this.busy || this.quorumChange.busy) {
       this.#scheduleSweep();
     }
   }

@@ -19,8 +19,7 @@ export class GroupAdmission {
 
   constructor(parts: PagingParts) {
     this.#parts = parts;
-    const { slot, members, epoch, bootstrapped } = parts.leadership;
-    this.#admissions = new Admissions({ slot, members, epoch, bootstrapped: bootstrapped });
+    this.#admissions = new Admissions(parts.leadership);
   }
 
   /** Whether this node has been admitted with its current incarnation. */
@@ -30,7 +29,7 @@ export class GroupAdmission {
 
   /** Starts admitting an empty node that has connected. */
   begin(index: number, { incarnation }: VoteState): void {
-    const { links, host } = this.#parts;
+    const { group, links, host } = this.#parts;
     const incarnationRecord = this.#admissions.begin(
       links.slotOf(index),
       incarnation,
@@ -39,15 +38,7 @@ export class GroupAdmission {
     );
     this.#incarnations.set(index, incarnation);
     host.recordIncarnation(incarnationRecord, () => this.#admit());
-    const { slot, epoch, sequence } = incarnationRecord;
-    const message = {
-      type: "recordIncarnation",
-      group: this.#parts.group,
-      slot,
-      incarnation,
-      epoch,
-      sequence,
-    } as const;
+    const message = { type: "recordIncarnation", group, ...incarnationRecord } as const;
     links.peers.forEach((peer, other) => {
       if (other !== index && peer.connected && this.#isMember(other)) {
         peer.send(message);
@@ -55,16 +46,11 @@ export class GroupAdmission {
     });
   }
 
-  onIncarnationRecorded(
-    index: number,
-    { slot, incarnation, blank }: IncarnationRecordedMessage,
-  ): void {
-    const by = this.#parts.links.slotOf(index);
-    if (!this.#isMember(index)) {
-      return;
+  onIncarnationRecorded(index: number, message: IncarnationRecordedMessage): void {
+    if (this.#isMember(index)) {
+      this.#admissions.onReply({ ...message, by: this.#parts.links.slotOf(index) });
+      this.#admit();
     }
-    this.#admissions.onReply({ by, slot, incarnation, blank });
-    this.#admit();
   }
 
   /** Marks this node as having a complete replica, so that its votes count from now on. */
@@ -103,7 +89,6 @@ export class GroupAdmission {
     }
   }
 
-  /** Resends the record requests that are still unanswered. */
   resend(): void {
     if (this.#incarnations.size > 0) {
       this.#parts.links.peers.forEach((peer, index) => {

@@ -8,13 +8,9 @@
 import type { AssignedReplica } from "../../api/assignment.ts";
 import type { Engine } from "../../api/engine.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type {
-  AcknowledgeMessage,
-  AnswerMessage,
-  CompareMessage,
-  FencedMessage,
-} from "../../api/messages.ts";
+import type { AcknowledgeMessage, AnswerMessage, CompareMessage } from "../../api/messages.ts";
 import type { Waiter } from "../../api/proposer.ts";
+import type { FollowerStatus } from "../../api/status.ts";
 import type { GroupChange } from "../../api/storage.ts";
 import type { WriteTrace } from "../../api/write-trace.ts";
 import type { KvError } from "../../base/errors.ts";
@@ -35,25 +31,24 @@ import { Sender } from "./sender.ts";
 /** Approximate size of one catch-up page, in UTF-16 code units. */
 const PAGE_BUDGET = 256 * 1024;
 
-export interface FollowerView {
-  readonly connected: boolean;
-  readonly synced: boolean;
-  readonly watermark: number;
-  readonly lagEntries: number;
+export interface FollowerView
+  extends Omit<FollowerStatus, "node" | "address" | "learner" | "disk"> {
   /** See Progress.share. */
   readonly progress: number;
-  readonly lagMs: number;
-  readonly queueBytes: number;
   readonly full: boolean;
 }
 
 export class GroupLeader {
   readonly leadership: Leadership;
+  readonly replica: Replica;
+  readonly epoch: number;
+  /** Runs the requests of clients. */
+  readonly engine: Engine;
   readonly memberChanges: MemberChanges;
   readonly #options: GroupLeaderOptions;
   readonly #leader: Leader<Waiter>;
   readonly #clients: Clients;
-  readonly #sender: Sender;
+  readonly #sender: Readonly<Sender>;
   readonly #pages: PageSender;
   readonly #joining: Joining;
   readonly #barriers: BarrierAnswers;
@@ -61,6 +56,8 @@ export class GroupLeader {
 
   constructor(leadership: Leadership, options: GroupLeaderOptions) {
     this.leadership = leadership;
+    this.replica = leadership.replica;
+    this.epoch = leadership.epoch;
     this.#options = options;
     const leader = new Leader<Waiter>({
       ...leadership,
@@ -75,6 +72,7 @@ export class GroupLeader {
     this.#sender = sender;
     this.#pages = pages;
     this.#clients = new Clients({ ...parts, sender });
+    this.engine = this.#clients.engine;
     const onRemoved = (index: number) => this.#clients.memory.peerDown(index);
     this.#joining = new Joining({ ...parts, sender, pages }, onRemoved);
     this.memberChanges = new MemberChanges({ ...parts, sender }, this.#joining);
@@ -99,7 +97,6 @@ export class GroupLeader {
     );
   }
 
-  /** The index and slot of each follower and learner. */
   get followerSlots(): readonly { readonly index: number; readonly slot: number }[] {
     const { links } = this.#options;
     return this.#leader.followers.flatMap(({ removed }, index) =>
@@ -128,14 +125,6 @@ export class GroupLeader {
     return progress?.synced === true && progress.streaming;
   }
 
-  get replica(): Replica {
-    return this.leadership.replica;
-  }
-
-  get epoch(): number {
-    return this.leadership.epoch;
-  }
-
   get sequence(): number {
     return this.#leader.sequence;
   }
@@ -148,12 +137,10 @@ export class GroupLeader {
     return this.#leader.quorum;
   }
 
-  /** How many accepted writes are uncommitted. */
   get pendingCount(): number {
     return this.#leader.pendingCount;
   }
 
-  /** Approximate size of the uncommitted writes in bytes. */
   get pendingBytes(): number {
     return this.#leader.pendingBytes;
   }
@@ -165,11 +152,6 @@ export class GroupLeader {
   }
 
   // Client requests.
-
-  /** Runs the requests of clients. */
-  get engine(): Engine {
-    return this.#clients.engine;
-  }
 
   /**
    * Changes the write quorum (see quorum-entry.ts) and resolves when it applies to writes. Rejects
@@ -194,7 +176,7 @@ export class GroupLeader {
   }
 
   #askQuorum(wanted: WantedQuorum): Promise<void> {
-    const changed = this.#clients.changeQuorum(wanted);
+    const changed = this.#clients.quorumChange.ask(wanted, this.#clients.deadlineMs());
     this.memberChanges.relink();
     return changed;
   }
@@ -202,7 +184,7 @@ export class GroupLeader {
   /** Returns the trace of the last traced write, and traces the next one. */
   traceWrite(nodeId: string): WriteTrace | undefined {
     const { tracer } = this.#sender;
-    tracer.arm();
+    tracer.armed = true;
     const followers = this.#options.links.peers.map(({ peer, address, roundTripMs }, index) => {
       const { learner, removed } = this.#leader.followers[index] ?? {};
       return { node: peer?.node ?? address, roundTripMs, counts: !learner && !removed };
@@ -237,7 +219,6 @@ export class GroupLeader {
     this.#sender.requestHeartbeat();
   }
 
-  /** Replaces the set of learners that this leader replicates to. */
   setLearners(learners: readonly AssignedReplica[]): void {
     this.#joining.setLearners(learners);
   }
@@ -247,11 +228,9 @@ export class GroupLeader {
     this.#sender.purge.awaitsReplica = keeps;
   }
 
-  /**
-   * Called periodically. Sends a heartbeat unless all followers have answered one that is still
-   * current.
-   */
+  /** Called periodically. Sends a heartbeat unless all followers have answered a current one. */
   tick(): void {
+    this.#joining.resend();
     this.#clients.memory.review();
     if (!this.#options.leaderClock.waits(this.refusal === undefined)) {
       this.engine.tick();
@@ -263,19 +242,13 @@ export class GroupLeader {
     }
   }
 
-  /** Called periodically to resend unanswered requests. */
-  resend(): void {
-    this.#joining.resend();
-  }
-
   /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */
   handOver(drained: () => void): void {
-    this.#clients.handOver(drained);
+    this.#clients.handover.begin(drained, this.#options.disk.status);
   }
 
-  /** Whether writes are rejected because of a handover. */
   get handsOver(): boolean {
-    return this.#clients.handsOver;
+    return this.#clients.handover.underWay;
   }
 
   /** Fails all waiting requests because this node is stopping or is no longer leader. */
@@ -294,8 +267,8 @@ export class GroupLeader {
   peerDown(index: number): void {
     this.#sender.connectionLost(index);
     this.#joining.peerDown(index);
-    this.#options.host.changed();
-    this.#clients.unreachable(this.#leader.left(index));
+    this.#options.changed();
+    this.#clients.markIndeterminate("followers lost", this.#leader.left(index));
     this.#clients.memory.peerDown(index);
   }
 
@@ -320,13 +293,15 @@ export class GroupLeader {
         this.#joining.onState(index, message);
         break;
       case "incarnationRecorded":
-        this.#joining.onIncarnationRecorded(index, message);
+        this.#joining.admission.onIncarnationRecorded(index, message);
         break;
       case "compare":
         this.#onCompare(index, message);
         break;
       case "fenced":
-        this.#onFenced(message);
+        if (message.promised > this.epoch && INJECTED_BUG !== "no-fence") {
+          this.#options.fenced(message.promised);
+        }
         break;
       default:
         break;
@@ -348,8 +323,8 @@ export class GroupLeader {
     }
     this.#clients.committed(committed);
     if (ack.synced && wasSynced === false) {
-      this.#joining.synced(index);
-      this.#options.host.changed();
+      this.#joining.admission.synced(index);
+      this.#options.changed();
     }
     if (follower?.streaming === false && this.#clients.memory.allowsPage(index)) {
       this.#pages.advance(index);
@@ -362,12 +337,6 @@ export class GroupLeader {
     const { group, links } = this.#options;
     const compared = this.#leader.compare(message);
     links.peers[index]?.send({ type: "compared", group, epoch: this.epoch, ...compared });
-  }
-
-  #onFenced({ promised }: FencedMessage): void {
-    if (promised > this.epoch && INJECTED_BUG !== "no-fence") {
-      this.#options.fenced(promised);
-    }
   }
 
   // The end of a turn.
@@ -399,8 +368,7 @@ export class GroupLeader {
     this.#clients.memory.review();
   }
 
-  /** Fails all waiting writes as indeterminate because the disk has failed. */
   storageFailed(): void {
-    this.#clients.storageFailed();
+    this.#clients.markIndeterminate("storage failed");
   }
 }

@@ -21,13 +21,13 @@ export function slowDiskAllowanceMs(disk: DiskStatus | undefined): number {
 export class Handover {
   readonly #clock: Clock;
   readonly #busy: () => boolean;
-  #waiting: (() => void)[] = [];
+  readonly #waiting: (() => void)[] = [];
   #resumesAtMs = Number.NEGATIVE_INFINITY;
 
   /** `busy` returns whether any accepted write is still uncommitted. */
-  constructor(options: { readonly clock: Clock; readonly busy: () => boolean }) {
-    this.#clock = options.clock;
-    this.#busy = options.busy;
+  constructor(clock: Clock, busy: () => boolean) {
+    this.#clock = clock;
+    this.#busy = busy;
   }
 
   /** Whether the leader must reject writes right now. */
@@ -56,9 +56,7 @@ export class Handover {
   }
 
   #notify(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const notify of waiting) {
+    for (const notify of this.#waiting.splice(0)) {
       notify();
     }
   }

@@ -6,11 +6,11 @@
  */
 import type { AssignedReplica } from "../../api/assignment.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { IncarnationRecordedMessage, StateMessage } from "../../api/messages.ts";
+import type { StateMessage } from "../../api/messages.ts";
 import { hasData } from "../../api/replica-state.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Member, PeerLink } from "../../links/peer-link.ts";
+import type { Member } from "../../links/peer-link.ts";
 import { GroupAdmission } from "./group-admission.ts";
 import { LevelCheck } from "./level-check.ts";
 import type { PagingParts } from "./page-sender.ts";
@@ -18,8 +18,8 @@ import { PositionReports } from "./position-reports.ts";
 import { NOTHING } from "./progress.ts";
 
 export class Joining {
+  readonly admission: GroupAdmission;
   readonly #parts: PagingParts;
-  readonly #admission: GroupAdmission;
   readonly #level: LevelCheck;
   readonly #positions: PositionReports;
   /** The learners by index. They come after the members, and indexes are never reused. */
@@ -27,10 +27,10 @@ export class Joining {
 
   readonly #onRemoved: (index: number) => void;
 
-  constructor(parts: PagingParts, onRemoved: (index: number) => void = () => {}) {
+  constructor(parts: PagingParts, onRemoved: (index: number) => void) {
     this.#onRemoved = onRemoved;
     this.#parts = parts;
-    this.#admission = new GroupAdmission(parts);
+    this.admission = new GroupAdmission(parts);
     this.#level = new LevelCheck(parts);
     this.#positions = new PositionReports(parts);
   }
@@ -55,24 +55,19 @@ export class Joining {
 
   peerUp(index: number): void {
     this.#present(index);
-    this.#admission.peerUp(index);
+    this.admission.peerUp(index);
   }
 
   peerDown(index: number): void {
     this.#positions.report();
-    this.#admission.peerDown(index);
+    this.admission.peerDown(index);
     this.#level.left(index);
-  }
-
-  /** Marks the follower as having a complete replica, so that its votes count from now on. */
-  synced(index: number): void {
-    this.#admission.synced(index);
   }
 
   /** Called periodically to resend unanswered requests. */
   resend(): void {
     const { leadership, links, leader } = this.#parts;
-    this.#admission.resend();
+    this.admission.resend();
     this.#level.check();
     this.#positions.report();
     if (leadership.copies.size > 0) {
@@ -83,10 +78,6 @@ export class Joining {
         }
       });
     }
-  }
-
-  onIncarnationRecorded(index: number, message: IncarnationRecordedMessage): void {
-    this.#admission.onIncarnationRecorded(index, message);
   }
 
   onState(index: number, message: StateMessage): void {
@@ -102,17 +93,17 @@ export class Joining {
     const isLearner = learner === true && !outgoing;
     if (voteState.synced === epoch && building?.epoch !== epoch) {
       const { watermark } = voteState;
-      this.#admission.synced(index);
+      this.admission.synced(index);
       pages.begin(index, { usable: true, synced: true, watermark, pagedTo: watermark });
     } else if (
       building?.epoch === epoch &&
-      (!voteState.blank || isLearner || this.#admission.has(index, voteState))
+      (!voteState.blank || isLearner || this.admission.has(index, voteState))
     ) {
       pages.begin(index, { usable: true, synced: false, ...building });
     } else if (voteState.blank && isLearner) {
       pages.begin(index, NOTHING);
     } else if (voteState.blank) {
-      this.#admission.begin(index, voteState);
+      this.admission.begin(index, voteState);
     }
   }
 
@@ -121,7 +112,7 @@ export class Joining {
     const { leader, sender, links } = this.#parts;
     this.#learners.delete(index);
     this.#level.left(index);
-    this.#admission.peerDown(index);
+    this.admission.peerDown(index);
     sender.connectionLost(index);
     leader.removeFollower(index);
     links.remove(index);
@@ -130,18 +121,16 @@ export class Joining {
 
   /** Opens a link to a new learner and returns its index. It may already be connected. */
   connect(member: Member): number {
-    const { leader, sender, links } = this.#parts;
+    const { leader, links } = this.#parts;
     // Add the learner before its link, which closes at once if two addresses point to one node.
     leader.addLearner();
-    const index = links.add(member);
-    sender.add(links.peers[index] as PeerLink);
-    return index;
+    return links.add(member);
   }
 
   /** Called when the voters are set. `added` holds the indexes that `connect` has returned. */
   votersChanged(added: readonly number[]): void {
     const { leader, links } = this.#parts;
-    this.#admission.votersChanged();
+    this.admission.votersChanged();
     for (const index of added.filter((at) => links.peers[at]?.connected)) {
       this.peerUp(index);
     }
@@ -182,7 +171,7 @@ export class Joining {
     const { links, leadership, leader, host } = this.#parts;
     const peer = links.peers[index];
     if (hasData(voteState) && identity?.groupId !== leadership.identity.groupId) {
-      host.foundForeignData(links.slotOf(index));
+      host.losses.onForeignData(links.slotOf(index));
       peer?.reject(
         "it holds data of another group, which is left untouched; check which node is at " +
           "this address, or let it join by starting it with another DATA_DIR (without one, " +
@@ -225,8 +214,8 @@ export class Joining {
       peers[index]?.reject(sameIncarnation(isOwn ? "this leader" : peers[before]?.address));
       return false;
     }
-    this.#admission.forget(index);
-    this.#admission.forget(before);
+    this.admission.forget(index);
+    this.admission.forget(before);
     leader.answeredBy(index, incarnation);
     return true;
   }

@@ -5,6 +5,7 @@
  * low, and at most 5 ms or one eighth too high. Writes from before this clock was created count
  * from its creation.
  */
+import { countWhile } from "../../base/arrays.ts";
 
 const SAMPLE_EVERY_MS = 5;
 const SAMPLES_MAX = 512;
@@ -43,17 +44,12 @@ export class LagClock {
       return 0;
     }
     // The last sample at or below the first missing sequence number is no later than that write.
-    let low = 0;
-    let high = this.#samples.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#samples[middle] as Sample).sequence <= watermark + 1) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
-    }
-    return nowMs - (this.#samples[low - 1] as Sample).atMs;
+    const samples = this.#samples;
+    const count = countWhile(
+      samples.length,
+      (at) => (samples[at] as Sample).sequence <= watermark + 1,
+    );
+    return nowMs - (samples[count - 1] as Sample).atMs;
   }
 }
 

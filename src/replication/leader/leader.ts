@@ -43,13 +43,17 @@ import {
 } from "./pending-writes.ts";
 import { type Held, Progress } from "./progress.ts";
 
-export interface LeaderOptions {
+export interface InitialState {
   readonly epoch: number;
   readonly replica: Replica;
   /** The last sequence number that the group has used; 0 in a new group. */
   readonly sequence: number;
   /** How many of the last sequence numbers were inherited uncommitted, with or without an entry. */
   readonly inherited: number;
+  readonly quorum: QuorumState;
+}
+
+export interface LeaderOptions extends InitialState {
   /** The number of members besides the leader. Learners get the indexes after them. */
   readonly followerCount: number;
   /**
@@ -57,7 +61,6 @@ export interface LeaderOptions {
    * C nodes of this epoch, because the votes that a later leader needs always include one of them.
    */
   readonly assigned?: boolean;
-  readonly quorum: QuorumState;
   /** Approximate size of one catch-up page, in UTF-16 code units. */
   readonly pageBudget: number;
 }

@@ -94,7 +94,6 @@ export class MemberChanges {
     if (!this.#parts.leader.assigned) this.#link();
   }
 
-  /** Called periodically. */
   tick(): void {
     const { leader } = this.#parts;
     if (!leader.assigned) {
@@ -163,7 +162,7 @@ export class MemberChanges {
     if (isAlmostDone(current.membership)) {
       // The outgoing voters may be all that holds the older writes.
       if (leader.quorumHeld || INJECTED_BUG === "joint-left-early") {
-        this.#propose(completed(current, this.#parts.host.incarnationRecords));
+        this.#propose(completed(current, this.#parts.host.record.incarnationRecords));
       }
     } else if (changing !== undefined && this.#mayBeginJoint(changing)) {
       this.#beginJoint(current, changing);
@@ -200,7 +199,7 @@ export class MemberChanges {
     const own = role === "joining" ? [{ slot, incarnation, epoch: leader.epoch, sequence: 0 }] : [];
     const next = joint(current, member, {
       quorumFor: (voters) => this.#quorumFor(voters),
-      incarnationRecords: [...host.incarnationRecords, ...own],
+      incarnationRecords: [...host.record.incarnationRecords, ...own],
     });
     logger.info(role === "joining" ? "member.promoted" : "member.demoted", {
       address,

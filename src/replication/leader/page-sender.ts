@@ -73,7 +73,7 @@ export class PageSender {
     if (page === undefined) {
       return 0;
     }
-    const incarnationRecords = page.last ? host.incarnationRecords : [];
+    const incarnationRecords = page.last ? host.record.incarnationRecords : [];
     links.peers[follower]?.send({
       type: "page",
       group,

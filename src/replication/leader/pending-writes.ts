@@ -51,6 +51,8 @@ export interface OutgoingVoters {
 }
 
 export class PendingWrites<Waiter> {
+  /** Approximate size of all pending writes in bytes. */
+  bytes = 0;
   /** In order of acceptance, which is also the order of sequence numbers and deadlines. */
   readonly #writes: SequenceWindow<PendingWrite<Waiter>>;
   readonly #start: number;
@@ -58,7 +60,6 @@ export class PendingWrites<Waiter> {
   /** Writes up to this sequence number have no waiter, so stuck ones are not scanned again. */
   #releasedUpTo: number;
   #persistedUpTo: number;
-  #bytes = 0;
   /** The bits of the followers that count toward `acks`. */
   #voters = ~OWN_STORAGE;
   /** In a joint configuration, the bits of the previous voters and how many of them are needed. */
@@ -93,14 +94,9 @@ export class PendingWrites<Waiter> {
     return this.#writes.get(sequence) === undefined;
   }
 
-  /** Approximate size of all pending writes in bytes. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   add(write: Omit<PendingWrite<Waiter>, "acks" | "holders">): void {
     const { sequence, required, acceptedAtMs, bytes, waiter } = write;
-    this.#bytes += bytes;
+    this.bytes += bytes;
     // List the fields explicitly: a spread calls into the runtime, and its result must grow for the
     // extra fields.
     this.#writes.add(sequence, {
@@ -257,7 +253,7 @@ export class PendingWrites<Waiter> {
     const outgoing = this.#outgoing;
     if (outgoing === undefined || countBits(write.holders & outgoing.voters) >= outgoing.required) {
       this.#writes.delete(write.sequence);
-      this.#bytes -= write.bytes;
+      this.bytes -= write.bytes;
       committed.push(write);
     }
   }

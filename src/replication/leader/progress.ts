@@ -181,7 +181,6 @@ export class Progress {
     this.catchUp(newest);
   }
 
-  /** Handles a lost connection. */
   leave(): void {
     this.#state = AWAY;
   }
@@ -206,7 +205,6 @@ export class Progress {
     this.#state = { name: "catching up", next, until: newest, awaited: undefined, alone };
   }
 
-  /** Removes this follower permanently. */
   remove(): void {
     this.#state = REMOVED;
     this.learner = true;

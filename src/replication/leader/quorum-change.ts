@@ -1,18 +1,17 @@
 /** Changes the write quorum at a leader, and tracks the clients that wait for a change. */
+
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
 import { isStable, type QuorumTerms } from "../../entries/quorum-entry.ts";
+import type { Wait as ClientWait } from "./reads.ts";
 import { FORCED_QUORUM_RISK, tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** A client that waits for the quorum requested by this entry to take effect. */
-interface Wait {
+interface Wait extends ClientWait {
   readonly sequence: number;
   /** The sequence number of the change's final entry, once it exists. */
   readonly endedBy?: number;
-  readonly deadlineMs: number;
-  resolve(): void;
-  reject(error: KvError): void;
 }
 
 export interface WantedQuorum extends QuorumTerms {
@@ -102,7 +101,6 @@ export class QuorumChange {
     }
   }
 
-  /** Rejects the requests that have timed out. */
   expire(nowMs: number): void {
     for (const { reject } of this.#takeWaits(({ deadlineMs }) => deadlineMs <= nowMs)) {
       reject(timedOut());

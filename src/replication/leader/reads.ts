@@ -9,7 +9,8 @@ import type { Entry } from "../../entries/entry.ts";
 import { tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
 
-interface Wait {
+/** A client that waits at the leader. */
+export interface Wait {
   readonly deadlineMs: number;
   resolve(): void;
   reject(error: KvError): void;
@@ -35,7 +36,6 @@ export class Reads {
     this.#parts = parts;
   }
 
-  /** Whether any read is waiting. */
   get busy(): boolean {
     return this.#commits.size > 0 || this.#rounds.length > 0;
   }
@@ -79,16 +79,6 @@ export class Reads {
     }
   }
 
-  /** Rejects the reads that have timed out. */
-  expire(nowMs: number): void {
-    this.#reject(nowMs, readTimeout);
-  }
-
-  /** Rejects every read. */
-  fail(error: () => KvError): void {
-    this.#reject(Number.POSITIVE_INFINITY, error);
-  }
-
   /** Resolves when enough nodes have answered a heartbeat sent after this call. */
   confirmed(deadlineMs: number): Promise<void> {
     if (INJECTED_BUG === "read-unconfirmed") {
@@ -108,7 +98,8 @@ export class Reads {
     return enlist(last.waits, deadlineMs);
   }
 
-  #reject(nowMs: number, error: () => KvError): void {
+  /** Rejects the reads that are due by this time. */
+  expire(nowMs: number, error = readTimeout): void {
     for (const [sequence, waits] of this.#commits) {
       const left = stillWaiting(waits, nowMs, error);
       if (left.length === 0) {
@@ -126,16 +117,12 @@ export class Reads {
 
 /** Rejects the reads that have timed out and returns the others. */
 function stillWaiting(waits: Wait[], nowMs: number, error: () => KvError): Wait[] {
-  const left = waits.filter(({ deadlineMs }) => deadlineMs > nowMs);
-  if (left.length === waits.length) {
-    return waits;
-  }
   for (const wait of waits) {
     if (wait.deadlineMs <= nowMs) {
       wait.reject(error());
     }
   }
-  return left;
+  return waits.filter(({ deadlineMs }) => deadlineMs > nowMs);
 }
 
 function enlist(waits: Wait[], deadlineMs: number): Promise<void> {

@@ -59,20 +59,18 @@ export function tooFewCanConfirm(
 /** The error when too many replicas are missing for a write or an election. */
 export function notEnoughReplicas(shortage: Shortage, risk = ""): KvError {
   const { connected, required, missing } = shortage;
-  return new KvError({
-    code: "not_enough_replicas",
-    message:
-      `${connected} of ${required} required followers are connected and synced; ` +
+  return refusal(
+    "not_enough_replicas",
+    `${connected} of ${required} required followers are connected and synced; ` +
       `${whatToDo(shortage)}${risk}.`,
-    outcome: "refused",
-    details: { connected, required, missing: missing.map(({ peer }) => peer.address) },
-  });
+    { connected, required, missing: missing.map(({ peer }) => peer.address) },
+  );
 }
 
 function whatToDo({ connected, required, missing, replaced }: Shortage): string {
-  const [rejected, useful] = [true, false].map((is) =>
-    missing.filter(({ peer }) => (peer.rejection !== "") === is),
-  ) as [MissingPeer[], MissingPeer[]];
+  const { rejected = [], useful = [] } = Object.groupBy(missing, ({ peer }) =>
+    peer.rejection === "" ? "useful" : "rejected",
+  );
   const joined = useful.filter((each) => each.joined);
   const absent = useful.filter(({ peer }) => !peer.connected);
   const toStart = required - connected - joined.length;
@@ -100,31 +98,25 @@ function urlsOf(missing: readonly { readonly peer: { readonly address: string } 
  * limit.
  */
 export function overloaded(why: string, setting: string): KvError {
-  const message = `${why}; try again in a moment, or raise ${setting}.`;
-  return new KvError({ code: "overloaded", message, outcome: "refused" });
+  return refusal("overloaded", `${why}; try again in a moment, or raise ${setting}.`);
 }
 
 export function storageFailed(failure: Error): KvError {
-  return new KvError({
-    code: "storage_failed",
-    message: `${failure.message} This node recovers automatically once that is fixed.`,
-    outcome: "refused",
-  });
+  return refusal(
+    "storage_failed",
+    `${failure.message} This node recovers automatically once that is fixed.`,
+  );
 }
 
 export function handingOver(): KvError {
-  return new KvError({
-    code: "recovering",
-    message: "Leadership is being handed over to another node; try again.",
-    outcome: "refused",
-  });
+  return refusal("recovering", "Leadership is being handed over to another node; try again.");
 }
 
 /** The error for a feature that some members are too old to store. */
 export function upgradeFirst(peers: readonly Pick<PeerLink, "address">[], builds: Builds): KvError {
-  const [old, unanswered] = [true, false].map((is) =>
-    urlsOf(peers.map((peer) => ({ peer })).filter(({ peer }) => builds.isOld(peer.address) === is)),
-  ) as [string[], string[]];
+  const addresses = peers.map(({ address }) => address);
+  const old = addresses.filter((address) => builds.isOld(address));
+  const unanswered = addresses.filter((address) => !builds.isOld(address));
   const those = old.length > 1 ? "them" : "it";
   const upgrade = `${list(old)} cannot store this kind of write yet: upgrade ${those} first`;
   const start = `${list(unanswered)} may be too old to store this kind of write: start ${

@@ -17,7 +17,6 @@ import { pushAll } from "../../base/arrays.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
-import type { PeerLink } from "../../links/peer-link.ts";
 import { LagClock } from "./lag.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, split } from "./message-batches.ts";
@@ -34,23 +33,23 @@ const ANNOUNCE_COMMIT_MS = 10;
 
 /** The dependencies of the components that send messages. */
 export interface SendingParts extends LeaderParts {
-  readonly sender: Sender;
+  readonly sender: Readonly<Sender>;
 }
 
 export class Sender {
   readonly tracer = new WriteTracer();
   readonly thrift: Thrift;
   readonly purge: Purge;
+  /** Entries up to this sequence number have been handed to storage. */
+  givenOut: number;
+  /** Whether a requested heartbeat has yet to be sent. */
+  heartbeatWanted = false;
   readonly #parts: LeaderParts;
-  readonly #peers: PeerLink[];
   readonly #delay: SimulatedDelay;
   readonly #lag: LagClock;
   /** The changes of this turn. */
   #entries: Entry[] = [];
-  /** Entries up to this sequence number have been handed to storage. */
-  #givenOut: number;
   #commitWatermark = 0;
-  #heartbeatWanted = false;
   /** The last heartbeat that started a round. */
   #ack: HeartbeatMessage | undefined;
   #cancelAnnounce: Cancel | undefined;
@@ -60,45 +59,30 @@ export class Sender {
     this.#parts = parts;
     this.thrift = new Thrift(parts.linkQueueBytes, parts.thriftAfterTurns);
     this.purge = new Purge(parts);
-    this.#peers = [...parts.links.peers];
     this.#delay = new SimulatedDelay({
       ...parts,
       tracer: this.tracer,
       deliver: (entries, follower) => this.#sendNow(entries, [follower]),
     });
     this.#lag = new LagClock(parts.clock.nowMs());
-    this.#givenOut = parts.leader.sequence;
+    this.givenOut = parts.leader.sequence;
   }
 
-  /** Entries up to this sequence number have been handed to storage. */
-  get givenOut(): number {
-    return this.#givenOut;
-  }
-
-  /** The last heartbeat round that was sent. */
   get lastRound(): number {
     return this.#ack?.round ?? 0;
   }
 
-  /** Whether a requested heartbeat has yet to be sent. */
-  get heartbeatWanted(): boolean {
-    return this.#heartbeatWanted;
-  }
-
   /** Returns how many bytes sent to this follower are unconfirmed. */
   queueBytes(follower: number): number {
-    return (this.#peers[follower]?.outstandingBytes ?? 0) + this.#delay.heldBytes(follower);
+    return (
+      (this.#parts.links.peers[follower]?.outstandingBytes ?? 0) + this.#delay.heldBytes(follower)
+    );
   }
 
   /** Returns the age in ms of the oldest entry above this watermark. */
   lagMs(watermark: number): number {
     const { leader, clock } = this.#parts;
     return this.#lag.lagMs(watermark, leader.sequence, clock.nowMs());
-  }
-
-  /** Adds a peer at the next index. */
-  add(peer: PeerLink): void {
-    this.#peers.push(peer);
   }
 
   connectionLost(follower: number): void {
@@ -125,10 +109,6 @@ export class Sender {
   send(entries: readonly Entry[], nowMs: number): void {
     this.#lag.record((entries[0] as Entry).sequence, nowMs);
     pushAll(this.#entries, entries);
-    this.#endTurnLater();
-  }
-
-  #endTurnLater(): void {
     const { host, lab } = this.#parts;
     if (lab.maxDelayMs === 0) {
       host.gather();
@@ -138,12 +118,11 @@ export class Sender {
     }
   }
 
-  /** Called when more writes are committed. */
   committed(): void {
-    const givenOut = this.#givenOut;
+    const givenOut = this.givenOut;
     this.#cancelAnnounce ??= this.#parts.clock.after(ANNOUNCE_COMMIT_MS, () => {
       this.#cancelAnnounce = undefined;
-      if (this.#givenOut > givenOut) {
+      if (this.givenOut > givenOut) {
         this.committed();
       } else {
         this.#announceCommit();
@@ -162,7 +141,7 @@ export class Sender {
 
   /** Requests a heartbeat at the end of the turn and returns its round number. */
   requestHeartbeat(): number {
-    this.#heartbeatWanted = true;
+    this.heartbeatWanted = true;
     this.#parts.host.schedule();
     return this.lastRound + 1;
   }
@@ -187,7 +166,7 @@ export class Sender {
 
   /** Sends the watermarks to the followers, and drops the tombstones that are no longer needed. */
   sendHeartbeat(): void {
-    this.#heartbeatWanted = false;
+    this.heartbeatWanted = false;
     const heartbeat = this.#heartbeat(this.lastRound + 1);
     this.#ack = heartbeat;
     this.#sendToAll(heartbeat);
@@ -224,7 +203,7 @@ export class Sender {
     const last = entries[entries.length - 1];
     if (last !== undefined) {
       this.#sendEntries(entries);
-      this.#givenOut = last.sequence;
+      this.givenOut = last.sequence;
     }
     return last === undefined && forgotten.length === 0 ? undefined : { entries, forgotten };
   }
@@ -283,7 +262,7 @@ export class Sender {
     const { leader, linkQueueBytes } = this.#parts;
     const recipients: number[] = [];
     const direct: number[] = [];
-    this.#peers.forEach((_, follower) => {
+    this.#parts.links.peers.forEach((_, follower) => {
       const progress = leader.followers[follower];
       if (!progress?.connected || progress.behind || !isMeant(follower)) {
         return;
@@ -300,7 +279,7 @@ export class Sender {
       const queueBytes = this.queueBytes(follower);
       if (queueBytes > linkQueueBytes) {
         leader.fellBehind(follower);
-        const { node } = this.#peers[follower]?.peer ?? {};
+        const { node } = this.#parts.links.peers[follower]?.peer ?? {};
         this.#parts.logger.warn("follower.behind", { follower: node, queueBytes });
       }
     }
@@ -313,7 +292,7 @@ export class Sender {
     for (const part of split(entries)) {
       const message = this.#message(part);
       for (const follower of followers) {
-        this.#peers[follower]?.send(message);
+        this.#parts.links.peers[follower]?.send(message);
       }
     }
     if (this.tracer.isAmong(entries)) {

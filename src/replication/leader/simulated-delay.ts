@@ -106,12 +106,9 @@ export class SimulatedDelay {
       if (connection !== lane.connection) {
         continue;
       }
-      const batch = batches.get(lane);
-      if (batch === undefined) {
-        batches.set(lane, [...entries]);
-      } else {
-        pushAll(batch, entries);
-      }
+      const batch = batches.get(lane) ?? [];
+      batches.set(lane, batch);
+      pushAll(batch, entries);
     }
     for (const [lane, entries] of batches) {
       this.#parts.deliver(entries, lane.follower);

@@ -7,6 +7,7 @@
  * with a message to all followers, and their replies show again which are fastest. A follower that
  * stalls therefore delays writes for one window. This file is pure; the timer is in sender.ts.
  */
+import { pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Progress } from "./progress.ts";
 
@@ -52,7 +53,6 @@ export class Thrift {
     return this.#spared.includes(follower);
   }
 
-  /** Records an acknowledgement from this follower. */
   answered(follower: number): void {
     this.#answers += 1;
     this.#answered[follower] = this.#answers;
@@ -77,9 +77,7 @@ export class Thrift {
     if (this.#spared.length === 0) {
       return 0;
     }
-    for (const entry of entries) {
-      this.#held.push(entry);
-    }
+    pushAll(this.#held, entries);
     this.#heldUnits += units;
     return mayWait ? this.#windowEndsMs - nowMs : 0;
   }

@@ -2,7 +2,7 @@
  * Traces one write: when it was sent to each follower, when each acknowledged it, and which event
  * released the response.
  *
- * Only the first client write after `arm` is traced. Other writes pay for one check of `armed`, and
+ * Only the first client write after `armed` is set is traced. Others pay for one check of it, and
  * each message for one check of `sequence`.
  *
  * Follower clocks cannot be compared with the leader's, so the arrival time is estimated as half of
@@ -49,39 +49,25 @@ export interface TracedFollower {
 const OWN_STORAGE = -1;
 
 export class WriteTracer {
-  #armed = false;
-  #sequence = 0;
-  #traced: TracedWrite | undefined;
-
-  /** Whether the next client write will be traced. */
-  get armed(): boolean {
-    return this.#armed;
-  }
-
+  /** Set to trace the next client write, which replaces the previous trace. */
+  armed = false;
   /** The traced write's sequence number; 0 if there is nothing left to observe. */
-  get sequence(): number {
-    return this.#sequence;
-  }
-
-  /** Traces the next client write, replacing the previous trace. */
-  arm(): void {
-    this.#armed = true;
-  }
+  sequence = 0;
+  #traced: TracedWrite | undefined;
 
   /** Starts the trace of a write that is accepted but not yet sent. */
   begin(traced: Omit<TracedWrite, "copies">, followers: number): void {
-    this.#armed = false;
-    this.#sequence = traced.entry.sequence;
+    this.armed = false;
+    this.sequence = traced.entry.sequence;
     const copies = Array.from({ length: followers }, () => ({}));
     this.#traced = { ...traced, copies };
   }
 
   /** Whether these entries include the traced write. */
   isAmong(entries: readonly Entry[]): boolean {
-    return this.#sequence !== 0 && entries.some(({ sequence }) => sequence === this.#sequence);
+    return this.sequence !== 0 && entries.some(({ sequence }) => sequence === this.sequence);
   }
 
-  /** Records the simulated delay for this follower. */
   delayed(follower: number, delayMs: number): void {
     this.#see(follower, { delayMs });
   }
@@ -98,7 +84,7 @@ export class WriteTracer {
     committed: readonly PendingWrite<unknown>[],
     nowMs: number,
   ): void {
-    const holds = ack.watermark >= this.#sequence || ack.above.includes(this.#sequence);
+    const holds = ack.watermark >= this.sequence || ack.above.includes(this.sequence);
     if (ack.synced && holds && this.#traced?.copies[follower]?.confirmedAtMs === undefined) {
       this.#see(follower, { confirmedAtMs: nowMs });
     }
@@ -111,7 +97,7 @@ export class WriteTracer {
    */
   stored(givenOut: number, committed: readonly PendingWrite<unknown>[], nowMs: number): void {
     const traced = this.#traced;
-    if (traced !== undefined && givenOut >= this.#sequence) {
+    if (traced !== undefined && givenOut >= this.sequence) {
       traced.storedAtMs ??= nowMs;
     }
     this.#released(OWN_STORAGE, committed, nowMs);
@@ -159,14 +145,14 @@ export class WriteTracer {
     if (traced === undefined) {
       return;
     }
-    const write = committed.find(({ sequence }) => sequence === this.#sequence);
+    const write = committed.find(({ sequence }) => sequence === this.sequence);
     if (write?.waiter !== undefined) {
       traced.answeredAtMs = nowMs;
       traced.releasedBy = by;
     }
     const { copies, storedAtMs } = traced;
     if (storedAtMs !== undefined && copies.every((copy) => copy.confirmedAtMs !== undefined)) {
-      this.#sequence = 0;
+      this.sequence = 0;
     }
   }
 }

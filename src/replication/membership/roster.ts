@@ -136,7 +136,6 @@ export class Roster {
     this.hear(membership);
   }
 
-  /** Called periodically. */
   tick(): void {
     this.#forgetSuperseded();
     if (!this.#logged && this.removed) {

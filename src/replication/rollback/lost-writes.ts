@@ -2,14 +2,14 @@
  * Guards the moment at which a node replaces its state with a newer leader's. If the old state has
  * committed writes that the new one lacks, it saves them to a file first and warns the operator.
  */
+
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import { type CreateFile, type DraftFile, StorageError } from "../../api/storage.ts";
-import type { Clock } from "../../base/clock.ts";
-import type { Logger } from "../../base/log.ts";
+import { type DraftFile, StorageError } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { isCollection } from "../../entries/value.ts";
 import type { Holding } from "../holding.ts";
+import type { GroupOptions } from "../options.ts";
 import { type Fork, forkOf, type Lineage } from "./history.ts";
 import { type Lookup, lineOf, toSave } from "./missing-writes.ts";
 
@@ -27,14 +27,7 @@ export interface Successor extends Lineage {
 export interface LostWritesHost {
   readonly kept: Holding;
   readonly lineage: Lineage;
-  readonly options: {
-    readonly group: number;
-    readonly copy: number;
-    readonly durable: boolean;
-    readonly createFile?: CreateFile | undefined;
-    readonly clock: Clock;
-    readonly logger: Logger;
-  };
+  readonly options: GroupOptions;
   readonly clock: { read(): number };
   schedule(): void;
   possibleLoss(sentence: string): void;

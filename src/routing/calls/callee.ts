@@ -34,7 +34,6 @@ export class Callee {
     options.node.acceptors.calls = (link, from) => this.#accept(link, from);
   }
 
-  /** How many call links are open. */
   get links(): number {
     return this.#links.size;
   }
@@ -54,7 +53,6 @@ export class Callee {
     cancel();
   }
 
-  /** Closes all links at once. */
   close(): void {
     this.#stopping = true;
     for (const link of this.#links) link.close("this node is stopping");
@@ -72,7 +70,9 @@ export class Callee {
       block: (wait) => options.service.block(wait),
       errorOf: (thrown, method) =>
         thrown instanceof KvError ? thrown : this.#unexpected(thrown, method),
-      held: () => this.#limitHeld(incoming),
+      held: () => {
+        if (holdTooMuch(this.#links)) incoming.close("too many large calls are arriving at once");
+      },
       closed: () => {
         this.#links.delete(incoming);
         if (this.#links.size === 0) this.#allClosed();
@@ -80,12 +80,6 @@ export class Callee {
     });
     this.#links.add(incoming);
     return incoming;
-  }
-
-  #limitHeld(growing: IncomingCalls): void {
-    let bytes = 0;
-    for (const { heldBytes } of this.#links) bytes += heldBytes;
-    if (bytes > HELD_BYTES_MAX) growing.close("too many large calls are arriving at once");
   }
 
   /** As on the HTTP port, a bug fails only its request, unless it has violated an invariant. */
@@ -103,4 +97,9 @@ export class Callee {
       message: "An internal error occurred; see the leader's log for details.",
     });
   }
+}
+
+/** Whether the incomplete batches of these links exceed HELD_BYTES_MAX. */
+export function holdTooMuch(links: ReadonlySet<{ readonly heldBytes: number }>): boolean {
+  return links.values().reduce((sum, { heldBytes }) => sum + heldBytes, 0) > HELD_BYTES_MAX;
 }

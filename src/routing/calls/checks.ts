@@ -7,7 +7,7 @@ import { checkLoad } from "../../api/check-load.ts";
 import { parseRequestId, type RequestId } from "../../api/idempotency-key.ts";
 import { type Transaction, valueTooLarge } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
-import { findUnkeepable } from "../../base/json-text.ts";
+import { findUnkeepable, tryParse } from "../../base/json-text.ts";
 import { fits, isCollection } from "../../entries/value.ts";
 
 /** The quoted spelling of the longest idempotency key, with every character escaped. */
@@ -46,12 +46,7 @@ export function checkRequestId<T extends RequestId>(request: T): T {
 }
 
 function isStorable(text: string): boolean {
-  try {
-    JSON.parse(text);
-  } catch {
-    return false;
-  }
-  return findUnkeepable(text) === undefined;
+  return tryParse(text) !== undefined && findUnkeepable(text) === undefined;
 }
 
 function invalid(why: string): KvError {

@@ -3,13 +3,12 @@
 import type { PeerMessage } from "../../api/messages.ts";
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { Timing } from "../../api/timing.ts";
-import type { Wait, Waiting } from "../../api/wait.ts";
-import type { Cancel, Clock } from "../../base/clock.ts";
+import type { Cancel } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
-import type { Link, LinkEvents } from "../../links/network.ts";
+import type { LinkEvents } from "../../links/network.ts";
 import { BatchStream } from "./batch-stream.ts";
-import { IncomingWaits } from "./incoming-waits.ts";
+import { IncomingWaits, type IncomingWaitsOptions } from "./incoming-waits.ts";
 import type { Method } from "./methods.ts";
 import { type Reply, readCall, UNANSWERED_MAX, writeReply } from "./records.ts";
 import { addSlowCall, type CallingNode } from "./slow-calls.ts";
@@ -17,14 +16,11 @@ import { addSlowCall, type CallingNode } from "./slow-calls.ts";
 /** A silent link is closed after this time. A live caller closes its idle link much sooner. */
 export const SILENCE_MS = 60_000;
 
-export interface IncomingCallsOptions {
-  readonly link: Link;
-  readonly clock: Clock;
+export interface IncomingCallsOptions extends Omit<IncomingWaitsOptions, "errorOf" | "reply"> {
   readonly from: CallingNode;
   readonly slowLog: SlowLog | undefined;
   /** Runs a call. It may throw synchronously. */
   run(method: Method, request: unknown, timing: Timing | undefined): unknown;
-  block(wait: Wait): Waiting;
   /** Converts what a call threw to the error that the caller gets. */
   errorOf(thrown: unknown, method: Pick<Method, "name">): KvError;
   /** Called when a piece of a large batch has arrived. */
@@ -57,16 +53,13 @@ export class IncomingCalls implements LinkEvents {
       read: (from) => this.#read(from),
     });
     this.#waits = new IncomingWaits({
-      link,
-      clock,
-      block: options.block,
+      ...options,
       errorOf: (thrown) => options.errorOf(thrown, { name: "block" }),
       reply: (reply) => this.#reply(reply),
     });
     this.#cancelCheck = clock.every(SILENCE_MS, () => this.#checkSilence());
   }
 
-  /** See BatchStream. */
   get heldBytes(): number {
     return this.#stream.heldBytes;
   }

@@ -7,6 +7,7 @@
 import type { Wait, WaitAnswer } from "../../api/wait.ts";
 import { type ByteReader, type ByteWriter, FrameError, optional } from "../../base/codec.ts";
 import { errorIn, type KvError } from "../../base/errors.ts";
+import { tryParse } from "../../base/json-text.ts";
 import { ANSWER, WAIT } from "../../engine/wire.ts";
 import { METHODS, type Method } from "./methods.ts";
 
@@ -126,12 +127,7 @@ function methodOf(tag: number): Method {
 }
 
 function readError(text: string): KvError {
-  let error: KvError | undefined;
-  try {
-    error = errorIn(JSON.parse(text));
-  } catch {
-    // Reported below, like JSON that is not an error.
-  }
+  const error = errorIn(tryParse(text));
   if (error === undefined) throw new FrameError("an error is malformed");
   return error;
 }

@@ -1,4 +1,5 @@
 /** Adds the slow calls of one link to the callee's slow log. Only the leader knows their waits. */
+import type { HelloMessage } from "../../api/messages.ts";
 import { type SlowLog, timedKeys } from "../../api/slow-log.ts";
 import type { Timing } from "../../api/timing.ts";
 import type { Method } from "./methods.ts";
@@ -8,16 +9,14 @@ export interface EndedCall {
   readonly method: Method;
   readonly request: unknown;
   readonly outcome: string;
+  readonly from: CallingNode;
 }
 
-export interface CallingNode {
-  readonly node: string;
-  readonly address: string;
-}
+export type CallingNode = Pick<HelloMessage, "node" | "address">;
 
 export function addSlowCall(
   log: SlowLog,
-  { method, request, outcome, from }: EndedCall & { readonly from: CallingNode },
+  { method, request, outcome, from }: EndedCall,
   totalMs: number,
   timing: Timing,
 ): void {

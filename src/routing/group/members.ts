@@ -1,8 +1,11 @@
 /** Lists, adds and removes the members of a group; see MemberService. */
+
 import type { MemberChange, MemberList, MemberService, MemberStatus } from "../../api/members.ts";
+import { poll } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
 import { isSamePlace } from "../../base/loopback.ts";
 import { changingMember, type GroupMember, isVoter } from "../../entries/membership.ts";
+import { QUORUM_KEY } from "../../entries/quorum-entry.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { obstacleOf } from "../../replication/membership/probe.ts";
 import * as refusals from "../../replication/membership/refusals.ts";
@@ -10,7 +13,6 @@ import type { Node } from "../../replication/node.ts";
 import { stopping } from "../refusals.ts";
 import type { GroupTopology } from "./topology.ts";
 
-const CHECK_EVERY_MS = 5;
 /** A removal may include a handover and an election, on top of its own entries. */
 const REMOVAL_MS = 10_000;
 const NO_GROUP = "This node has not joined a group yet; ask one of the members.";
@@ -30,7 +32,7 @@ export class GroupMembers implements MemberService {
   }
 
   #list(): MemberList {
-    const { roster, quorum, leader } = this.#node.group;
+    const { roster, quorum, leader, replica } = this.#node.group;
     const { unmoved } = roster;
     if (unmoved === undefined || quorum === undefined) {
       throw refusal("recovering", this.#node.notMember ?? NO_GROUP);
@@ -43,7 +45,7 @@ export class GroupMembers implements MemberService {
       defaultQuorum:
         quorum.membership?.defaultQuorum ??
         quorum.defaultQuorum ??
-        (unmoved.defaultQuorum && (unmoved.revision > 0 || !this.#node.group.hasQuorumEntry)),
+        (unmoved.defaultQuorum && (unmoved.revision > 0 || replica.get(QUORUM_KEY) === undefined)),
       changing: changing?.address ?? null,
     };
   }
@@ -150,11 +152,7 @@ export class GroupMembers implements MemberService {
   }
 
   async #until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
-    const { clock } = this.#node;
-    const deadlineMs = clock.nowMs() + timeoutMs;
-    while (!holds() && clock.nowMs() < deadlineMs && !this.#node.stopping) {
-      await new Promise<void>((resolve) => clock.after(CHECK_EVERY_MS, resolve));
-    }
+    await poll(this.#node.clock, () => holds() || this.#node.stopping, { timeoutMs });
     return holds();
   }
 

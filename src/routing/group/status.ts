@@ -1,4 +1,5 @@
 /** The status and readiness of a group member. */
+
 import type { Readiness } from "../../api/service.ts";
 import type { NodeStatus } from "../../api/status.ts";
 import { generationOf } from "../../entries/epoch.ts";
@@ -7,6 +8,7 @@ import { whyLeaderless } from "../../replication/leaderless.ts";
 import { REMOVED } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node.ts";
 import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
+import { notReady } from "../refusals.ts";
 
 /** See KvService.status. */
 export function statusOf(node: Node): NodeStatus {
@@ -29,10 +31,9 @@ export function statusOf(node: Node): NodeStatus {
     node: settings.nodeId,
     role: group.role,
     leader: group.leaderAddress,
-    epoch: generationOf(leader?.epoch ?? core.summary.synced),
+    epoch: generationOf(leader?.epoch ?? core.holding.epoch),
     synced: leader !== undefined || core.synced,
-    watermark: leader?.sequence ?? core.summary.watermark,
-    commitWatermark: leader?.commitWatermark ?? core.commitWatermark,
+    ...group.watermarks,
     writeQuorum: group.quorum?.writes ?? null,
     ...lab,
     keys: group.replica.keys,
@@ -65,32 +66,30 @@ function addressesOf(members: readonly GroupMember[]): string[] {
 /** A leader is ready if it accepts writes, and a follower if it has caught up with its leader. */
 export function readinessOf(node: Node): Readiness {
   const { journal, group } = node;
-  if (node.stopping) return { ready: false, reason: "This node is stopping.", error: "stopping" };
+  if (node.stopping) return notReady("This node is stopping.", "stopping");
   if (journal.failure !== undefined) {
-    return { ready: false, reason: journal.failure.message, error: "storage_failed" };
+    return notReady(journal.failure.message, "storage_failed");
   }
-  if (group.roster.removed) return { ready: false, reason: REMOVED, error: "recovering" };
+  if (group.roster.removed) return notReady(REMOVED);
   if (group.rolledBack) {
-    return { ready: false, reason: node.notMember ?? ROLLED_BACK, error: "recovering" };
+    return notReady(node.notMember ?? ROLLED_BACK);
   }
   const { tooSlow } = node;
-  if (tooSlow !== undefined) return { ready: false, reason: tooSlow, error: "overloaded" };
+  if (tooSlow !== undefined) return notReady(tooSlow, "overloaded");
   if (group.leader !== undefined) {
     const { refusal } = group.leader;
-    return refusal === undefined
-      ? { ready: true }
-      : { ready: false, reason: refusal.message, error: refusal.code };
+    return refusal === undefined ? { ready: true } : notReady(refusal.message, refusal.code);
   }
   if (group.pauseReason !== undefined) {
-    return { ready: false, reason: group.pauseReason, error: "recovering" };
+    return notReady(group.pauseReason);
   }
   if (group.follower.leadership === undefined) {
     const reason = node.notMember ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower());
-    return { ready: false, reason, error: "recovering" };
+    return notReady(reason);
   }
   if (!group.follower.core.catchingUp) return { ready: true };
   const reason =
     "This node is catching up with its leader; reads here may miss recent writes until it " +
     "is done.";
-  return { ready: false, reason, error: "recovering" };
+  return notReady(reason);
 }

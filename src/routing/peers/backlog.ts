@@ -14,28 +14,24 @@ interface Sized {
 }
 
 export class Backlog<T extends Sized> {
+  bytes = 0;
   #records: (T | undefined)[] = [];
   #next = 0;
-  #bytes = 0;
 
   get length(): number {
     return this.#records.length - this.#next;
   }
 
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   add(record: T): void {
     this.#records.push(record);
-    this.#bytes += bytesOf(record);
+    this.bytes += bytesOf(record);
   }
 
   take(): T | undefined {
     const record = this.#records[this.#next];
     if (record === undefined) return undefined;
     this.#records[this.#next++] = undefined;
-    this.#bytes -= bytesOf(record);
+    this.bytes -= bytesOf(record);
     if (this.#next >= Math.max(COMPACT_AFTER, this.length)) {
       this.#records = this.#records.slice(this.#next);
       this.#next = 0;

@@ -41,7 +41,6 @@ export class Destination {
     this.#parts = parts;
   }
 
-  /** See OutgoingLink. */
   get instance(): string | undefined {
     return this.#link?.instance;
   }
@@ -68,7 +67,6 @@ export class Destination {
     return isReachable;
   }
 
-  /** Stops waiting for the answer to this question. */
   forget(question: number): void {
     this.#questions.delete(question);
   }

@@ -14,7 +14,6 @@ export interface Identity {
 export interface Directory {
   /** Undefined while this node belongs to no group or cluster. */
   identity(): Identity | undefined;
-  /** The addresses of the other nodes. */
   addresses(): readonly string[];
   /** Whether this slot belonged to a member that has been removed. */
   hasRemoved(slot: number): boolean;

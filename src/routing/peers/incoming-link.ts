@@ -57,7 +57,6 @@ export class IncomingLink implements LinkEvents {
     });
   }
 
-  /** See BatchStream. */
   get heldBytes(): number {
     return this.#stream.heldBytes;
   }

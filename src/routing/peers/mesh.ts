@@ -8,7 +8,7 @@ import type { Logger } from "../../base/log.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
-import { HELD_BYTES_MAX, LINKS_MAX } from "../calls/callee.ts";
+import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts } from "./destination.ts";
 import type { Directory } from "./directory.ts";
 import { IncomingLink } from "./incoming-link.ts";
@@ -91,7 +91,6 @@ export class Mesh implements Peers {
     return this.#room.promise;
   }
 
-  /** Closes all links at once. */
   close(): void {
     this.#closed = true;
     this.#keepOnly([]);
@@ -146,7 +145,10 @@ export class Mesh implements Peers {
       clock,
       admitted: () => this.#supersede(incoming),
       handle: (message) => this.#handle(message),
-      held: () => this.#limitHeld(incoming),
+      held: () => {
+        if (holdTooMuch(this.#incoming))
+          incoming.close("too many large messages are arriving at once");
+      },
       closed: () => this.#incoming.delete(incoming),
     });
     this.#incoming.add(incoming);
@@ -158,12 +160,6 @@ export class Mesh implements Peers {
     for (const link of this.#incoming) {
       if (link !== newest && link.instance === newest.instance) link.close("replaced");
     }
-  }
-
-  #limitHeld(growing: IncomingLink): void {
-    let bytes = 0;
-    for (const { heldBytes } of this.#incoming) bytes += heldBytes;
-    if (bytes > HELD_BYTES_MAX) growing.close("too many large messages are arriving at once");
   }
 
   /** A bug in a handler fails only its message, unless it has violated an invariant. */

@@ -31,7 +31,6 @@ export interface LinkParts {
 }
 
 export interface OutgoingEvents {
-  /** Takes the next message to send. */
   next(): Message | undefined;
   answered(answer: Answer): void;
   /** Called whenever the peer responds, and repeatedly while a response is overdue. */
@@ -40,13 +39,14 @@ export interface OutgoingEvents {
 }
 
 export class OutgoingLink {
+  /** The peer's process; undefined until it has been accepted. */
+  instance: string | undefined;
   readonly #parts: LinkParts;
   readonly #events: OutgoingEvents;
   readonly #link: Link;
   readonly #stream: BatchStream;
   readonly #cancelCheck: Cancel;
   #greeted: HelloMessage | undefined;
-  #instance: string | undefined;
   #identified = false;
   #closed = false;
   /** When the peer was last heard, or when the wait for it began, whichever is later. */
@@ -80,11 +80,6 @@ export class OutgoingLink {
     this.#cancelCheck = clock.every(CHECK_EVERY_MS, () => this.#check());
   }
 
-  /** The peer's process; undefined until it has been accepted. */
-  get instance(): string | undefined {
-    return this.#instance;
-  }
-
   /** Whether the peer has confirmed every message that was sent. */
   get confirmed(): boolean {
     return !this.#waits && !this.#unconfirmed;
@@ -109,11 +104,11 @@ export class OutgoingLink {
     } else {
       this.close(`unexpected ${message.type}`);
     }
-    if (this.#instance !== undefined && !this.#closed) this.#events.responds(true);
+    if (this.instance !== undefined && !this.#closed) this.#events.responds(true);
   }
 
   #read(from: ByteReader): void {
-    if (this.#instance !== undefined) {
+    if (this.instance !== undefined) {
       this.#events.answered(ANSWER.read(from));
       return;
     }
@@ -124,14 +119,14 @@ export class OutgoingLink {
     } else if (isReached(instance)) {
       this.close("another address points to the same node");
     } else if (!this.#closed) {
-      this.#instance = instance;
+      this.instance = instance;
       this.#waits = false;
       this.#stream.flushSoon();
     }
   }
 
   #write(to: ByteWriter): boolean {
-    if (this.#instance === undefined || this.#closed) return false;
+    if (this.instance === undefined || this.#closed) return false;
     if (!this.#identified) {
       const identity = this.#parts.directory.identity();
       if (identity === undefined) return false;

@@ -2,10 +2,11 @@
  * Encodes the records of a topic link. Each end first sends its identity. Then the dialer sends
  * messages, and the other end sends answers.
  */
+
 import { TOPICS, type Topic } from "../../api/peers.ts";
 import {
+  BYTE_STRING,
   COUNT,
-  type Codec,
   fields,
   list,
   NAME,
@@ -27,10 +28,6 @@ export interface Answer {
   readonly payload: readonly string[] | undefined;
 }
 
-const BYTE_STRING: Codec<string> = {
-  write: (to, value) => to.byteString(value),
-  read: (from) => from.byteString(),
-};
 const PAYLOAD = list(BYTE_STRING, 4);
 
 export const IDENTITY = fields<Identity>({ id: NAME, slot: UINT32 });

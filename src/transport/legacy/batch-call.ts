@@ -37,7 +37,6 @@ function ttlText({ ttlMs }: { readonly ttlMs?: number | null | undefined }): str
   return `,"ttl":${ttlMs === null ? "null" : JSON.stringify(formatDuration(ttlMs))}`;
 }
 
-/** Parses the response body of `POST /batch`. */
 export function readBatchAnswer(body: string): TransactionAnswer {
   const members = memberTexts(body);
   const read = (name: string) => JSON.parse(members.get(name) ?? "null");

@@ -10,7 +10,7 @@
 import type { Held, HoldCall } from "../../api/hold.ts";
 import type { Watch, WatchEvent } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
-import type { Clock } from "../../base/clock.ts";
+import { type Clock, delay } from "../../base/clock.ts";
 import type { ClusterWatch } from "./cluster-watch.ts";
 
 const ATTEMPTS_MAX = 20;
@@ -23,7 +23,6 @@ export interface ClusterMomentOptions {
   readonly id: string;
   /** A watch of every key, served by the primaries. */
   readonly watch: ClusterWatch;
-  /** The URLs of all known primaries. */
   readonly primaries: () => ReadonlySet<string>;
   /** Resolves to undefined if that worker does not respond. */
   readonly ask: (to: string, call: HoldCall) => Promise<Held | undefined>;
@@ -60,7 +59,7 @@ export class ClusterMoment implements Watch {
       if (last !== undefined) {
         return [...collected, last];
       }
-      await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+      await delay(clock, pauseMs);
       pauseMs = Math.min(2 * pauseMs, PAUSE_MS.most);
     }
     this.close();

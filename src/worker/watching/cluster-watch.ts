@@ -18,8 +18,8 @@ import {
   type WatchEvent,
   type WatchOptions,
 } from "../../api/watch.ts";
+import { EventWaiter } from "../../watching/event-waiter.ts";
 import { checkOf, formatClusterToken, NOWHERE, readClusterToken } from "./cluster-token.ts";
-import { EventWaiter } from "./event-waiter.ts";
 import { Lagging } from "./lagging.ts";
 import { Sources, type SourcesOptions, type WatchProgress } from "./sources.ts";
 

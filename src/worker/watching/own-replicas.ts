@@ -13,9 +13,9 @@ import {
 } from "../../api/watch.ts";
 import { pushAll } from "../../base/arrays.ts";
 import type { Group } from "../../replication/group.ts";
+import { EventWaiter } from "../../watching/event-waiter.ts";
 import type { GroupWatch } from "../../watching/group-watch.ts";
 import { formatToken, readToken } from "../../watching/token.ts";
-import { EventWaiter } from "./event-waiter.ts";
 
 /** How many events without values are sent in one batch. */
 const TOGETHER_MAX = 1_000;

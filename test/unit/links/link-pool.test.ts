@@ -461,6 +461,7 @@ describe("a worker that answers at another worker's address", () => {
       replicationTimeoutMs: 1_000,
       fenced() {},
       handOverTo() {},
+      changed() {},
       random: createSeededRandom(1),
       logger: silentLogger,
       pace: new Pace(clock, 1_000),
@@ -469,17 +470,16 @@ describe("a worker that answers at another worker's address", () => {
       memory: new Memory({}, silentLogger),
       hello: { type: "hello", cluster: "test", node: "leader", instance: "", address: "" },
       host: {
-        incarnationRecords: [],
+        record: { incarnationRecords: [] },
         storageFailure: undefined,
         stored: () => Promise.resolve(),
         schedule() {},
         gather() {},
         recordIncarnation() {},
         possibleLoss() {},
-        changed() {},
         clock: { read: () => 0 },
         committed() {},
-        foundForeignData() {},
+        losses: { onForeignData() {} },
         roster: { members: [], noteOwnMove() {} },
         tombstoneLimits: new TombstoneLimits({
           memory: { dataLimitBytes: 0 },
@@ -492,7 +492,7 @@ describe("a worker that answers at another worker's address", () => {
     };
     const sender = new Sender(parts);
     const pages = new PageSender({ ...parts, sender });
-    new Joining({ ...parts, sender, pages }).setLearners([meant]);
+    new Joining({ ...parts, sender, pages }, () => {}).setLearners([meant]);
     expect(links.peers.map(({ connected }) => connected)).toEqual([false]);
     expect(leader.followers).toMatchObject([{ learner: true, connected: false }]);
   });

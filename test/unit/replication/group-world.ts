@@ -56,7 +56,7 @@ class FollowerLink {
   follower = new Follower(() => new Replica());
   state: "away" | "greeting" | "connected" = "away";
   /** Its answer to the leader's greeting. */
-  summary = this.follower.summary;
+  summary = summaryOf(this.follower);
   /** Entries that the network delays. */
   held: Entry[] = [];
   down: Down[] = [];
@@ -221,7 +221,7 @@ export class GroupWorld {
     const peer = this.#peer(index);
     if (peer.state === "away") {
       peer.state = "greeting";
-      peer.summary = peer.follower.summary;
+      peer.summary = summaryOf(peer.follower);
       peer.follower.ledBy(EPOCH);
     }
   }
@@ -298,7 +298,7 @@ export class GroupWorld {
       this.#replica.tombstones === 0 &&
       this.followerLinks.every(({ follower, state }, index) => {
         const progress = this.leader.followers[index];
-        const level = follower.summary.watermark === sequence && progress?.watermark === sequence;
+        const level = follower.holding.watermark === sequence && progress?.watermark === sequence;
         const told = follower.replica.tombstones === 0 && !progress?.behind;
         return state === "connected" && follower.synced && level && told;
       })
@@ -337,7 +337,7 @@ export class GroupWorld {
     const peer = this.#peer(index);
     const { follower, seen } = peer;
     if (follower.synced) {
-      for (let sequence = 1; sequence <= follower.summary.watermark; sequence++) {
+      for (let sequence = 1; sequence <= follower.holding.watermark; sequence++) {
         check(this.#holds(peer, sequence), `covers: follower ${index} holds ${sequence}`);
       }
     }
@@ -378,4 +378,9 @@ function check(holds: boolean, what: string): void {
   if (!holds) {
     throw new Error(what);
   }
+}
+
+/** What a follower reports when a leader connects. */
+function summaryOf({ holding: { epoch, watermark }, building }: Follower) {
+  return { synced: epoch, watermark, building };
 }

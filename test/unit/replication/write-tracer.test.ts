@@ -96,7 +96,7 @@ test("a write that times out has no answer, whatever arrives later", async () =>
 test("an entry arrives half a round trip after it is sent, and so does its acknowledgment", () => {
   const entry: Entry = { key: "key", value: "1", epoch: 1, sequence: 7 };
   const tracer = new WriteTracer();
-  tracer.arm();
+  tracer.armed = true;
   const delays = { minDelayMs: 0, maxDelayMs: 0 };
   tracer.begin({ entry, required: 1, takenAtMs: 1_000, ...delays }, 3);
   const ack = { synced: true, watermark: 7, pagedTo: 0, above: [], round: 0 };

@@ -2,13 +2,8 @@
  * Stretches a step to a pace that a person can follow. Real times range from microseconds to
  * seconds, so only the order of events is kept, and longer waits stay visibly longer.
  */
-import type {
-  LessonScene,
-  LessonStep,
-  SceneLink,
-  SceneMessage,
-  SceneNode,
-} from "../../../api/lessons.ts";
+import type { SeenLink } from "../../../api/lab-view.ts";
+import type { LessonScene, LessonStep, SceneMessage, SceneNode } from "../../../api/lessons.ts";
 
 /** The shortest time in which a message crosses a link. */
 export const TRAVEL_MS = 800;
@@ -60,7 +55,7 @@ export function timelineOf({ scene, caption }: Pick<LessonStep, "scene" | "capti
 
 export interface Frame {
   readonly nodes: readonly SceneNode[];
-  readonly links: readonly SceneLink[];
+  readonly links: readonly SeenLink[];
   /** The messages that have left so far. */
   readonly messages: readonly SentMessage[];
   /** True once everything has arrived. */

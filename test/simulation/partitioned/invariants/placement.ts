@@ -63,7 +63,7 @@ function differenceIn(world: ClusterWorld, assignment: Assignment): string | und
       return { id, is: "has no such replica" };
     }
     const digest = group.replica.digest();
-    const watermark = group.leader?.sequence ?? group.follower.core.summary.watermark;
+    const { watermark } = group.watermarks;
     return { id, is: `${digest.keys} keys up to ${watermark} ${digest.toHex()}` };
   });
   if (new Set(shown.map(({ is }) => is)).size > 1) {

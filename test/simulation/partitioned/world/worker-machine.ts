@@ -56,7 +56,7 @@ export class WorkerMachine extends NodeMachine<WorkerProcess> {
     this.started(process);
     this.added = true;
     this.leaving = false;
-    world.network.listen(this.address, process, worker.accept);
+    world.network.listen(this.address, process, worker.node.accept);
     gate.run(() => worker.start());
   }
 

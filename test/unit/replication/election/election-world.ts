@@ -177,10 +177,10 @@ export class ElectionWorld {
     if (member.leaderLink === undefined || next === undefined) {
       return;
     }
-    const building = member.follower.summary.building !== undefined;
+    const building = member.follower.building !== undefined;
     const before = member.follower.synced ? "" : snapshot(member.holding);
     this.#take(member, member.leaderLink.epoch, next);
-    if (member.follower.summary.building !== undefined) {
+    if (member.follower.building !== undefined) {
       const after = snapshot(member.holding);
       check(after === before, `untouched: member ${slot} held ${before}, now ${after}`);
     } else if (building) {
@@ -240,7 +240,8 @@ export class ElectionWorld {
       return;
     }
     const { leader } = leading;
-    const { synced, watermark, building } = member.follower.summary;
+    const { epoch: synced, watermark } = member.follower.holding;
+    const { building } = member.follower;
     const index = member.indexAt(from);
     link.state = "connected";
     if (synced === leader.epoch) {
@@ -406,7 +407,7 @@ export class ElectionWorld {
     return this.members.every(({ slot: to, follower, replica, holding }) => {
       const settled =
         leading?.leader.commitWatermark === leading?.leader.sequence && replica.tombstones === 0;
-      const { watermark } = follower.summary;
+      const { watermark } = follower.holding;
       const synced = follower.synced && holding.epoch === leading?.leader.epoch;
       return settled && (to === slot || (synced && watermark === leading?.leader.sequence));
     });

@@ -73,7 +73,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
           if (asked !== undefined) {
             const found = known.filter((each) => asked.keys.includes(each.key));
             const absent = asked.keys.filter((each) => !found.some((one) => one.key === each));
-            const { building } = follower.summary;
+            const { building } = follower;
             follower.takeCompared(building?.epoch ?? of, {
               from: asked.from,
               upTo: asked.from + asked.keys.length,

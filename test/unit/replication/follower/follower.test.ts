@@ -100,7 +100,8 @@ describe("an empty follower", () => {
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     follower.ledBy(1);
     const building = { epoch: 1, watermark: 0, pagedTo: 1 };
-    expect(follower.summary).toEqual({ synced: 0, watermark: 0, commitWatermark: 0, building });
+    expect(follower.holding).toMatchObject({ epoch: 0, watermark: 0, commitWatermark: 0 });
+    expect(follower.building).toEqual(building);
     follower.takePage(1, page([entry("b", 2)], 2));
     expect(follower.replica.keys).toBe(2);
   });
@@ -121,7 +122,8 @@ describe("an empty follower", () => {
     expect(follower.synced).toBe(false);
     follower.takePage(2, page([], 1));
     expect(follower.synced).toBe(true);
-    expect(follower.summary).toMatchObject({ synced: 2, watermark: 4, building: undefined });
+    expect(follower.holding).toMatchObject({ epoch: 2, watermark: 4 });
+    expect(follower.building).toBeUndefined();
     expect(follower.replica.get("a")).toBeUndefined();
     expect(follower.replica.get("e")).toBeUndefined();
   });
@@ -130,7 +132,7 @@ describe("an empty follower", () => {
     const follower = new Follower(() => new Replica());
     follower.takePage(1, page([entry("a", 1)], 1, { reset: true, last: false }));
     follower.takePage(1, page([entry("c", 3)], 3, { from: 2 }));
-    expect(follower.summary.building).toEqual({ epoch: 1, watermark: 0, pagedTo: 1 });
+    expect(follower.building).toEqual({ epoch: 1, watermark: 0, pagedTo: 1 });
     expect(follower.synced).toBe(false);
     follower.takePage(1, page([entry("b", 2), entry("c", 3)], 3, { from: 1 }));
     expect(follower.replica.keys).toBe(3);
@@ -208,7 +210,7 @@ describe("a synced follower", () => {
     follower.takeCommitted(epoch, 9);
     follower.takeHeartbeat(heartbeat({ epoch, commitWatermark: 9, round: 3 }));
     expect(follower.replica.keys).toBe(0);
-    expect(follower.summary.watermark).toBe(0);
+    expect(follower.holding.watermark).toBe(0);
     expect(follower.takeAcknowledgement()).toBeUndefined();
   });
 
@@ -217,7 +219,6 @@ describe("a synced follower", () => {
     follower.takeEntries(1, [entry("a", 1)]);
     follower.takeHeartbeat(heartbeat({ sequence: 5, commitWatermark: 5 }));
     expect(follower.commitWatermark).toBe(1);
-    expect(follower.leaderSequence).toBe(5);
   });
 
   test("never purges a tombstone above its watermark, whatever the leader sends", () => {

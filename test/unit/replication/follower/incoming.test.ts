@@ -34,9 +34,8 @@ const all = (replica: Replica) => [...replica.all()].map(({ key, value }) => `${
 const BASE = [entry("a", 1, 1), entry("b", 1, 2), entry("c", 1, 3), tombstone("d", 1, 4)];
 
 describe("a snapshot", () => {
-  test("starts empty, sends no queries and is complete after the last page", () => {
+  test("starts empty and is complete after the last page", () => {
     const fresh = new Snapshot(2, new Replica(), 0);
-    expect(fresh.takeComparison()).toBeUndefined();
     expect(fresh).toMatchObject({ epoch: 2, pagedTo: 0, commitWatermark: 0, complete: false });
     expect(fresh.watermark.value).toBe(0);
     fresh.jumped = true;

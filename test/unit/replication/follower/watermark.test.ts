@@ -55,7 +55,7 @@ describe("a watermark", () => {
         expect(watermark.value).toBe(slow.value);
         expect(watermark.value).toBeGreaterThanOrEqual(before);
         expect(watermark.above().sort((a, b) => a - b)).toEqual(slow.above);
-        expect(watermark.aboveCount).toBe(slow.above.length);
+        expect(watermark.above().length).toBe(slow.above.length);
       }
       for (let sequence = 1; sequence <= 50; sequence++) {
         expect(watermark.holds(sequence)).toBe(slow.held.has(sequence));

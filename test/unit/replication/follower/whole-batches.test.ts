@@ -33,7 +33,8 @@ function named(entries: Iterable<Entry>): string {
 
 const votesWith = (follower: Follower) =>
   named(follower.holding.replica.sorted().filter((entry) => entry !== undefined));
-const shows = ({ shown }: Follower) => named([..."abcd"].flatMap((key) => shown.get(key) ?? []));
+const shows = ({ view: { shown } }: Follower) =>
+  named([..."abcd"].flatMap((key) => shown.get(key) ?? []));
 
 describe("uncommitted entries of a page", () => {
   test("are neither stored nor used in a vote until the watermark jumps", () => {
@@ -102,10 +103,10 @@ describe("uncommitted entries of a page", () => {
     }
     follower.loaded();
     follower.takeChange();
-    expect(follower).toMatchObject({ synced: true, showsHalf: true });
+    expect(follower).toMatchObject({ synced: true, view: { showsHalf: true } });
     expect(votesWith(follower)).toBe("a3 b3");
     follower.takePage(1, page(batch("b", 5), { from: 4, upTo: 5, last: true }));
-    expect(follower.showsHalf).toBe(false);
+    expect(follower.view.showsHalf).toBe(false);
     expect(votesWith(follower)).toBe("a4 b5");
   });
 });

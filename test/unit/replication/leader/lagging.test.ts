@@ -48,7 +48,7 @@ test("a follower that keeps falling behind still advances to newer states", () =
   for (let round = 0; round < 500; round++) {
     turnPage();
     for (let beside = 0; beside < WRITES_PER_PAGE; beside++) write();
-    const values = liveOf(follower.shown.walk({ prefix: "", after: null }));
+    const values = liveOf(follower.view.shown.walk({ prefix: "", after: null }));
     const sequences = values.map(({ value }) => Number(value));
     if (sequences.length === KEYS) {
       // The state is consistent: it has the latest writes of one moment, without gaps.
