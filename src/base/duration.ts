@@ -65,6 +65,12 @@ function readParts(text: string): ReadDuration | undefined {
   return units.size === parts && Number.isFinite(amount) ? { amount, unit: "ms" } : undefined;
 }
 
+/** Parses a duration as milliseconds. A bare number is invalid unless `bare` gives its unit. */
+export function readMs(text: unknown, bare?: Unit): number | undefined {
+  const { amount, unit = bare } = (typeof text === "string" ? readDuration(text) : undefined) ?? {};
+  return amount === undefined || unit === undefined ? undefined : durationMs(amount, unit);
+}
+
 /** Converts an amount to milliseconds without floating-point noise: 0.1s is exactly 100. */
 export function durationMs(amount: number, unit: Unit): number {
   return Number((amount * UNIT_MS[unit]).toPrecision(12));

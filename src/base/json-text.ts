@@ -1,7 +1,7 @@
 /**
- * Scans JSON without parsing it into values. A value is stored exactly as the client sent it, so
- * these functions never modify one. They only check whether it can be stored and find where its
- * fields start and end.
+ * Checks and scans JSON text. A value is stored exactly as the client sent it, so these functions
+ * never modify one. They only check whether it can be stored and find where its fields start and
+ * end.
  *
  * A value is accepted if any parser with 64-bit floats reads its numbers as written. Integers are
  * guaranteed to be exact, because they are often IDs, so one that a double can't represent is
@@ -163,6 +163,28 @@ export function eachElement(text: string, found: (element: string, at: number) =
   }
 }
 
+/** The parsed value, or undefined if the text is not JSON. */
+export function tryParse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+export function whyNotJson(text: string): string | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    return (error as Error).message.replace(/^JSON Parse error: /, "");
+  }
+}
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
 /** The index after the closing quote of the string that opens at `at`. */
 function endOfString(text: string, at: number): number {
   let quote = text.indexOf('"', at + 1);
@@ -241,13 +263,4 @@ function toScientific(literal: string): { digits: string; exponent: number } {
 
 function shorten(literal: string): string {
   return literal.length <= 40 ? literal : `${literal.slice(0, 40)}…`;
-}
-
-/** Returns undefined if the text is not JSON. */
-export function tryParse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

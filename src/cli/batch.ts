@@ -3,10 +3,11 @@
 import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { UsageError } from "../base/exit-code.ts";
+import { whyNotJson } from "../base/json-text.ts";
 import { keyOf } from "../client/keys.ts";
 import { addKeyOptions, type ClientOptions } from "./client-options.ts";
 import { printEntries, type ShownEntry } from "./entry-table.ts";
-import { nameOfInput, readInput, textOf, whyNotJson } from "./input.ts";
+import { nameOfInput, readInput, textOf } from "./input.ts";
 import { printLine } from "./output.ts";
 import {
   confirmation,

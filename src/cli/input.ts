@@ -96,15 +96,6 @@ export async function* untilSilent(
   }
 }
 
-export function whyNotJson(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (error) {
-    return (error as Error).message.replace(/^JSON Parse error: /, "");
-  }
-}
-
 export function compressionByMagic(start: Buffer): "gzip" | "zstd" | undefined {
   const magic = start.toString("hex", 0, 4);
   if (magic.startsWith("1f8b")) return "gzip";

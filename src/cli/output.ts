@@ -2,7 +2,7 @@
 
 import picocolors from "picocolors";
 import { maxOf } from "../base/arrays.ts";
-import { durationMs, readDuration } from "../base/duration.ts";
+import { readMs } from "../base/duration.ts";
 import { EXIT } from "../base/exit-code.ts";
 import { duration } from "../base/words.ts";
 import { writeError } from "./files.ts";
@@ -59,8 +59,7 @@ export function showKey(key: string): string {
 
 /** Formats a TTL from a response (`25752ms`) for display (`25.8 s`). */
 export function showTtl(ttl: string): string {
-  const { amount, unit = "ms" } = readDuration(ttl) ?? { amount: 0 };
-  return duration(durationMs(amount, unit));
+  return duration(readMs(ttl, "ms") ?? 0);
 }
 
 /** Returns `1 key` or `2 keys`. Pass `plural` for irregular nouns. */

@@ -3,8 +3,9 @@
 import type { Command } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { UsageError } from "../base/exit-code.ts";
+import { whyNotJson } from "../base/json-text.ts";
 import { addKeyOptions, type ClientOptions } from "./client-options.ts";
-import { nameOfInput, readInput, textOf, whyNotJson } from "./input.ts";
+import { nameOfInput, readInput, textOf } from "./input.ts";
 import { keyPath } from "./nodes/node-client.ts";
 import { count, printable, printLine, showKey } from "./output.ts";
 import {

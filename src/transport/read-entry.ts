@@ -2,15 +2,15 @@
 
 import type { FoundEntry } from "../api/service.ts";
 import type { CollectionType } from "../base/collection-types.ts";
-import { durationMs, readDuration } from "../base/duration.ts";
+import { readMs } from "../base/duration.ts";
 import { collectionId, formatMetadata } from "../entries/collections/metadata.ts";
 import { type Value, valueIn } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 
 export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const text = (name: string): string => JSON.parse(members.get(name) ?? "");
-  const ttl = members.has("ttl") ? readDuration(text("ttl")) : undefined;
-  const expiry = ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) };
+  const ttlMs = members.has("ttl") ? readMs(text("ttl")) : undefined;
+  const expiry = ttlMs === undefined ? {} : { ttlMs };
   const node = members.has("node") ? { node: text("node") } : {};
   return {
     key: text("key"),

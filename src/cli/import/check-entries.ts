@@ -3,8 +3,8 @@
 import { isUtf8 } from "node:buffer";
 import { checkKey, MAX_KEY_BYTES } from "../../api/keys.ts";
 import { TTL_MS_MAX } from "../../api/transaction.ts";
-import { durationMs, readDuration } from "../../base/duration.ts";
-import { findUnkeepable } from "../../base/json-text.ts";
+import { readDuration, readMs } from "../../base/duration.ts";
+import { findUnkeepable, tryParse } from "../../base/json-text.ts";
 import { selectedDatabase } from "../database.ts";
 import { type FileEntry, quote, WrongFile } from "./input-file.ts";
 
@@ -41,8 +41,7 @@ export function withTtlUnit(ttl: string): string {
 
 /** Why nodes would reject this result of `withTtlUnit`; undefined if they accept it. */
 function ttlProblem(ttl: string): string | undefined {
-  const read = readDuration(ttl);
-  const ms = read?.unit === undefined ? 0 : durationMs(read.amount, read.unit);
+  const ms = readMs(ttl) ?? 0;
   if (ms > TTL_MS_MAX) {
     return `the ttl ${quote(ttl)} is longer than ten years; give the time left, not a timestamp`;
   }
@@ -70,9 +69,7 @@ function keyProblem(key: string): string | undefined {
 }
 
 function jsonProblem(value: string): string | undefined {
-  try {
-    JSON.parse(value);
-  } catch {
+  if (tryParse(value) === undefined) {
     return `the value ${quote(value)} is not valid JSON; use the type text to store it as a string`;
   }
   const lost = findUnkeepable(value);

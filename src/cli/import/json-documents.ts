@@ -4,6 +4,7 @@
  */
 
 import { COLLECTION_TYPES } from "../../base/collection-types.ts";
+import { isObject } from "../../base/json-text.ts";
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -24,10 +25,6 @@ const OR_PLAIN = "or use --plain-object to store each member of the object as a 
 /** Undefined for a plain object of keys and values. */
 export function recognizeDocument(object: JsonObject): JsonDocument | undefined {
   return kvnodeDocument(object) ?? etcdDocument(object) ?? ambiguousDocument(object);
-}
-
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function kvnodeDocument(object: JsonObject): JsonDocument | undefined {

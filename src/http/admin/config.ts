@@ -4,7 +4,7 @@ import { Type } from "@sinclair/typebox";
 import { CONFIG, type ConfigAnswer } from "../../api/config.ts";
 import { closed, flag, optional, rare, whole } from "../../api/schema.ts";
 import type { CurrentConfig, LabConfig } from "../../api/service.ts";
-import { durationMs, formatDuration, readDuration } from "../../base/duration.ts";
+import { formatDuration, readMs } from "../../base/duration.ts";
 import { noteAudited } from "../access/audit.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, partsFor } from "../parts.ts";
@@ -82,8 +82,8 @@ function readRevertAfterMs(given: unknown, force: boolean, isAlone: boolean): nu
 
 function readDelayMs(value: unknown, field: string, example = "0.1ms"): number {
   if (typeof value === "number" && Number.isFinite(value) && value >= 0) return value;
-  const duration = typeof value === "string" ? readDuration(value) : undefined;
-  if (duration !== undefined) return durationMs(duration.amount, duration.unit ?? "ms");
+  const ms = readMs(value, "ms");
+  if (ms !== undefined) return ms;
   const allowed = `a duration such as "${example}", or milliseconds`;
   throw invalidField(field, `${field} must be ${allowed}, not ${show(value)}.`);
 }

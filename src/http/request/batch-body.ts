@@ -5,7 +5,7 @@ import { checkKey } from "../../api/keys.ts";
 import type { Load, Operation } from "../../api/operations.ts";
 import type { Condition, Transaction } from "../../api/transaction.ts";
 import { COLLECTION_TYPES, DESCRIPTORS, hasIds } from "../../base/collection-types.ts";
-import { elementTexts, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
+import { elementTexts, isObject, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
 import { memberFromJson } from "../../entries/collections/member-json.ts";
 import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
 import { fromJson } from "../../entries/value.ts";
@@ -58,10 +58,6 @@ function listOf(fields: Fields, name: string): Fields[] {
     );
   }
   return elementTexts(text).map((item) => memberTexts(item));
-}
-
-function isObject(value: unknown): boolean {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function readCondition(fields: Fields, place: string): Condition {

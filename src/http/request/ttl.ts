@@ -1,7 +1,7 @@
 /** Parses the TTLs in requests. */
 
 import { TTL_MS_MAX } from "../../api/transaction.ts";
-import { durationMs, readDuration } from "../../base/duration.ts";
+import { readMs } from "../../base/duration.ts";
 import { invalidField } from "./body.ts";
 
 /** Parses a TTL from JSON text: `"30s"`, or null for none. */
@@ -14,9 +14,8 @@ export function ttlOfJson(text: string): number | null {
 
 /** Converts a duration such as `30s`, `5m` or `1h30m` to milliseconds. */
 export function ttlOf(text: string, name = "ttl"): number {
-  const read = readDuration(text);
-  if (read?.unit === undefined) throw invalidTtl(text, name);
-  const ttlMs = durationMs(read.amount, read.unit);
+  const ttlMs = readMs(text);
+  if (ttlMs === undefined) throw invalidTtl(text, name);
   if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
   throw invalidField(name, `The ${name} must be from 1ms to ten years (87600h).`);
 }

@@ -1,4 +1,3 @@
-/** The shell of the console: the session, the periodic updates, and the view that the URL names. */
 import type { FunctionComponent } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import type { Finding, Overview } from "../../api/overview.ts";
@@ -10,7 +9,7 @@ import { usePoll } from "./net/use-poll.ts";
 import { OverviewView } from "./overview/overview-view.tsx";
 import { ConfirmProvider } from "./parts/confirm.tsx";
 import { Button } from "./parts/controls.tsx";
-import { Banner, failureNote, Pill } from "./parts/note.tsx";
+import { Banner, Pill } from "./parts/note.tsx";
 import {
   LiveContext,
   OverviewContext,
@@ -45,7 +44,7 @@ export function Console() {
   const onUnauthenticated = useCallback(() => setRejected(true), []);
   const live = useMemo(() => ({ running, onUnauthenticated }), [running, onUnauthenticated]);
   if (session === undefined) {
-    return failure ? <Banner finding={{ ...failureNote(failure), tone: "bad" }} /> : null;
+    return failure ? <Banner finding={{ ...failure, tone: "bad" }} /> : null;
   }
   return (
     <SessionContext.Provider value={session}>

@@ -2,7 +2,7 @@
 
 import type { Operation, Result } from "../../api/operations.ts";
 import type { Condition, Transaction, TransactionAnswer } from "../../api/transaction.ts";
-import { durationMs, formatDuration, readDuration } from "../../base/duration.ts";
+import { formatDuration, readMs } from "../../base/duration.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import { toJson, valueIn } from "../../entries/value.ts";
 import { readVersion } from "../read-entry.ts";
@@ -52,13 +52,13 @@ export function readBatchAnswer(body: string): TransactionAnswer {
 function readResult(text: string): Result {
   const members = memberTexts(text);
   const read = (name: string) => JSON.parse(members.get(name) ?? "null");
-  const ttl = readDuration(read("ttl") ?? "");
+  const ttlMs = readMs(read("ttl"));
   const existed = members.get("existed");
   return {
     key: read("key"),
     ...valueIn(members),
     version: readVersion(read("version")),
-    ...(ttl?.unit === undefined ? {} : { ttlMs: durationMs(ttl.amount, ttl.unit) }),
+    ...(ttlMs === undefined ? {} : { ttlMs }),
     ...(existed === undefined ? {} : { existed: existed === "true" }),
   };
 }

@@ -1,6 +1,6 @@
 /** How the page explains a failed request. */
 import { describe, expect, test } from "bun:test";
-import { explain } from "../../../src/http/ui/net/requests.ts";
+import { failureNote } from "../../../src/http/ui/net/requests.ts";
 
 function reply(status: number, body: Readonly<Record<string, unknown>> = {}) {
   return { status, ok: false, text: "", body, ms: 1 };
@@ -18,13 +18,13 @@ describe("a write", () => {
     ],
     [500, {}, "failed: Request failed. The server responded with status 500."],
   ])("with the response %p %j is explained as %p", (status, body, expected) => {
-    const { kind, title, sentence } = explain(reply(status, body), { isWrite: true });
-    expect(`${kind}: ${title}. ${sentence}`).toBe(expected);
+    const { tone, title, sentence } = failureNote(reply(status, body), { isWrite: true });
+    expect(`${tone}: ${title} ${sentence}`).toBe(expected);
   });
 
   test("without a response is uncertain, because it may have been applied", () => {
-    const { kind, sentence } = explain(reply(0), { isWrite: true });
-    expect(kind).toBe("uncertain");
+    const { tone, sentence } = failureNote(reply(0), { isWrite: true });
+    expect(tone).toBe("uncertain");
     expect(sentence).toContain("may or may not have been applied");
   });
 });
@@ -32,11 +32,11 @@ describe("a write", () => {
 describe("a read", () => {
   test("distinguishes a missing key from a failure", () => {
     const missing = reply(404, { error: "not_found", message: "There is no such key." });
-    expect(explain(missing, { isWrite: false }).title).toBe("Not found");
-    expect(explain(reply(503, SENTENCE), { isWrite: false }).title).toBe("Request failed");
+    expect(failureNote(missing, { isWrite: false }).title).toBe("Not found.");
+    expect(failureNote(reply(503, SENTENCE), { isWrite: false }).title).toBe("Request failed.");
   });
 
   test("without a response has simply failed", () => {
-    expect(explain(reply(0), { isWrite: false }).kind).toBe("failed");
+    expect(failureNote(reply(0), { isWrite: false }).tone).toBe("failed");
   });
 });

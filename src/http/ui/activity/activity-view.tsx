@@ -6,7 +6,7 @@ import { clockTime } from "../../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Denied } from "../parts/controls.tsx";
 import { Card, Table } from "../parts/layout.tsx";
-import { Answer, Banner, failureNote, Pill } from "../parts/note.tsx";
+import { Answer, Banner, Pill } from "../parts/note.tsx";
 import { navigate, useDenial, useOverview, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
 import { ClientsCard } from "./clients-card.tsx";
@@ -110,7 +110,7 @@ function EventsCard({ title, path }: { readonly title: string; readonly path: st
           ))}
         </Table>
       )}
-      <Answer note={failure && failureNote(failure)} />
+      <Answer note={failure} />
     </Card>
   );
 }

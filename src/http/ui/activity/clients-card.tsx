@@ -1,10 +1,9 @@
-/** A node's Redis clients, watches and HTTP connections. */
 import type { ClientList, Excerpt, OpenWatch, RedisClient } from "../../../api/activity.ts";
 import { ago, count, duration } from "../../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Denied } from "../parts/controls.tsx";
 import { Card, Table } from "../parts/layout.tsx";
-import { Answer, failureNote } from "../parts/note.tsx";
+import { Answer } from "../parts/note.tsx";
 import { useDenial } from "../shell/contexts.ts";
 
 export function ClientsCard({ base }: { readonly base: string }) {
@@ -16,7 +15,7 @@ export function ClientsCard({ base }: { readonly base: string }) {
       <Denied needs="admin" />
       {data && <RedisClients list={data.redis} />}
       {data && data.watches.count > 0 && <Watches list={data.watches} />}
-      <Answer note={failure && failureNote(failure)} />
+      <Answer note={failure} />
     </Card>
   );
 }

@@ -3,12 +3,12 @@ import { useState } from "preact/hooks";
 import type { SlowLogPage, SlowRequest } from "../../../api/answers.ts";
 import { clockTime, count, duration } from "../../../base/words.ts";
 import { ask } from "../net/browser.ts";
-import type { Reply } from "../net/requests.ts";
+import { failureNote, type Note } from "../net/requests.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { Button, Denied } from "../parts/controls.tsx";
 import { Card, Table } from "../parts/layout.tsx";
-import { Answer, failureNote, Pill } from "../parts/note.tsx";
+import { Answer, Pill } from "../parts/note.tsx";
 import { useDenial } from "../shell/contexts.ts";
 import { hrefOf } from "../shell/route.ts";
 import { adviceFor, describeShares, largestOf, PARTS, sharesOf } from "./time-split.ts";
@@ -20,18 +20,17 @@ export function SlowCard({ node, base }: { readonly node: string; readonly base:
   const path = `${base}/slowlog`;
   const isAllowed = useDenial("admin") === undefined;
   const { data, failure, refresh } = usePoll<SlowLogPage>(isAllowed ? path : undefined);
-  const [refusal, setRefusal] = useState<Reply>();
+  const [refusal, setRefusal] = useState<Note>();
   const confirm = useConfirm();
 
   const clear = async () => {
     const text = `This removes the slow requests of ${node} for all users. No keys are affected.`;
     if (!(await confirm({ title: "Clear the slow log?", text, yes: "Clear" }))) return;
     const reply = await ask({ method: "DELETE", path });
-    setRefusal(reply.ok ? undefined : reply);
+    setRefusal(reply.ok ? undefined : failureNote(reply));
     await refresh();
   };
 
-  const problem = failure ?? refusal;
   const actions = (
     <Button small needs="admin" disabled={!data?.requests.length} onClick={clear}>
       Clear
@@ -41,7 +40,7 @@ export function SlowCard({ node, base }: { readonly node: string; readonly base:
     <Card title="Slow requests" actions={actions}>
       <Denied needs="admin" />
       {data && <Requests page={data} />}
-      <Answer note={problem && failureNote(problem)} />
+      <Answer note={failure ?? refusal} />
     </Card>
   );
 }

@@ -1,7 +1,7 @@
 /** Follows `/watch`: it reports which keys change, and keeps the newest changes for a list. */
+import { readMs } from "../../../base/duration.ts";
 import { elementTexts, memberTexts } from "../../../base/json-text.ts";
 import type { Listen, StreamEvent } from "../net/requests.ts";
-import { ttlMsOf } from "./entry.ts";
 import { prefixQuery } from "./paths.ts";
 import { previewOf, valueIn } from "./values.ts";
 
@@ -102,7 +102,7 @@ export class Changes {
     const query = `${prefixQuery(this.#prefix)}&after=${encodeURIComponent(this.#after)}`;
     this.#end = this.#listen(`${this.#base}/watch?${query}`, TYPES, {
       onEvent: (event) => this.#receive(event),
-      onState: (connected) => connected || this.#reopenLater("lost"),
+      onError: () => this.#reopenLater("lost"),
     });
   }
 
@@ -179,5 +179,5 @@ function changeOf(members: ReadonlyMap<string, string>): Change {
   const field = (name: string) => JSON.parse(members.get(name) ?? '""') as string;
   const value = valueIn(members);
   const preview = value && previewOf(value);
-  return { key: field("key"), preview, version: field("version"), ttlMs: ttlMsOf(field("ttl")) };
+  return { key: field("key"), preview, version: field("version"), ttlMs: readMs(field("ttl")) };
 }

@@ -1,8 +1,8 @@
 /** Edits a value, saves it on condition of its version, and resolves a conflict. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Reply } from "../net/requests.ts";
+import { failureNote, type Note, type Reply } from "../net/requests.ts";
 import { Button, Denied, Field, Form } from "../parts/controls.tsx";
-import { Answer, failureNote, type Note } from "../parts/note.tsx";
+import { Answer } from "../parts/note.tsx";
 import { type Entry, saveKey } from "./entry.ts";
 import { problemOfKey } from "./paths.ts";
 import { type Draft, usePlace } from "./place.ts";

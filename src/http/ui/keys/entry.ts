@@ -1,5 +1,5 @@
 /** Reads one key, and writes it unless somebody else has changed it. */
-import { durationMs, readDuration } from "../../../base/duration.ts";
+import { readMs } from "../../../base/duration.ts";
 import { memberTexts } from "../../../base/json-text.ts";
 import { count, duration } from "../../../base/words.ts";
 import type { ApiRequest, Ask, Reply } from "../net/requests.ts";
@@ -41,15 +41,9 @@ export function verdictOf(reads: readonly Pick<Read, "entry">[]): string {
   return `${answered.length} of ${count(reads.length, "node")} responded, and they agree.`;
 }
 
-/** Converts the `ttl` field of a response to milliseconds. */
-export function ttlMsOf(ttl: unknown): number | undefined {
-  const read = typeof ttl === "string" ? readDuration(ttl) : undefined;
-  return read?.unit === undefined ? undefined : durationMs(read.amount, read.unit);
-}
-
 /** Converts the `ttl` field of a response that has just arrived to `Entry.expiresAt`. */
 export function expiryOf(ttl: unknown): number | undefined {
-  const ms = ttlMsOf(ttl);
+  const ms = readMs(ttl);
   return ms === undefined ? undefined : performance.now() + ms;
 }
 

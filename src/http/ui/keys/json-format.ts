@@ -61,14 +61,3 @@ export function splitAtNames(json: string): string[] {
   }
   return [...pieces, json.slice(done)];
 }
-
-/** Returns why the text is not JSON, or undefined if it is. */
-export function whyNotJson(text: string): string | undefined {
-  if (text.trim() === "") return "it is empty";
-  try {
-    JSON.parse(text);
-    return undefined;
-  } catch (error) {
-    return (error as Error).message.replace(/^JSON Parse error: /, "").replace(/\.$/, "");
-  }
-}

@@ -2,8 +2,9 @@
 
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import type { Note } from "../net/requests.ts";
 import { Button } from "../parts/controls.tsx";
-import { Answer, type Note } from "../parts/note.tsx";
+import { Answer } from "../parts/note.tsx";
 import { navigate } from "../shell/contexts.ts";
 import { Editor } from "./editor.tsx";
 import type { Entry } from "./entry.ts";

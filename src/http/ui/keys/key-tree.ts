@@ -1,5 +1,5 @@
 /** The tree of keys below one prefix. Only the levels that are visible are loaded. */
-import type { Ask, Reply } from "../net/requests.ts";
+import type { Ask, Note } from "../net/requests.ts";
 import { type Child, Level, type LevelParts, type Usage } from "./level.ts";
 import { ancestorsOf } from "./paths.ts";
 
@@ -8,7 +8,7 @@ export type Row = { readonly id: string; readonly parent: string; readonly depth
   | (Child & { kind: "key"; name: string })
   | { kind: "prefix"; path: string; name: string; isOpen: boolean; usage: Usage | undefined }
   | { kind: "more" | "loading" }
-  | { kind: "failure"; reply: Reply }
+  | { kind: "failure"; note: Note }
 );
 
 export class KeyTree {
@@ -86,7 +86,7 @@ export class KeyTree {
     });
     if (level.hasMore) rows.push({ kind: "more", ...place("more") });
     if (depth === 0) return rows;
-    if (failure) return [{ kind: "failure", ...place("failure"), reply: failure }, ...rows];
+    if (failure) return [{ kind: "failure", ...place("failure"), note: failure }, ...rows];
     return children === undefined ? [{ kind: "loading", ...place("loading") }] : rows;
   }
 

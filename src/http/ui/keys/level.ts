@@ -3,7 +3,7 @@
  * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
  */
 import type { KeyInfo, Usage as LevelUsage } from "../../../api/answers.ts";
-import type { Ask, Reply } from "../net/requests.ts";
+import { type Ask, failureNote, type Note } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
 import { Refresher } from "./refresher.ts";
@@ -45,9 +45,9 @@ export class Level {
   /** In key order. Undefined until the first listing arrives. */
   children: readonly Child[] | undefined;
   hasMore = false;
-  failure: Reply | undefined;
+  failure: Note | undefined;
   usage: LevelUsage | undefined;
-  usageFailure: Reply | undefined;
+  usageFailure: Note | undefined;
   /** The usage of the prefixes among the children. */
   sizes = new Map<string, Usage>();
   readonly #parts: LevelParts;
@@ -108,7 +108,7 @@ export class Level {
       const reply = await ask({ path, signal });
       if (stopped.aborted) return;
       if (!reply.ok) {
-        this.failure = reply;
+        this.failure = failureNote(reply);
         if (reply.status === 0 || reply.status >= 500) this.#listing.soon();
         return onChange();
       }
@@ -130,7 +130,7 @@ export class Level {
     const usageOf = (query: string) => askInTurn({ path: `${base}/usage?${query}`, signal });
     const reply = await usageOf(`${levelQuery(this.prefix)}&limit=${LIMIT_MAX}`);
     if (signal.aborted) return;
-    this.usageFailure = reply.ok ? undefined : reply;
+    this.usageFailure = reply.ok ? undefined : failureNote(reply);
     if (!reply.ok) return onChange();
     this.usage = reply.body as unknown as LevelUsage;
     const sizes = new Map<string, Usage>(this.usage.prefixes.map((one) => [one.prefix, one]));

@@ -9,9 +9,10 @@ import {
   type Part,
   type ValueForm,
 } from "../../../base/collection-types.ts";
+import { failureNote, type Note } from "../net/requests.ts";
 import { Button } from "../parts/controls.tsx";
 import { Table } from "../parts/layout.tsx";
-import { Answer, failureNote, type Note } from "../parts/note.tsx";
+import { Answer } from "../parts/note.tsx";
 import { isAbsent } from "./entry.ts";
 import { fromBase64, toHex } from "./hex.ts";
 import { pathOfKey } from "./paths.ts";

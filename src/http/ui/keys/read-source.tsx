@@ -3,10 +3,10 @@
 import { useState } from "preact/hooks";
 import { inDatabase } from "../../../base/databases.ts";
 import { clockTime, duration } from "../../../base/words.ts";
-import { explain, viaNode } from "../net/requests.ts";
+import { failureNote, type Note, viaNode } from "../net/requests.ts";
 import { Button } from "../parts/controls.tsx";
 import { Table } from "../parts/layout.tsx";
-import { Answer, failureNote, type Note } from "../parts/note.tsx";
+import { Answer } from "../parts/note.tsx";
 import { navigate, useOverview } from "../shell/contexts.ts";
 import { isAbsent, type Read, readKey, verdictOf } from "./entry.ts";
 import { pathOfKey } from "./paths.ts";
@@ -98,7 +98,7 @@ function Copies({ copies, at }: Compared) {
               </>
             ) : (
               <td class="quiet" colSpan={3}>
-                {explain(reply, { isWrite: false }).sentence}
+                {failureNote(reply).sentence}
               </td>
             )}
           </tr>

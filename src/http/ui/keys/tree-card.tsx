@@ -2,10 +2,11 @@
 
 import { useState } from "preact/hooks";
 import { count, size } from "../../../base/words.ts";
+import { failureNote, type Note } from "../net/requests.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { Button, Denied } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
-import { Answer, failureNote, type Note } from "../parts/note.tsx";
+import { Answer } from "../parts/note.tsx";
 import { useDenial } from "../shell/contexts.ts";
 import type { Usage } from "./level.ts";
 import { prefixQuery } from "./paths.ts";
@@ -44,7 +45,7 @@ export function TreeCard({ selected }: { readonly selected: string | undefined }
             : `No key starts with “${shorten(prefix, 60)}”. Shorten the search, or add a key.`}
         </p>
       )}
-      <Answer note={failure ? failureNote(failure) : note} />
+      <Answer note={failure ?? note} />
       <Denied needs="write" />
     </Card>
   );
@@ -120,7 +121,7 @@ export function UsagePanel() {
           </li>
         ))}
       </ol>
-      <Answer note={usageFailure && failureNote(usageFailure)} />
+      <Answer note={usageFailure} />
       <p class="hint keys-foot">
         Select a key to view or edit it. In the tree, the arrow keys move, Enter opens, and Delete
         removes a prefix.

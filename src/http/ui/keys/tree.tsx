@@ -5,7 +5,6 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { describeCollection } from "../../../base/collection-types.ts";
 import { count, size } from "../../../base/words.ts";
-import { explain } from "../net/requests.ts";
 import { navigate } from "../shell/contexts.ts";
 import type { Row } from "./key-tree.ts";
 import { usePlace } from "./place.ts";
@@ -176,7 +175,7 @@ function contentOf({ row, now, onDelete }: TreeRowProps) {
     case "loading":
       return "Loading …";
     case "failure":
-      return explain(row.reply, { isWrite: false }).sentence;
+      return row.note.sentence;
   }
 }
 

@@ -1,7 +1,8 @@
 /** Converts between values and the text in the editor. */
+import { whyNotJson } from "../../../base/json-text.ts";
 import { count } from "../../../base/words.ts";
 import { fromHex, toHex } from "./hex.ts";
-import { compactJson, formatJson, whyNotJson } from "./json-format.ts";
+import { compactJson, formatJson } from "./json-format.ts";
 import { fromJson, type Plain, shorten, type Value } from "./values.ts";
 
 /** What the user has typed, and how to interpret it. `auto` works like `kvnode put`. */
@@ -45,7 +46,7 @@ export function takeValue({ as, text }: Typed, original?: Value): Plain | { prob
     if (bytes !== undefined) return { type: "bytes", bytes };
     return { problem: "Enter each byte as two hexadecimal digits, such as 00 ff 1a." };
   }
-  const problem = whyNotJson(text);
+  const problem = text.trim() === "" ? "it is empty" : whyNotJson(text)?.replace(/\.$/, "");
   if (problem === undefined) {
     const compact = compactJson(text);
     if (original?.type !== "json") return fromJson(compact);

@@ -1,8 +1,7 @@
 /** The open key, the writes to it, and the note on the last of them. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { ApiRequest, Reply } from "../net/requests.ts";
+import { type ApiRequest, failureNote, type Note, type Reply } from "../net/requests.ts";
 import { useConfirm } from "../parts/confirm.tsx";
-import { failureNote, type Note } from "../parts/note.tsx";
 import { useSession } from "../shell/contexts.ts";
 import { confirmedText, type Read, readKey } from "./entry.ts";
 import { pathOfKey } from "./paths.ts";

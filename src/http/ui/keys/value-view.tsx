@@ -1,10 +1,12 @@
 /** Shows a value. Only its start is laid out, so that a large one does not freeze the page. */
+
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { tryParse } from "../../../base/json-text.ts";
 import { Button } from "../parts/controls.tsx";
 import { useWidth } from "../parts/layout.tsx";
 import { hexDump } from "./hex.ts";
-import { formatJson, splitAtNames, whyNotJson } from "./json-format.ts";
+import { formatJson, splitAtNames } from "./json-format.ts";
 import { previewOf, type Value } from "./values.ts";
 
 /** The characters shown at first, and added by each Show more. */
@@ -58,7 +60,7 @@ export function ValueView({ value, label }: { readonly value: Value; readonly la
 /** Whether it is a JSON object or array. Redis clients store those as strings. */
 function holdsDocument(value: Value): boolean {
   if (!("text" in value) || !/^\s*[[{]/.test(value.text)) return false;
-  return value.type === "json" || whyNotJson(value.text) === undefined;
+  return value.type === "json" || tryParse(value.text) !== undefined;
 }
 
 function show(value: Value, how: { most: number; formats: boolean; isWide: boolean }): Shown {

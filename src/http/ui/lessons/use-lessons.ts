@@ -2,8 +2,7 @@
 import { useCallback, useEffect, useState } from "preact/hooks";
 import type { LessonRun, LessonsAnswer } from "../../../api/lessons.ts";
 import { ask } from "../net/browser.ts";
-import type { Reply } from "../net/requests.ts";
-import { failureNote, type Note } from "../parts/note.tsx";
+import { failureNote, type Note, type Reply } from "../net/requests.ts";
 
 const RETRY_MS = 1_000;
 

@@ -1,4 +1,5 @@
 /** Sends requests to the node that served the page, and receives its server-sent events. */
+import { isObject, tryParse } from "../../../base/json-text.ts";
 import type { Ask, Listen } from "./requests.ts";
 
 /** The request timeout. It is long because a write may first run into the node's own timeout. */
@@ -24,44 +25,20 @@ export const ask: Ask = async ({ method = "GET", path, body, headers, signal, ke
     });
     const text = await response.text();
     const ms = performance.now() - startedAt;
-    return { status: response.status, ok: response.ok, text, body: toObject(text), ms };
+    const json = tryParse(text);
+    return { status: response.status, ok: response.ok, text, body: isObject(json) ? json : {}, ms };
   } catch {
     return { status: 0, ok: false, text: "", body: {}, ms: performance.now() - startedAt };
   }
 };
 
-function toObject(text: string): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(text);
-    const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
-    return isObject ? (value as Record<string, unknown>) : {};
-  } catch {
-    return {};
+export const listen: Listen = (path, types, { onEvent, onError }) => {
+  const source = new EventSource(path);
+  source.addEventListener("error", onError);
+  for (const type of types) {
+    source.addEventListener(type, ({ data, lastEventId }: MessageEvent<string>) =>
+      onEvent({ type, id: lastEventId, data }),
+    );
   }
-}
-
-/** The retry delay for a rejected stream. The browser itself only reconnects a broken one. */
-const RETRY_MS = 3_000;
-
-export const listen: Listen = (path, types, { onEvent, onState }) => {
-  let source: EventSource;
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const begin = () => {
-    source = new EventSource(path);
-    source.addEventListener("open", () => onState(true));
-    source.addEventListener("error", () => {
-      onState(false);
-      if (source.readyState === EventSource.CLOSED) timer = setTimeout(begin, RETRY_MS);
-    });
-    for (const type of types) {
-      source.addEventListener(type, ({ data, lastEventId }: MessageEvent<string>) =>
-        onEvent({ type, id: lastEventId, data }),
-      );
-    }
-  };
-  begin();
-  return () => {
-    clearTimeout(timer);
-    source.close();
-  };
+  return () => source.close();
 };

@@ -26,38 +26,35 @@ export interface ApiRequest {
 
 export type Ask = (call: ApiRequest) => Promise<Reply>;
 
-/** A failure as shown to the user. Only an `uncertain` one may have changed something. */
-export interface Failure {
-  readonly kind: "refused" | "uncertain" | "failed";
-  /** For example, `Refused` or `Outcome unknown`. */
+/** Feedback on an action. Of the failures, only an `uncertain` one may have changed something. */
+export interface Note {
+  readonly tone: "ok" | "busy" | "refused" | "uncertain" | "failed";
   readonly title: string;
-  /** What went wrong and what to do. */
   readonly sentence: string;
 }
 
-/** Explains in plain words why a request failed. */
-export function explain(reply: Reply, { isWrite }: { readonly isWrite: boolean }): Failure {
+/** Explains in plain words why a request failed, and what to do. */
+export function failureNote(reply: Reply, { isWrite = false } = {}): Note {
   const { message, outcome, error } = reply.body;
   if (reply.status === 0) {
     const advice = "Check that this page's server is still running.";
-    return isWrite
-      ? uncertain(
-          `There was no response, so the write may or may not have been applied. ${advice} Then ` +
-            "read the key to find out.",
-        )
-      : { kind: "failed", title: "No response", sentence: advice };
+    if (!isWrite) return { tone: "failed", title: "No response.", sentence: advice };
+    return uncertain(
+      `There was no response, so the write may or may not have been applied. ${advice} Then ` +
+        "read the key to find out.",
+    );
   }
   const sentence =
     typeof message === "string" ? message : `The server responded with status ${reply.status}.`;
   if (outcome === "indeterminate") return uncertain(sentence);
-  if (error === "forbidden") return { kind: "refused", title: "Not allowed", sentence };
-  if (error === "not_found") return { kind: "failed", title: "Not found", sentence };
-  if (isWrite && outcome === "refused") return { kind: "refused", title: "Refused", sentence };
-  return { kind: "failed", title: "Request failed", sentence };
+  if (error === "forbidden") return { tone: "refused", title: "Not allowed.", sentence };
+  if (error === "not_found") return { tone: "failed", title: "Not found.", sentence };
+  if (isWrite && outcome === "refused") return { tone: "refused", title: "Refused.", sentence };
+  return { tone: "failed", title: "Request failed.", sentence };
 }
 
-function uncertain(sentence: string): Failure {
-  return { kind: "uncertain", title: "Outcome unknown", sentence };
+function uncertain(sentence: string): Note {
+  return { tone: "uncertain", title: "Outcome unknown.", sentence };
 }
 
 /**
@@ -76,8 +73,8 @@ export interface StreamEvent {
 
 export interface StreamHandlers {
   readonly onEvent: (event: StreamEvent) => void;
-  /** Reports that the stream is open, or that it broke and will resume at its last position. */
-  readonly onState: (connected: boolean) => void;
+  /** The stream broke or was rejected. The caller must unsubscribe, and may try again. */
+  readonly onError: () => void;
 }
 
 /** Subscribes to events of the given types. Returns a function that unsubscribes. */

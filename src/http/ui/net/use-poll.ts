@@ -2,28 +2,22 @@
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { useLive } from "../shell/contexts.ts";
 import { ask } from "./browser.ts";
-import type { Reply } from "./requests.ts";
-
-export interface Polled<Body> {
-  /** The last successful response for this path. It stays while later requests fail. */
-  readonly data: Body | undefined;
-  /** The last response, if it was a failure. */
-  readonly failure: Reply | undefined;
-  /** Fetches now, even while updates are paused. */
-  readonly refresh: () => Promise<void>;
-}
+import { failureNote, type Note } from "./requests.ts";
 
 interface Result<Body> {
   readonly path: string;
+  /** The last successful response for this path. It stays while later requests fail. */
   readonly data: Body | undefined;
-  readonly failure: Reply | undefined;
+  /** Set if the last response was a failure. */
+  readonly failure: Note | undefined;
 }
 
 /**
  * Fetches `path` at once, and again one interval after each response while the console is live.
- * An undefined path fetches nothing, and an infinite interval fetches once.
+ * An undefined path fetches nothing, and an infinite interval fetches once. `refresh` fetches now,
+ * even while updates are paused.
  */
-export function usePoll<Body>(path: string | undefined, intervalMs = 1_000): Polled<Body> {
+export function usePoll<Body>(path: string | undefined, intervalMs = 1_000) {
   const { running, onUnauthenticated } = useLive();
   const [result, setResult] = useState<Result<Body>>();
   const requests = useRef({ sent: 0, shown: 0, path: "" }).current;
@@ -40,7 +34,7 @@ export function usePoll<Body>(path: string | undefined, intervalMs = 1_000): Pol
     setResult((last) =>
       reply.ok
         ? { path, data: reply.body as Body, failure: undefined }
-        : { path, data: last?.path === path ? last.data : undefined, failure: reply },
+        : { path, data: last?.path === path ? last.data : undefined, failure: failureNote(reply) },
     );
   }, [path, requests, onUnauthenticated]);
 

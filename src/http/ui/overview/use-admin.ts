@@ -1,9 +1,8 @@
 /** Runs an administrative request after a confirmation, and keeps its result for display. */
 import { useState } from "preact/hooks";
 import { ask } from "../net/browser.ts";
-import type { ApiRequest, Reply } from "../net/requests.ts";
+import { type ApiRequest, failureNote, type Note, type Reply } from "../net/requests.ts";
 import { type Question, useConfirm } from "../parts/confirm.tsx";
-import { failureNote, type Note } from "../parts/note.tsx";
 import { useOverview } from "../shell/contexts.ts";
 
 /** A removal waits for a handover and for several commits. */

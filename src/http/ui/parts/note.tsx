@@ -2,19 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import type { Finding } from "../../../api/overview.ts";
-import { explain, type Failure, type Reply } from "../net/requests.ts";
-
-export interface Note {
-  readonly tone: "ok" | "busy" | Failure["kind"];
-  readonly title: string;
-  readonly sentence: string;
-}
-
-/** Explains why a request failed. */
-export function failureNote(reply: Reply, { isWrite = false } = {}): Note {
-  const { kind, title, sentence } = explain(reply, { isWrite });
-  return { tone: kind, title: `${title}.`, sentence };
-}
+import type { Note } from "../net/requests.ts";
 
 /** The result of an action. Render it even without a note, so that screen readers announce one. */
 export function Answer({ note }: { readonly note: Note | undefined }) {

@@ -42,7 +42,7 @@ test("catching-up adds no row, keeps the position, and marks changes as missed",
 test("a broken stream resumes at its last event", () => {
   const { changes, open, put, paths } = watching();
   put(7);
-  for (const { onState } of [...open.values()]) onState(false);
+  for (const { onError } of [...open.values()]) onError();
   expect(changes.state).toBe("lost");
   jest.advanceTimersByTime(1_000);
   expect(paths()).toEqual(["/watch?prefix=k&after=life.7"]);

@@ -1,6 +1,6 @@
 /** Sends writes to the leader, at one quorum or at each in turn, and records their latency. */
 import type { ConfigAnswer } from "../../../../api/config.ts";
-import type { Ask, Reply } from "../../net/requests.ts";
+import { type Ask, failureNote, type Note, type Reply } from "../../net/requests.ts";
 import { addSample, type Sample } from "./latency-chart.ts";
 import { LEADER, type LeaderSettings, network } from "./leader-settings.ts";
 
@@ -14,8 +14,8 @@ export class Experiment {
   readonly #settings: LeaderSettings;
   samples: readonly Sample[] = [];
   running: "burst" | "sweep" | undefined;
-  /** The request that ended the last run early. */
-  failure: { readonly reply: Reply; readonly isWrite: boolean } | undefined;
+  /** Why the last run ended early. */
+  failure: Note | undefined;
   /** Called when any of the above changes. */
   onChange = () => {};
   #stopAsked = false;
@@ -89,13 +89,13 @@ export class Experiment {
     for (let number = 1; number <= WRITES_PER_RUN && this.#goesOn; number++) {
       const reply = await this.#ask({ method: "PUT", path, body: `{"value":${number}}` });
       if (reply.ok) await this.observe(config);
-      else this.failure = { reply, isWrite: true };
+      else this.failure = failureNote(reply, { isWrite: true });
     }
   }
 
   #configIn(reply: Reply): ConfigAnswer | undefined {
     if (reply.ok) return reply.body as unknown as ConfigAnswer;
-    this.failure ??= { reply, isWrite: false };
+    this.failure ??= failureNote(reply);
     return undefined;
   }
 

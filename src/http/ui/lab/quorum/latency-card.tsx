@@ -1,9 +1,8 @@
-/** The latency of recent writes, and the buttons that send some. */
 import { votingFollowers } from "../../../../api/quorum-risk.ts";
 import { duration } from "../../../../base/words.ts";
 import { Button } from "../../parts/controls.tsx";
 import { Card, Table, useWidth } from "../../parts/layout.tsx";
-import { Answer, failureNote } from "../../parts/note.tsx";
+import { Answer } from "../../parts/note.tsx";
 import type { NodeStatus } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
 import type { Action } from "./lab-questions.ts";
@@ -52,7 +51,7 @@ export function LatencyCard(props: { status: NodeStatus; allows(of: Action): Pro
         Measured at the leader, from request to response. The buttons write the key {LATENCY_KEY}.
         Writes from other clients appear as one dot per second.
       </p>
-      <Answer note={failure && failureNote(failure.reply, failure)} />
+      <Answer note={failure} />
     </Card>
   );
 }

@@ -1,6 +1,6 @@
 /** Formats and changes the leader's quorum and delay, and renews this page's temporary changes. */
 import type { ConfigAnswer } from "../../../../api/config.ts";
-import { durationMs, readDuration } from "../../../../base/duration.ts";
+import { readMs } from "../../../../base/duration.ts";
 import type { Ask, Reply } from "../../net/requests.ts";
 
 /** The base path of the current leader, on any member and on the lab's server. */
@@ -14,8 +14,7 @@ export function network(minDelay: string, maxDelay: string): string {
 
 /** Parses a duration that the leader has formatted. */
 export function toMs(text: string): number {
-  const { amount = 0, unit } = readDuration(text) ?? {};
-  return durationMs(amount, unit ?? "ms");
+  return readMs(text, "ms") ?? 0;
 }
 
 export type Change = Partial<Omit<ConfigAnswer, "revert">>;

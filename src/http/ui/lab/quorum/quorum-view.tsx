@@ -2,11 +2,11 @@
 import { useEffect, useState } from "preact/hooks";
 import type { ConfigAnswer } from "../../../../api/config.ts";
 import type { Finding } from "../../../../api/overview.ts";
-import type { Reply } from "../../net/requests.ts";
+import { failureNote, type Note, type Reply } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";
 import { useConfirm } from "../../parts/confirm.tsx";
 import { Button } from "../../parts/controls.tsx";
-import { Banner, failureNote, type Note } from "../../parts/note.tsx";
+import { Banner } from "../../parts/note.tsx";
 import { useOverview, useSession } from "../../shell/contexts.ts";
 import { toNodeStatus } from "../node-status.ts";
 import { type Action, changedSettings, questionBefore } from "./lab-questions.ts";
@@ -32,7 +32,7 @@ export function QuorumView() {
   const [note, setNote] = useState<Note>();
   useExperiment({ config, leader: `${status.node} ${status.epoch}`, refresh });
 
-  const trouble = failure && <Banner finding={{ ...failureNote(failure), tone: "bad" }} />;
+  const trouble = failure && <Banner finding={{ ...failure, tone: "bad" }} />;
   if (config === undefined || body === undefined) return trouble ?? null;
   // Without a leader, another node may answer in its place.
   if (status.role !== "leader") return <Banner finding={NO_LEADER} />;

@@ -1,9 +1,11 @@
 /** The controls for the write quorum and the simulated network delay. */
+
 import type { ComponentChildren } from "preact";
 import type { ConfigAnswer } from "../../../../api/config.ts";
 import { votingFollowers } from "../../../../api/quorum-risk.ts";
+import type { Note } from "../../net/requests.ts";
 import { Button, Denied, Field, Form } from "../../parts/controls.tsx";
-import { Answer, type Note } from "../../parts/note.tsx";
+import { Answer } from "../../parts/note.tsx";
 import { type NodeStatus, riskOf } from "../node-status.ts";
 import { type Change, network } from "./leader-settings.ts";
 import { experiment } from "./page-experiment.ts";

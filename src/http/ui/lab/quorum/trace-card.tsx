@@ -1,11 +1,13 @@
 /** The trace of one write, as a summary and a waterfall. */
+
 import { useEffect, useState } from "preact/hooks";
 import type { SeenWrite } from "../../../../api/write-trace.ts";
 import { ask } from "../../net/browser.ts";
+import { failureNote, type Note } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";
 import { Button } from "../../parts/controls.tsx";
 import { Card, useWidth } from "../../parts/layout.tsx";
-import { Answer, failureNote, type Note } from "../../parts/note.tsx";
+import { Answer } from "../../parts/note.tsx";
 import type { Action } from "./lab-questions.ts";
 import { type WaterfallRow, waterfall } from "./waterfall.ts";
 import { delayedCount, summaryOf, TRACE_PATH, traceWrite } from "./write-trace.ts";
