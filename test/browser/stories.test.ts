@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
-import { type Classic, type Packed, type Story, unpack } from "../../src/http/ui/stories/story.ts";
+import type { Classic, Story } from "../../src/http/ui/stories/story.ts";
 import told from "../../src/http/ui/stories/told.json";
 import { exportPage } from "../simulation/stories/export-page.ts";
 import { hasBrowser } from "../support/browser.ts";
@@ -11,7 +11,7 @@ import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/con
 import { type Group, startGroup } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
-const ALL = (told as unknown as readonly Packed[]).map(unpack);
+const ALL = told as unknown as readonly (Story | Classic)[];
 const storyOf = (name: string) => ALL.find((each) => each.name === name) as Story;
 const FIRST = ALL[0] as Classic;
 const newDirectory = temporaryDirectories();

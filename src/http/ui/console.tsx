@@ -16,17 +16,18 @@ import {
   SessionContext,
   useDenial,
   useFollowed,
-  useRoute,
   useSession,
 } from "./shell/contexts.ts";
-import { hrefOf, type RouteParameters, VIEWS, type ViewName } from "./shell/route.ts";
+import { hrefOf, type RouteParameters, routeOf, VIEWS, type ViewName } from "./shell/route.ts";
 import { TrafficHistory } from "./shell/traffic.ts";
 
-const COMPONENTS: Readonly<Record<ViewName, FunctionComponent<{ parameters: RouteParameters }>>> = {
-  overview: OverviewView,
-  keys: KeysView,
-  activity: ActivityView,
-  lab: LabView,
+type View = FunctionComponent<{ parameters: RouteParameters }>;
+
+const PAGES: Readonly<Record<ViewName, readonly [title: string, View]>> = {
+  overview: ["Overview", OverviewView],
+  keys: ["Keys", KeysView],
+  activity: ["Activity", ActivityView],
+  lab: ["Lab", LabView],
 };
 
 const INVALID_TOKEN: Finding = {
@@ -62,7 +63,8 @@ function Frame(props: { paused: boolean; onPause(paused: boolean): void; rejecte
   const session = useSession();
   const seesNodes = useDenial("status") === undefined;
   const home = session.kind === "lab" ? "lab" : seesNodes ? "overview" : "keys";
-  const { view, parameters } = useRoute(home);
+  const fragment = useFollowed(window, "hashchange", () => location.hash);
+  const { view, parameters } = useMemo(() => routeOf(fragment, home), [fragment, home]);
   // A token with a prefix may not see the nodes, but the console must still notice a dead server.
   const { data, failure, refresh } = usePoll<Overview>(seesNodes ? "/overview" : "/ui/session");
   const overview = seesNodes ? data : undefined;
@@ -75,17 +77,17 @@ function Frame(props: { paused: boolean; onPause(paused: boolean): void; rejecte
   const trouble = rejected ? INVALID_TOKEN : failure && unresponsive(session);
   const health = trouble ?? overview?.headline;
 
+  const [title, View] = PAGES[view];
   const alarm = health === undefined || health.tone === "ok" ? "" : `${health.title} `;
   useEffect(() => {
-    document.title = `${alarm}${VIEW_TITLES[view]} – kvnode ${session.node}`;
-  }, [alarm, view, session.node]);
+    document.title = `${alarm}${title} – kvnode ${session.node}`;
+  }, [alarm, title, session.node]);
 
-  const View = COMPONENTS[view];
   return (
     <OverviewContext.Provider value={state}>
       <Header view={view} health={health} paused={paused} onPause={onPause} />
       <main class={trouble ? "is-stale" : undefined}>
-        <h1 class="unseen">{VIEW_TITLES[view]}</h1>
+        <h1 class="unseen">{title}</h1>
         {trouble && <Banner finding={trouble} />}
         <View parameters={parameters} />
       </main>
@@ -104,13 +106,6 @@ function unresponsive({ kind, node }: Session): Finding {
   return { tone: "bad", title, sentence: `${sentence} What you see here is out of date.` };
 }
 
-const VIEW_TITLES: Readonly<Record<ViewName, string>> = {
-  overview: "Overview",
-  keys: "Keys",
-  activity: "Activity",
-  lab: "Lab",
-};
-
 const HEALTH = { ok: "healthy", warn: "needs attention", bad: "failing" } as const;
 
 interface HeaderProps {
@@ -120,7 +115,6 @@ interface HeaderProps {
   onPause(paused: boolean): void;
 }
 
-/** The bar at the top of every view. */
 function Header({ view, health, paused, onPause }: HeaderProps) {
   const { node, token } = useSession();
   return (
@@ -132,7 +126,7 @@ function Header({ view, health, paused, onPause }: HeaderProps) {
       <nav class="tabs" aria-label="Views">
         {VIEWS.map((name) => (
           <a key={name} href={hrefOf(name)} aria-current={name === view ? "page" : undefined}>
-            {VIEW_TITLES[name]}
+            {PAGES[name][0]}
           </a>
         ))}
       </nav>

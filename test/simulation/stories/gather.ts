@@ -1,11 +1,6 @@
 /** Records all stories: the textbook scenarios, and each schedule with and without its bug. */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
-import {
-  type Classic,
-  pack,
-  type Story,
-  type StoryRun,
-} from "../../../src/http/ui/stories/story.ts";
+import type { Classic, Story, StoryRun } from "../../../src/http/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { outputOf } from "../schedules/play-alone.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
@@ -29,7 +24,7 @@ interface Narrated {
 
 /** Serializes the stories, one per line. */
 export function textOf(stories: readonly (Story | Classic)[]): string {
-  return `[\n${stories.map((story) => JSON.stringify(pack(story))).join(",\n")}\n]\n`;
+  return `[\n${stories.map((story) => JSON.stringify(story)).join(",\n")}\n]\n`;
 }
 
 export async function gatherStories(): Promise<(Story | Classic)[]> {

@@ -3,11 +3,9 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { bugStepOf, divergenceOf } from "../../../src/http/ui/stories/position.ts";
 import {
   type Classic,
-  pack,
   rowsOf,
   type Story,
   type StoryRun,
-  unpack,
 } from "../../../src/http/ui/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
@@ -96,15 +94,6 @@ describe("the stories", () => {
       ];
     });
     expect(wrong).toEqual(stories.map(({ name }) => [name, true, true]));
-  });
-
-  test("are unchanged by packing and unpacking", () => {
-    const plain = ({ withoutBug, ...story }: Story | Classic) => {
-      const arrows = withoutBug.arrows.map((arrow) => JSON.stringify(arrow)).toSorted();
-      return { ...story, withoutBug: { ...withoutBug, arrows } };
-    };
-    const kept = all.map((story) => unpack(pack(story)));
-    expect(kept.map(plain)).toEqual(all.map(plain));
   });
 
   test("violate a guarantee with the bug, and none without it", () => {

@@ -1,5 +1,6 @@
 /** The Activity view: one node's slow requests, clients and events. */
 
+import { Fragment } from "preact";
 import type { RecentEvent } from "../../../api/activity.ts";
 import type { Finding, OverviewNode } from "../../../api/overview.ts";
 import { clockTime } from "../../../base/words.ts";
@@ -10,7 +11,7 @@ import { Answer, Banner, Pill } from "../parts/note.tsx";
 import { navigate, useDenial, useOverview, useSession } from "../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../shell/route.ts";
 import { ClientsCard } from "./clients-card.tsx";
-import { type Selection, selectionOf } from "./selection.ts";
+import { selectionOf } from "./selection.ts";
 import { SlowCard } from "./slow-card.tsx";
 
 export function ActivityView({ parameters }: { readonly parameters: RouteParameters }) {
@@ -25,23 +26,35 @@ export function ActivityView({ parameters }: { readonly parameters: RouteParamet
   }
   // The default node depends on the overview.
   if (overview === undefined) return null;
-  const selection = selectionOf(session, overview, parameters.node);
-  const { node, base } = selection;
+  const { options, node, base } = selectionOf(session, overview, parameters.node);
   const obstacle = obstacleOf(overview.nodes.find(({ name }) => name === node));
   const showsCluster = overview.partitioned && session.kind !== "worker";
+  const select = (name: string) => navigate(hrefOf("activity", { node: name }), { replace: true });
   return (
     <>
       {node === undefined ? (
         <p class="quiet">No node that stores keys is up. Start one to see its activity.</p>
       ) : (
-        <>
-          <NodeSelector selection={selection} />
-          {obstacle ? (
-            <Banner finding={obstacle} />
-          ) : (
-            <NodeActivity key={node} node={node} base={base} />
-          )}
-        </>
+        <label class="activity-node">
+          <span>Node</span>
+          <select value={node} onChange={({ currentTarget }) => select(currentTarget.value)}>
+            {options.map(({ name, label }) => (
+              <option key={name} value={name}>
+                {label}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      {obstacle && <Banner finding={obstacle} />}
+      {node !== undefined && !obstacle && (
+        <Fragment key={node}>
+          <SlowCard node={node} base={base} />
+          <div class="activity-pair">
+            <ClientsCard base={base} />
+            <EventsCard title="Events" path={`${base}/events`} />
+          </div>
+        </Fragment>
       )}
       {showsCluster && <EventsCard title="Cluster events" path="/events" />}
     </>
@@ -58,34 +71,6 @@ function obstacleOf(node: OverviewNode | undefined): Finding | undefined {
   if (node === undefined || node.keys === null || node.traffic !== null) return undefined;
   const sentence = "Upgrade it to see its activity, or select another node.";
   return { tone: "warn", title: `${node.name} runs an earlier release.`, sentence };
-}
-
-function NodeActivity({ node, base }: { readonly node: string; readonly base: string }) {
-  return (
-    <>
-      <SlowCard node={node} base={base} />
-      <div class="activity-pair">
-        <ClientsCard base={base} />
-        <EventsCard title="Events" path={`${base}/events`} />
-      </div>
-    </>
-  );
-}
-
-function NodeSelector({ selection: { options, node } }: { readonly selection: Selection }) {
-  const select = (name: string) => navigate(hrefOf("activity", { node: name }), { replace: true });
-  return (
-    <label class="activity-node">
-      <span>Node</span>
-      <select value={node} onChange={({ currentTarget }) => select(currentTarget.value)}>
-        {options.map(({ name, label }) => (
-          <option key={name} value={name}>
-            {label}
-          </option>
-        ))}
-      </select>
-    </label>
-  );
 }
 
 /** A controller's events have no level. */

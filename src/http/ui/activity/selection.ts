@@ -3,22 +3,15 @@ import type { Overview } from "../../../api/overview.ts";
 import type { Session } from "../../../api/session.ts";
 import { viaNode } from "../net/requests.ts";
 
-export interface Selection {
-  readonly options: readonly { readonly name: string; readonly label: string }[];
-  /** Undefined while no such node is known. */
-  readonly node: string | undefined;
-  /** What to put before the node's paths. */
-  readonly base: string;
-}
-
-type Server = Pick<Session, "kind" | "node">;
-
-/** `wanted` comes from the URL. The default is the leader, or this node, or one that is up. */
+/**
+ * `wanted` comes from the URL. The default is the leader, or this node, or one that is up, and
+ * undefined while there is none. `base` is what to put before the node's paths.
+ */
 export function selectionOf(
-  server: Server,
+  server: Pick<Session, "kind" | "node">,
   overview: Pick<Overview, "leader" | "nodes">,
   wanted: string | undefined,
-): Selection {
+) {
   const nodes = overview.nodes.filter(({ role }) => role !== "controller");
   const own = server.kind === "member" || server.kind === "worker" ? server.node : undefined;
   const leader = nodes.find(({ name }) => name === overview.leader)?.name;

@@ -1,10 +1,10 @@
 /** The newest changes under the searched prefix. */
 import { useEffect, useMemo } from "preact/hooks";
 import { clockTime } from "../../../base/words.ts";
-import { Card } from "../parts/layout.tsx";
+import { Card, Table } from "../parts/layout.tsx";
 import { useLive } from "../shell/contexts.ts";
 import { type ChangeRow, type ChangesState, ROWS_MAX } from "./changes.ts";
-import { usePlace } from "./place.ts";
+import { type Place, usePlace } from "./place.ts";
 import { useNow, useRedraw } from "./use-redraw.ts";
 import { timeLeft } from "./values.ts";
 
@@ -20,7 +20,7 @@ const STATES: Readonly<Record<ChangesState, string>> = {
 };
 
 export function ChangesCard() {
-  const { changes, tree, hrefWith } = usePlace();
+  const { changes, tree } = usePlace();
   const { running } = useLive();
   const redraw = useRedraw(150);
   useEffect(() => {
@@ -39,44 +39,27 @@ export function ChangesCard() {
       return lines <= ROWS_MAX;
     });
   const state = running ? STATES[changes.state] : "Paused. Changes appear when you resume.";
-  const view = hrefWith({ key: undefined, new: undefined });
   return (
     <Card title="Changes" class="keys-changes" actions={<p class="hint">{state}</p>}>
       {rows.length > 0 && (
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it
-        <div class="table-scroll" tabIndex={0}>
-          <table aria-label="Changes, newest first">
-            <thead>
-              <tr>
-                {HEADINGS.map((heading) => (
-                  <th key={heading} scope="col">
-                    {heading}
-                  </th>
-                ))}
-              </tr>
-            </thead>
-            {rows.map((row) => (
-              <Write key={row.number} row={row} view={view} hrefWith={hrefWith} />
-            ))}
-          </table>
-        </div>
+        <Table label="Changes, newest first" headings={HEADINGS} hasGroups>
+          {rows.map((row) => (
+            <Write key={row.number} row={row} />
+          ))}
+        </Table>
       )}
     </Card>
   );
 }
 
-interface WriteProps {
-  readonly row: ChangeRow;
-  /** Changes whenever `hrefWith` would return other links. */
-  readonly view: string;
-  readonly hrefWith: (changed: { key: string; new: undefined }) => string;
+function Write({ row }: { readonly row: ChangeRow }) {
+  const { hrefOfKey } = usePlace();
+  // This link changes whenever those of the rows do.
+  const view = hrefOfKey(undefined);
+  return useMemo(() => <tbody>{linesOf(row, hrefOfKey)}</tbody>, [row, view]);
 }
 
-function Write({ row, view, hrefWith }: WriteProps) {
-  return useMemo(() => <tbody>{linesOf(row, hrefWith)}</tbody>, [row, view]);
-}
-
-function linesOf({ at, changes, count }: ChangeRow, hrefWith: WriteProps["hrefWith"]) {
+function linesOf({ at, changes, count }: ChangeRow, hrefOfKey: Place["hrefOfKey"]) {
   const remark = (text: string) => (
     <tr>
       <td />
@@ -94,7 +77,7 @@ function linesOf({ at, changes, count }: ChangeRow, hrefWith: WriteProps["hrefWi
           <td class="quiet">{index === 0 && time}</td>
           <th scope="row">
             {/* The tree is the way to a key by keyboard. These links move too quickly. */}
-            <a href={hrefWith({ key, new: undefined })} title={key} tabIndex={-1}>
+            <a href={hrefOfKey(key)} title={key} tabIndex={-1}>
               {key}
             </a>
           </th>

@@ -23,7 +23,7 @@ interface EditorProps {
 const SAVING: Note = { tone: "busy", title: "Saving …", sentence: "" };
 
 export function Editor(props: EditorProps) {
-  const { draft, asksForKey = false, latest, onChange, onCancel, onTakeTheirs } = props;
+  const { draft, latest, onCancel, onTakeTheirs } = props;
   const { note, conflict, save } = useSave(props);
   const isBusy = note === SAVING;
   const submit = () => save(conflict ? conflict.theirs : draft.original);
@@ -31,12 +31,7 @@ export function Editor(props: EditorProps) {
     // With a conflict, Enter in a field must not overwrite the other value.
     <Form class="keys-editor" onSubmit={() => conflict || submit()}>
       <div class={conflict?.theirs ? "keys-sides keys-both" : "keys-sides"}>
-        <EditorFields
-          draft={draft}
-          asksForKey={asksForKey}
-          onChange={onChange}
-          label={conflict ? "Yours" : "Value"}
-        />
+        <EditorFields {...props} label={conflict ? "Yours" : "Value"} />
         {conflict?.theirs && (
           <div class="keys-theirs">
             <p class="hint">Theirs, version {conflict.theirs.version}</p>
@@ -116,14 +111,6 @@ function whatHappened(now: Entry | null): string {
   return `The key ${now === null ? "was deleted or expired" : "changed"} while you were editing.`;
 }
 
-interface FieldsProps {
-  readonly draft: Draft;
-  readonly asksForKey: boolean;
-  /** The label of the value. */
-  readonly label: string;
-  onChange(draft: Draft): void;
-}
-
 const TYPES: Readonly<Record<Typed["as"], string>> = {
   auto: "JSON or string",
   string: "String",
@@ -136,7 +123,8 @@ const CHECKED_MAX = 100_000;
 
 const VERBATIM = { autocomplete: "off", autocapitalize: "none", spellcheck: false } as const;
 
-function EditorFields({ draft, asksForKey, label, onChange }: FieldsProps) {
+/** `label` is that of the value. */
+function EditorFields({ draft, asksForKey, label, onChange }: EditorProps & { label: string }) {
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const first = element.current?.querySelector<HTMLInputElement>("input, textarea");

@@ -11,43 +11,34 @@ import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
 import { countdown, sizeOf, typeNameOf } from "./values.ts";
 
-/** Sets the TTL, or removes it with null. Resolves to whether that succeeded. */
-type SetTtl = (ttl: string | null) => Promise<boolean>;
+interface FactsProps {
+  readonly name: string;
+  readonly entry: Entry;
+  /** Sets the TTL, or removes it with null. Resolves to whether that succeeded. */
+  onSetTtl(ttl: string | null): Promise<boolean>;
+}
 
-export function Facts(props: { name: string; entry: Entry; onSetTtl: SetTtl }) {
-  const { value, version, expiresAt } = props.entry;
+export function Facts(props: FactsProps) {
+  const { value, version } = props.entry;
   const { tree } = usePlace();
-  const partition = usePartitionOf(props.name);
   const measured = useMemo(() => (value.type === "collection" ? 0 : sizeOf(value)), [value]);
   // Only a listing tells whether a string is stored with quotes, as HTTP does and Redis does not.
   const bytes = (value.type === "string" && tree.bytesOf(props.name)) || measured;
-  const isCollection = value.type === "collection";
+  const facts = Object.entries({
+    Type: typeNameOf(value),
+    Size: value.type === "collection" ? countMembers(value.kind, value.size) : size(bytes),
+    Version: version,
+    Partition: usePartitionOf(props.name),
+    TTL: <Ttl {...props} />,
+  }).filter(([, fact]) => fact !== undefined);
   return (
     <dl class="keys-facts">
-      <div>
-        <dt>Type</dt>
-        <dd>{typeNameOf(value)}</dd>
-      </div>
-      <div>
-        <dt>Size</dt>
-        <dd>{isCollection ? countMembers(value.kind, value.size) : size(bytes)}</dd>
-      </div>
-      <div>
-        <dt>Version</dt>
-        <dd>{version}</dd>
-      </div>
-      {partition !== undefined && (
-        <div>
-          <dt>Partition</dt>
-          <dd>{partition}</dd>
+      {facts.map(([name, fact]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{fact}</dd>
         </div>
-      )}
-      <div>
-        <dt>TTL</dt>
-        <dd>
-          <Ttl expiresAt={expiresAt} isFixed={isCollection} onSet={props.onSetTtl} />
-        </dd>
-      </div>
+      ))}
     </dl>
   );
 }
@@ -60,18 +51,12 @@ function usePartitionOf(key: string): number | undefined {
   return usePoll<{ partition: number }>(path, Number.POSITIVE_INFINITY).data?.partition;
 }
 
-interface TtlProps {
-  readonly expiresAt: number | undefined;
-  readonly isFixed: boolean;
-  readonly onSet: SetTtl;
-}
-
-function Ttl({ expiresAt, isFixed, onSet }: TtlProps) {
+function Ttl({ entry: { value, expiresAt }, onSetTtl }: FactsProps) {
   const now = useNow(expiresAt !== undefined);
   const [isOpen, setOpen] = useState(false);
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => void (isOpen && input.current?.focus()), [isOpen]);
-  const set = async (ttl: string | null) => setOpen(!(await onSet(ttl)));
+  const set = async (ttl: string | null) => setOpen(!(await onSetTtl(ttl)));
   const label = expiresAt === undefined ? "Set TTL" : "Change TTL";
   return (
     <div class="keys-line">
@@ -79,7 +64,7 @@ function Ttl({ expiresAt, isFixed, onSet }: TtlProps) {
       <Button
         small
         needs="write"
-        disabled={isFixed && !isOpen}
+        disabled={value.type === "collection" && !isOpen}
         label={isOpen ? "Cancel" : label}
         onClick={() => setOpen(!isOpen)}
       >

@@ -89,12 +89,12 @@ export function KeyPanel({ name }: { readonly name: string }) {
 
 /** The form for a key that does not exist yet. Its name begins as `start`. */
 export function NewKeyPanel({ start }: { readonly start: string }) {
-  const { hrefWith, tree } = usePlace();
+  const { hrefOfKey, tree } = usePlace();
   const [kept, setDraft] = useDraft("");
   const draft = useMemo(() => kept ?? emptyDraft(start), [kept, start]);
   const leave = (key: string | undefined) => {
     setDraft(undefined);
-    navigate(hrefWith({ key, new: undefined }), { replace: true });
+    navigate(hrefOfKey(key), { replace: true });
   };
   return (
     <Panel label="New key" title="New key">
@@ -124,7 +124,7 @@ interface PanelProps {
 
 /** The frame of the panel for one key. On a phone it replaces the tree. */
 function Panel({ label, title, actions, children }: PanelProps) {
-  const { hrefWith } = usePlace();
+  const { hrefOfKey } = usePlace();
   const element = useRef<HTMLElement>(null);
   const focused = useRef<Element | null>(null);
   // Take the focus if its owner has just been hidden or removed, as the tree and the editor are.
@@ -148,7 +148,7 @@ function Panel({ label, title, actions, children }: PanelProps) {
         <h2>{title}</h2>
         <div class="buttons">
           {actions}
-          <a class="keys-link" href={hrefWith({ key: undefined, new: undefined })}>
+          <a class="keys-link" href={hrefOfKey(undefined)}>
             Close
           </a>
         </div>

@@ -108,5 +108,6 @@ function usePlaceOf(parameters: RouteParameters): Place {
     isLive,
     level: level === "local" ? level : "linearizable",
     hrefWith: (changed) => hrefOf("keys", { ...parameters, ...changed }),
+    hrefOfKey: (key) => hrefOf("keys", { ...parameters, key, new: undefined }),
   };
 }

@@ -3,7 +3,7 @@
  * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
  */
 import type { KeyInfo, Usage as LevelUsage } from "../../../api/answers.ts";
-import { type Ask, failureNote, type Note } from "../net/requests.ts";
+import { type Ask, failureNote, type Note, type Reply } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
 import { Refresher } from "./refresher.ts";
@@ -96,7 +96,7 @@ export class Level {
     this.#counting.stop();
   }
 
-  async #list(stopped: AbortSignal): Promise<void> {
+  async #list(stopped: AbortSignal): Promise<Reply | undefined> {
     const { ask, base, onChange } = this.#parts;
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(LIST_TIMEOUT_MS)]);
     const children: Child[] = [];
@@ -109,8 +109,8 @@ export class Level {
       if (stopped.aborted) return;
       if (!reply.ok) {
         this.failure = failureNote(reply);
-        if (reply.status === 0 || reply.status >= 500) this.#listing.soon();
-        return onChange();
+        onChange();
+        return reply;
       }
       const page = reply.body as unknown as Page;
       for (const child of childrenOf(page)) children.push(child);
@@ -125,13 +125,13 @@ export class Level {
     this.#countsAtOnce = false;
   }
 
-  async #count(signal: AbortSignal): Promise<void> {
+  async #count(signal: AbortSignal): Promise<undefined> {
     const { askInTurn, base, onChange } = this.#parts;
     const usageOf = (query: string) => askInTurn({ path: `${base}/usage?${query}`, signal });
     const reply = await usageOf(`${levelQuery(this.prefix)}&limit=${LIMIT_MAX}`);
     if (signal.aborted) return;
     this.usageFailure = reply.ok ? undefined : failureNote(reply);
-    if (!reply.ok) return onChange();
+    if (!reply.ok) return void onChange();
     this.usage = reply.body as unknown as LevelUsage;
     const sizes = new Map<string, Usage>(this.usage.prefixes.map((one) => [one.prefix, one]));
     // The response has only the largest prefixes. The others are small, so they count quickly.

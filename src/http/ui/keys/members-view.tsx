@@ -1,14 +1,7 @@
 /** The members of a collection, a page at a time. */
 
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import {
-  type CollectionType,
-  DESCRIPTORS,
-  hasScores,
-  type NameForm,
-  type Part,
-  type ValueForm,
-} from "../../../base/collection-types.ts";
+import { type CollectionType, DESCRIPTORS, hasScores } from "../../../base/collection-types.ts";
 import { failureNote, type Note } from "../net/requests.ts";
 import { Button } from "../parts/controls.tsx";
 import { Table } from "../parts/layout.tsx";
@@ -47,7 +40,9 @@ export function MembersView(props: { readonly name: string; readonly version: st
         {members.map((member, at) => (
           <tr key={at}>
             {columns.map((column) => (
-              <td key={column.field}>{contentOf(cellOf(column, member, offset + at))}</td>
+              <td key={column.field}>
+                {cellOf(column.form === "position" ? offset + at : member[column.field])}
+              </td>
             ))}
           </tr>
         ))}
@@ -83,46 +78,19 @@ function usePage(key: string, version: string, after: string | undefined) {
   const [failure, setFailure] = useState<Note>();
   const refresher = useMemo(() => {
     const query = `level=${level}&limit=${PAGE_MEMBERS}${after ? `&after=${after}` : ""}`;
-    async function run(signal: AbortSignal): Promise<void> {
+    async function run(signal: AbortSignal) {
       const reply = await ask({ path: pathOfKey(reads, key, query), signal });
       if (signal.aborted) return;
       // If the key is gone or has become a value, the panel is about to show that.
       setFailure(reply.ok || isAbsent(reply) ? undefined : failureNote(reply));
       if (reply.body.members) setShown({ page: reply.body as unknown as MemberPage, after });
-      if (reply.status === 0 || reply.status >= 500) made.soon();
+      return reply;
     }
-    const restMs = (tookMs: number) => Math.min(3_000, Math.max(300, 3 * tookMs));
-    const made = new Refresher({ run, restMs, isLive: () => true });
-    return made;
+    return new Refresher({ run, isLive: () => true });
   }, [ask, key, reads, level, after]);
   useLayoutEffect(() => () => refresher.stop(), [refresher]);
   useLayoutEffect(() => refresher.soon(), [refresher, version]);
   return { shown, failure };
-}
-
-function contentOf(cell: Cell) {
-  if (cell.length === 1) return textOf(cell[0]);
-  const pairs = Math.min(cell.length, PIECES_MAX) / 2;
-  return (
-    <>
-      {Array.from({ length: pairs }, (_, at) => (
-        <div key={at}>
-          <span class="keys-field">{textOf(cell[2 * at])}</span> {textOf(cell[2 * at + 1])}
-        </div>
-      ))}
-      {cell.length > PIECES_MAX && "…"}
-    </>
-  );
-}
-
-function textOf(piece: Piece | undefined) {
-  if (!piece?.text) return <i class="quiet">empty</i>;
-  if (!piece.isHex) return piece.text;
-  return (
-    <>
-      <i class="quiet">hex</i> {piece.text}
-    </>
-  );
 }
 
 type BytesJson = string | { readonly base64: string };
@@ -137,38 +105,41 @@ interface MemberPage {
   readonly next: string | null;
 }
 
-/** A text, or with `isHex` the digits of bytes that are not text. */
-interface Piece {
-  readonly text: string;
-  readonly isHex: boolean;
-}
-
-/** A cell has one piece, except that a stream entry's names and values alternate. */
-type Cell = readonly Piece[];
-
 /** Only the start of a member is laid out, so that a page of large ones stays quick. */
 const CHARACTERS_MAX = 500;
 const BYTES_MAX = 64;
-const PIECES_MAX = 40;
-
-type Column = Part<NameForm | ValueForm>;
+const PAIRS_MAX = 20;
 
 /** The part that orders the members comes first. */
-function columnsOf(type: CollectionType): Column[] {
+function columnsOf(type: CollectionType) {
   const { name, value } = DESCRIPTORS[type];
   if (value === undefined) return [name];
   return hasScores(type) ? [value, name] : [name, value];
 }
 
-function cellOf({ field, form }: Column, member: MemberJson, rank: number): Cell {
-  const json = form === "position" ? rank : member[field];
-  if (Array.isArray(json)) return json.slice(0, PIECES_MAX + 1).map(pieceOf);
-  return [pieceOf(typeof json === "number" ? String(json) : json)];
+/** In a stream entry, names and values alternate. */
+function cellOf(json: MemberJson[string] | undefined) {
+  if (!Array.isArray(json)) return textOf(typeof json === "number" ? String(json) : json);
+  return (
+    <>
+      {Array.from({ length: Math.min(json.length / 2, PAIRS_MAX) }, (_, at) => (
+        <div key={at}>
+          <span class="keys-field">{textOf(json[2 * at])}</span> {textOf(json[2 * at + 1])}
+        </div>
+      ))}
+      {json.length > 2 * PAIRS_MAX && "…"}
+    </>
+  );
 }
 
-function pieceOf(json: BytesJson = ""): Piece {
-  if (typeof json === "string") return { text: shorten(json, CHARACTERS_MAX), isHex: false };
+function textOf(json: BytesJson | undefined) {
+  if (!json) return <i class="quiet">empty</i>;
+  if (typeof json === "string") return shorten(json, CHARACTERS_MAX);
   const bytes = fromBase64(json.base64.slice(0, 2 * BYTES_MAX));
   const digits = toHex(bytes.subarray(0, BYTES_MAX)).replaceAll("\n", " ");
-  return { text: bytes.length > BYTES_MAX ? `${digits} …` : digits, isHex: true };
+  return (
+    <>
+      <i class="quiet">hex</i> {bytes.length > BYTES_MAX ? `${digits} …` : digits}
+    </>
+  );
 }

@@ -22,6 +22,8 @@ export interface Place {
   readonly isLive: () => boolean;
   /** The link to this view with some parameters changed. Undefined removes one. */
   readonly hrefWith: (changed: RouteParameters) => string;
+  /** The link that opens a key, or with undefined closes the panel. */
+  readonly hrefOfKey: (key: string | undefined) => string;
 }
 
 export const PlaceContext = createContext<Place | undefined>(undefined);

@@ -1,10 +1,11 @@
 /** Repeats a request when its result may be out of date, without loading the node. */
+import type { Reply } from "../net/requests.ts";
 
 export interface RefresherOptions {
-  /** It must ignore its result if the signal has aborted. */
-  readonly run: (signal: AbortSignal) => Promise<void>;
+  /** It must ignore its result if the signal has aborted. A transient failure is retried. */
+  readonly run: (signal: AbortSignal) => Promise<Reply | undefined>;
   /** How long to wait after a run that took this long. */
-  readonly restMs: (tookMs: number) => number;
+  readonly restMs?: (tookMs: number) => number;
   /** While this is false, only `now` starts a run. */
   readonly isLive: () => boolean;
 }
@@ -32,13 +33,15 @@ export class Refresher {
     const busy = new AbortController();
     this.#busy = busy;
     const startedAt = performance.now();
-    await this.#options.run(busy.signal);
+    const { run, restMs = (tookMs) => Math.min(3_000, Math.max(300, 3 * tookMs)) } = this.#options;
+    const reply = await run(busy.signal);
     if (busy.signal.aborted) return;
+    if (reply && (reply.status === 0 || reply.status >= 500)) this.#isStale = true;
     const rested = () => {
       this.#busy = undefined;
       if (this.#isStale) this.soon();
     };
-    this.#timer = setTimeout(rested, this.#options.restMs(performance.now() - startedAt));
+    this.#timer = setTimeout(rested, restMs(performance.now() - startedAt));
   }
 
   /** Aborts the current run, and forgets calls of `soon`. */

@@ -55,7 +55,7 @@ export function TreeCard({ selected }: { readonly selected: string | undefined }
 const TIMEOUT_MS = 600_000;
 
 /** Deletes a prefix after a confirmation that states how many keys it has now. */
-function useDeletePrefix(): [Note | undefined, (prefix: string) => Promise<void>] {
+function useDeletePrefix() {
   const { ask, database, writes, tree } = usePlace();
   const confirm = useConfirm();
   const [note, setNote] = useState<Note>();
@@ -90,10 +90,8 @@ function useDeletePrefix(): [Note | undefined, (prefix: string) => Promise<void>
     return { tone: "ok", title: `Deleted ${deleted}`, sentence: `under ${named}.` };
   }
 
-  return [
-    note,
-    async (prefix) => (note?.tone === "busy" ? undefined : setNote(await remove(prefix))),
-  ];
+  const start = async (prefix: string) => note?.tone === "busy" || setNote(await remove(prefix));
+  return [note, start] as const;
 }
 
 const SHOWN = 10;

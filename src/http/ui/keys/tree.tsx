@@ -21,12 +21,15 @@ interface TreeProps {
 
 const ROWS_PER_PAGE_KEY = 15;
 
-export function Tree({ rows, selected, onDelete }: TreeProps) {
-  const { tree, hrefWith } = usePlace();
+/** Deeper rows are not indented further, so that their names stay visible. */
+const INDENTS_MAX = 10;
+
+/** The current row, and how the keyboard and the pointer move it. */
+function useCursor({ rows, selected, onDelete }: TreeProps) {
+  const { tree, hrefOfKey } = usePlace();
   const [cursor, setCursor] = useState({ id: "", index: 0 });
   const found = rows.findIndex(({ id }) => id === cursor.id);
   const at = found >= 0 ? found : Math.min(cursor.index, rows.length - 1);
-  const now = useNow(rows.some((row) => row.kind === "key" && row.expiresAt !== undefined));
   const element = useRef<HTMLDivElement>(null);
   const selectedAt = rows.findIndex((row) => row.kind === "key" && row.path === selected);
   const shown = selectedAt >= 0 ? selected : undefined;
@@ -42,7 +45,7 @@ export function Tree({ rows, selected, onDelete }: TreeProps) {
   function activate(row: Row, index: number): void {
     // After Show more, the cursor is on the first new row.
     setCursor({ id: row.kind === "more" ? "" : row.id, index });
-    if (row.kind === "key") navigate(hrefWith({ key: row.path, new: undefined }));
+    if (row.kind === "key") navigate(hrefOfKey(row.path));
     else if (row.kind === "prefix") tree.setOpen(row.path, !row.isOpen);
     else if (row.kind === "more") tree.showMore(row.parent);
   }
@@ -70,6 +73,13 @@ export function Tree({ rows, selected, onDelete }: TreeProps) {
     action();
   }
 
+  return { element, at, selectedAt, activate, onKeyDown };
+}
+
+export function Tree(props: TreeProps) {
+  const { rows, onDelete } = props;
+  const { element, at, selectedAt, activate, onKeyDown } = useCursor(props);
+  const now = useNow(rows.some((row) => row.kind === "key" && row.expiresAt !== undefined));
   return (
     <div
       ref={element}
@@ -81,55 +91,27 @@ export function Tree({ rows, selected, onDelete }: TreeProps) {
       onKeyDown={onKeyDown}
     >
       {rows.map((row, index) => (
-        <TreeRow
+        // biome-ignore lint/a11y/useFocusableInteractive: the tree has the focus
+        // biome-ignore lint/a11y/useKeyWithClickEvents: the tree handles the keys
+        <div
           key={row.id}
           id={`keys-row-${index}`}
-          row={row}
-          now={now}
-          isCurrent={index === at}
-          isSelected={index === selectedAt}
+          class={`keys-row keys-row-${row.kind}${index === at ? " is-current" : ""}`}
+          style={{ "--depth": Math.min(row.depth, INDENTS_MAX) }}
+          role="treeitem"
+          aria-level={row.depth + 1}
+          aria-expanded={row.kind === "prefix" ? row.isOpen : undefined}
+          aria-selected={index === selectedAt}
           onClick={() => activate(row, index)}
-          onDelete={onDelete}
-        />
+        >
+          {contentOf(row, now, onDelete)}
+        </div>
       ))}
     </div>
   );
 }
 
-interface TreeRowProps {
-  readonly id: string;
-  readonly row: Row;
-  readonly now: number;
-  readonly isCurrent: boolean;
-  readonly isSelected: boolean;
-  readonly onClick: () => void;
-  readonly onDelete: ((prefix: string) => unknown) | undefined;
-}
-
-/** Deeper rows are not indented further, so that their names stay visible. */
-const INDENTS_MAX = 10;
-
-function TreeRow(props: TreeRowProps) {
-  const { id, row, isCurrent, isSelected, onClick } = props;
-  return (
-    // biome-ignore lint/a11y/useFocusableInteractive: the tree has the focus
-    // biome-ignore lint/a11y/useKeyWithClickEvents: the tree handles the keys
-    <div
-      id={id}
-      class={`keys-row keys-row-${row.kind}${isCurrent ? " is-current" : ""}`}
-      style={{ "--depth": Math.min(row.depth, INDENTS_MAX) }}
-      role="treeitem"
-      aria-level={row.depth + 1}
-      aria-expanded={row.kind === "prefix" ? row.isOpen : undefined}
-      aria-selected={isSelected}
-      onClick={onClick}
-    >
-      {contentOf(props)}
-    </div>
-  );
-}
-
-function contentOf({ row, now, onDelete }: TreeRowProps) {
+function contentOf(row: Row, now: number, onDelete: TreeProps["onDelete"]) {
   switch (row.kind) {
     case "key":
       return (

@@ -22,7 +22,7 @@ export function useKey(key: string) {
   const first = created.get(key);
   useEffect(() => void created.delete(key), [key]);
   const [note, setNote] = useState(first && confirmed("Saved.", first));
-  const [read, reload] = useEntry(key, first && versionOf(first));
+  const { read, reload } = useEntry(key, first && versionOf(first));
 
   async function written(title: string, reply: Reply): Promise<void> {
     setNote(reply.ok ? confirmed(title, reply) : failureNote(reply, { isWrite: true }));
@@ -62,26 +62,21 @@ function versionOf({ body }: Reply): string | undefined {
  * Returns the last read, whose entry stays while later reads fail, and a function that reads again.
  * `written` is the version of the user's own write, which a follower must not be behind.
  */
-function useEntry(
-  key: string,
-  written: string | undefined,
-): [Read | undefined, (written: string | undefined) => Promise<void>] {
+function useEntry(key: string, written: string | undefined) {
   const { ask, reads, level, changes, isLive } = usePlace();
   const [read, setRead] = useState<Read>();
   const atLeast = useRef(written);
   const refresher = useMemo(() => {
-    async function run(signal: AbortSignal): Promise<void> {
+    async function run(signal: AbortSignal) {
       const version = level === "local" ? atLeast.current : undefined;
       const query = version === undefined ? `level=${level}` : `atleast=${version}`;
       const { reply, entry } = await readKey(ask, reads, key, query);
       if (signal.aborted) return;
       atLeast.current = undefined;
       setRead((last) => ({ reply, entry: entry === undefined ? last?.entry : entry }));
-      if (reply.status === 0 || reply.status >= 500) made.soon();
+      return reply;
     }
-    const restMs = (tookMs: number) => Math.min(3_000, Math.max(300, 3 * tookMs));
-    const made = new Refresher({ run, restMs, isLive });
-    return made;
+    return new Refresher({ run, isLive });
   }, [ask, key, reads, level, isLive]);
 
   useLayoutEffect(() => {
@@ -99,5 +94,5 @@ function useEntry(
     atLeast.current = version;
     return refresher.now();
   };
-  return [read, reload];
+  return { read, reload };
 }

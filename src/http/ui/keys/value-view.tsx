@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { tryParse } from "../../../base/json-text.ts";
 import { Button } from "../parts/controls.tsx";
-import { useWidth } from "../parts/layout.tsx";
+import { useSize } from "../parts/layout.tsx";
 import { hexDump } from "./hex.ts";
 import { formatJson, splitAtNames } from "./json-format.ts";
 import { previewOf, type Value } from "./values.ts";
@@ -22,7 +22,7 @@ interface Shown {
 export function ValueView({ value, label }: { readonly value: Value; readonly label: string }) {
   const [most, setMost] = useState(STEP);
   const [isRaw, setRaw] = useState(false);
-  const [measured, width] = useWidth();
+  const [measured, width] = useSize();
   const isWide = width >= WIDE_DUMP;
   const isDocument = useMemo(() => holdsDocument(value), [value]);
   const formats = isDocument && !isRaw;

@@ -50,13 +50,7 @@ export function fromJson(json: string): Plain {
 
 /** The size in bytes. That of a string does not include quotes or escapes. */
 export function sizeOf(value: Plain): number {
-  switch (value.type) {
-    case "string":
-    case "json":
-      return new TextEncoder().encode(value.text).length;
-    case "bytes":
-      return value.bytes.length;
-  }
+  return (value.type === "bytes" ? value.bytes : new TextEncoder().encode(value.text)).length;
 }
 
 /** The start of a value, for one line of a table. */

@@ -48,12 +48,9 @@ function QuorumPart() {
   const denial = useDenial("status");
   if (denial !== undefined) return <p class="card">{denial}</p>;
   if (overview === undefined) return null;
-  if (overview.partitioned) return <PartitionedNote writeQuorum={overview.writeQuorum} />;
-  return <QuorumView />;
-}
-
-/** Says what applies in a partitioned cluster. Its `writeQuorum` includes the primary. */
-function PartitionedNote({ writeQuorum }: { readonly writeQuorum: number | null }) {
+  if (!overview.partitioned) return <QuorumView />;
+  // This quorum includes the primary.
+  const { writeQuorum } = overview;
   return (
     <Card title="The quorum of a partitioned cluster is fixed" class="lab-text">
       <p>

@@ -1,6 +1,6 @@
 /** The lessons of the local lab: predict a result, then watch it happen on the real nodes. */
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
-import type { LessonRun, LessonView } from "../../../api/lessons.ts";
+import type { LessonView } from "../../../api/lessons.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
 import { Answer } from "../parts/note.tsx";
@@ -65,9 +65,7 @@ function Lesson({ lesson, all, onAnswer }: LessonProps) {
   const { id, title, chapter, scene, question, choices } = lesson;
   const attempt = all.attempts[id];
   const run = attempt?.run;
-  const steps = run?.steps ?? [];
-  const isComplete = run !== undefined && run.state !== "running";
-  const playback = usePlayback(steps, isComplete);
+  const playback = usePlayback(run?.steps ?? [], run !== undefined && run.state !== "running");
   const answer = playback.isAtEnd ? (run?.answer ?? null) : null;
   useEffect(() => {
     if (attempt !== undefined && answer !== null) onAnswer(attempt);
@@ -116,37 +114,12 @@ function Lesson({ lesson, all, onAnswer }: LessonProps) {
         <p class="hint">{chapter}</p>
         <Answer note={all.note} />
       </Card>
-      <Player
-        steps={steps}
-        playback={playback}
-        isComplete={isComplete}
-        placeholder={placeholderOf(run)}
-        actions={run && <RunControls state={run.state} stop={all.stop} again={again} />}
-      >
+      <Player run={run} playback={playback} onStop={all.stop} onAgain={again}>
         <div class="answer" role="status">
           {attempt && answer !== null && <Verdict {...attempt} choice={choices[answer] ?? ""} />}
           {run?.problem && <p class="note note-failed">{run.problem}</p>}
         </div>
       </Player>
-    </>
-  );
-}
-
-function placeholderOf(run: LessonRun | undefined): string {
-  if (run === undefined) return "Predict the result. The experiment then runs on these nodes.";
-  return isUnderWay(run) ? "The experiment is starting …" : "The experiment did not run.";
-}
-
-function RunControls(props: { state: LessonRun["state"]; stop(): unknown; again(): void }) {
-  const { state, stop, again } = props;
-  const isRunning = state === "running";
-  return (
-    <>
-      {state === "tidying" && <span class="hint">Restoring the cluster …</span>}
-      {state === "stopped" && <span class="hint">Stopped before the end.</span>}
-      <Button onClick={isRunning ? stop : again} disabled={state === "tidying"}>
-        {isRunning ? "Stop" : "Run again"}
-      </Button>
     </>
   );
 }

@@ -1,34 +1,34 @@
 /** The picture of a lesson with its caption and controls. */
+
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { LessonStep, SceneNode } from "../../../api/lessons.ts";
+import type { LessonRun, LessonStep, SceneNode } from "../../../api/lessons.ts";
 import type { Overview } from "../../../api/overview.ts";
 import { count, duration } from "../../../base/words.ts";
 import { Button } from "../parts/controls.tsx";
-import { useWidth } from "../parts/layout.tsx";
+import { useSize } from "../parts/layout.tsx";
 import { Picture, type PictureLink, type PictureNode } from "../picture/picture.tsx";
 import { useOverview } from "../shell/contexts.ts";
 import { Messages } from "./messages.tsx";
 import type { Frame } from "./timeline.ts";
+import { isUnderWay } from "./use-lessons.ts";
 import type { Playback } from "./use-playback.ts";
 
 interface PlayerProps {
-  readonly steps: readonly LessonStep[];
+  /** Undefined before it has started. */
+  readonly run: LessonRun | undefined;
   readonly playback: Playback;
-  readonly isComplete: boolean;
-  /** Shown instead of a caption while there is no step. */
-  readonly placeholder: string;
-  /** The controls of the run. Undefined before it has started. */
-  readonly actions: ComponentChildren;
   readonly children: ComponentChildren;
+  onStop(): unknown;
+  onAgain(): void;
 }
 
-export function Player(props: PlayerProps) {
-  const { steps, playback, isComplete, placeholder, actions, children } = props;
+export function Player({ run, playback, children, onStop, onAgain }: PlayerProps) {
+  const { steps = [], state } = run ?? {};
   const { index, frame, playing, isAtEnd, pause, playFrom, show } = playback;
   const { overview } = useOverview();
   const step = steps[index];
-  const hasStarted = actions !== undefined;
+  const hasStarted = run !== undefined;
   const element = useRef<HTMLElement>(null);
   // On a phone, the picture is below the question.
   useLayoutEffect(() => {
@@ -62,7 +62,7 @@ export function Player(props: PlayerProps) {
     >
       <ScenePicture frame={frame ?? idleFrame(overview)} step={step} />
       <p class={`lesson-caption${anomaly ? " lesson-anomaly" : ""}`} aria-live="polite">
-        <span key={index}>{step?.caption ?? placeholder}</span>
+        <span key={index}>{step?.caption ?? placeholderOf(run)}</span>
         {anomaly && <strong> {anomaly}.</strong>}
       </p>
       {hasStarted && (
@@ -78,9 +78,13 @@ export function Player(props: PlayerProps) {
           </Button>
           <Button onClick={() => playFrom(0)}>Replay</Button>
           <span class="hint lesson-position">
-            {step && `Step ${index + 1}${isComplete ? ` of ${steps.length}` : ""}`}
+            {step && `Step ${index + 1}${state === "running" ? "" : ` of ${steps.length}`}`}
           </span>
-          {actions}
+          {state === "tidying" && <span class="hint">Restoring the cluster …</span>}
+          {state === "stopped" && <span class="hint">Stopped before the end.</span>}
+          <Button onClick={state === "running" ? onStop : onAgain} disabled={state === "tidying"}>
+            {state === "running" ? "Stop" : "Run again"}
+          </Button>
         </div>
       )}
       {children}
@@ -88,17 +92,16 @@ export function Player(props: PlayerProps) {
   );
 }
 
+function placeholderOf(run: LessonRun | undefined): string {
+  if (run === undefined) return "Predict the result. The experiment then runs on these nodes.";
+  return isUnderWay(run) ? "The experiment is starting …" : "The experiment did not run.";
+}
+
 /** The cluster as it is now. */
 function idleFrame(overview: Overview | undefined): Frame {
-  const nodes = (overview?.nodes ?? []).map(({ name, role, epoch, state }) => {
-    const unread = { value: null, version: null, standing: "current" } as const;
-    return {
-      name,
-      role,
-      epoch,
-      state: state === "down" ? "stopped" : "running",
-      ...unread,
-    } as const;
+  const nodes = (overview?.nodes ?? []).map(({ name, role, epoch, state: seen }): SceneNode => {
+    const state = seen === "down" ? "stopped" : "running";
+    return { name, role, epoch, state, value: null, version: null, standing: "current" };
   });
   return { nodes, links: [], messages: [], isStill: true };
 }
@@ -111,7 +114,7 @@ const CROWDED_ROW_HEIGHT = 128;
 
 /** `step` is undefined before the experiment has begun. */
 function ScenePicture({ frame, step }: { frame: Frame; step: LessonStep | undefined }) {
-  const [element, width] = useWidth();
+  const [element, width] = useSize();
   const isCrowded = width < CROWDED_WIDTH;
   const rows = Math.floor((frame.nodes.length + 1) / 2);
   const nodes = frame.nodes.map((node) => boxOf(node, frame, step));

@@ -19,13 +19,9 @@ interface State {
   readonly note: Note | undefined;
 }
 
-export interface Lessons extends State {
-  readonly predict: (lesson: string, choice: number) => Promise<void>;
-  readonly stop: () => Promise<void>;
-  readonly forget: (lesson: string) => void;
-}
+export type Lessons = ReturnType<typeof useLessons>;
 
-export function useLessons(): Lessons {
+export function useLessons() {
   const [state, setState] = useState<State>({ known: undefined, attempts: {}, note: undefined });
   const take = useCallback((reply: Reply, prediction?: number) => {
     setState((old) => withReply(old, reply, prediction));
@@ -53,7 +49,7 @@ export function useLessons(): Lessons {
 
   return {
     ...state,
-    async predict(lesson, choice) {
+    async predict(lesson: string, choice: number) {
       const body = JSON.stringify({ lesson });
       const reply = await ask({ method: "POST", path: "/lab/lessons/run", body });
       // Another window may have started a lesson, which this page then follows.
@@ -61,7 +57,7 @@ export function useLessons(): Lessons {
       take(reply, choice);
     },
     stop: async () => take(await ask({ method: "POST", path: "/lab/lessons/stop" })),
-    forget(lesson) {
+    forget(lesson: string) {
       setState((old) => ({ ...old, attempts: { ...old.attempts, [lesson]: undefined } }));
     },
   };

@@ -3,29 +3,18 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { LessonStep } from "../../../api/lessons.ts";
 import { useFollowed } from "../shell/contexts.ts";
-import { type Frame, frameAt, timelineOf } from "./timeline.ts";
+import { frameAt, timelineOf } from "./timeline.ts";
 
 /** A hidden tab gets no animation frames, and must not skip ahead when it is shown again. */
 const FRAME_MAX_MS = 250;
+const REDUCED_MOTION = matchMedia("(prefers-reduced-motion: reduce)");
 
-export interface Playback {
-  readonly index: number;
-  /** Undefined until the first step has arrived. */
-  readonly frame: Frame | undefined;
-  readonly playing: boolean;
-  /** The last step of a finished run is shown in full. */
-  readonly isAtEnd: boolean;
-  readonly pause: () => void;
-  /** Plays a step from its beginning, and then the following ones. */
-  readonly playFrom: (index: number) => void;
-  /** Shows a step as a still picture. */
-  readonly show: (index: number) => void;
-}
+export type Playback = ReturnType<typeof usePlayback>;
 
 /** `isComplete` says that no more steps will arrive. */
-export function usePlayback(steps: readonly LessonStep[], isComplete: boolean): Playback {
+export function usePlayback(steps: readonly LessonStep[], isComplete: boolean) {
   const [{ index, atMs, playing }, setPosition] = useState({ index: 0, atMs: 0, playing: true });
-  const prefersStills = useReducedMotion();
+  const prefersStills = useFollowed(REDUCED_MOTION, "change", () => REDUCED_MOTION.matches);
   const step = steps[index];
   const timeline = useMemo(() => step && timelineOf(step), [step]);
   const shownMs = playing && !prefersStills ? atMs : Number.POSITIVE_INFINITY;
@@ -63,16 +52,15 @@ export function usePlayback(steps: readonly LessonStep[], isComplete: boolean): 
   };
   return {
     index,
+    /** Undefined until the first step has arrived. */
     frame,
+    /** The last step of a finished run is shown in full. */
     isAtEnd,
     playing: playing && !isAtEnd,
     pause: () => goTo(index, false),
-    playFrom: (wanted) => goTo(wanted, true),
-    show: (wanted) => goTo(wanted, false),
+    /** Plays a step from its beginning, and then the following ones. */
+    playFrom: (wanted: number) => goTo(wanted, true),
+    /** Shows a step as a still picture. */
+    show: (wanted: number) => goTo(wanted, false),
   };
-}
-
-function useReducedMotion(): boolean {
-  const query = useMemo(() => matchMedia("(prefers-reduced-motion: reduce)"), []);
-  return useFollowed(query, "change", () => query.matches);
 }

@@ -19,7 +19,11 @@ export function MembersCard({ overview }: { readonly overview: Overview }) {
     const reply = await run(promoting(node, force));
     if (reply !== undefined) setForceable(reply.body.forceHelps === true ? node : undefined);
   };
-  const admin = { small: true, needs: "admin", disabled: isBusy } as const;
+  const action = (text: string, { name }: OverviewNode, onClick: () => unknown) => (
+    <Button small needs="admin" disabled={isBusy} label={`${text} ${name}`} onClick={onClick}>
+      {text}
+    </Button>
+  );
   return (
     <Card title="Members">
       <Table label="Members" headings={HEADINGS} class="members-table">
@@ -28,22 +32,8 @@ export function MembersCard({ overview }: { readonly overview: Overview }) {
             <Facts node={node} />
             <td>
               <div class="member-actions">
-                {mayLead(node) && (
-                  <Button
-                    {...admin}
-                    label={`Promote ${node.name}`}
-                    onClick={() => promote(node, false)}
-                  >
-                    Promote
-                  </Button>
-                )}
-                <Button
-                  {...admin}
-                  label={`Remove ${node.name}`}
-                  onClick={() => run(removing(node))}
-                >
-                  Remove
-                </Button>
+                {mayLead(node) && action("Promote", node, () => promote(node, false))}
+                {action("Remove", node, () => run(removing(node)))}
               </div>
             </td>
           </tr>

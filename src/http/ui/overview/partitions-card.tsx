@@ -5,7 +5,7 @@ import { ago, count, duration } from "../../../base/words.ts";
 import { viaNode } from "../net/requests.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Button, Denied } from "../parts/controls.tsx";
-import { Card, useWidth } from "../parts/layout.tsx";
+import { Card, useSize } from "../parts/layout.tsx";
 import { Answer, Pill } from "../parts/note.tsx";
 import { useSession } from "../shell/contexts.ts";
 import { STATE_TONES } from "./nodes-card.tsx";
@@ -34,7 +34,7 @@ export function PartitionsCard({ controller }: { readonly controller: string | n
   const { data: status, refresh } = usePoll<ControllerStatus>(
     controller ? `${base}/status` : undefined,
   );
-  const [element, width] = useWidth();
+  const [element, width] = useSize();
   const [selection, select] = useState<Selection>();
   const { note, run } = useAdmin();
   const replicas = useMemo(() => indexReplicas(status ?? { partitions: [] }), [status]);

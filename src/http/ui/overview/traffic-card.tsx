@@ -2,7 +2,7 @@
 
 import { maxOf } from "../../../base/arrays.ts";
 import { duration } from "../../../base/words.ts";
-import { Card, useWidth } from "../parts/layout.tsx";
+import { Card, useSize } from "../parts/layout.tsx";
 import { axisTop } from "../parts/scale.ts";
 import { type Rate, spanOf } from "../shell/traffic.ts";
 
@@ -47,10 +47,10 @@ interface ChartProps {
 }
 
 function Chart({ rates, series, least, format }: ChartProps) {
-  const [element, width] = useWidth();
+  const [element, width] = useSize();
   const latest = rates.at(-1);
   const values = series.flatMap((one) => rates.flatMap((rate) => one.valueOf(rate) ?? []));
-  const top = axisTop(maxOf([least, ...values]));
+  const top = axisTop(maxOf(values, least));
   const pathOf = (one: Series) =>
     rates.map((rate, index) => {
       const [value, before] = [one.valueOf(rate), rates[index - 1]];

@@ -1,5 +1,7 @@
 /** Forms, and buttons that know what the user's token allows. */
+
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { useDenial } from "../shell/contexts.ts";
 import type { Permission } from "../shell/permissions.ts";
 
@@ -35,6 +37,16 @@ export function Button(props: ButtonProps) {
       {children}
     </button>
   );
+}
+
+/** Returns whether work is in progress, and a function that marks it so until the work ends. */
+export function useBusy() {
+  const [isBusy, setBusy] = useState(false);
+  const during = <T,>(work: Promise<T>) => {
+    setBusy(true);
+    return work.finally(() => setBusy(false));
+  };
+  return [isBusy, during] as const;
 }
 
 /** Says why the user's token lacks a permission. It renders nothing if the token has it. */

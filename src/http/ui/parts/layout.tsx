@@ -1,5 +1,5 @@
-/** Cards, tables, and the width that a chart may fill. */
-import type { ComponentChildren, RefObject } from "preact";
+/** Cards, tables, and the room that a chart may fill. */
+import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 
 interface CardProps {
@@ -29,12 +29,13 @@ interface TableProps {
   readonly label: string;
   readonly headings: readonly string[];
   readonly class?: string;
-  /** The rows. */
+  /** Whether the children are `tbody` elements instead of rows. */
+  readonly hasGroups?: boolean;
   readonly children: ComponentChildren;
 }
 
 /** A table that scrolls sideways by itself if the screen is too narrow. */
-export function Table({ label, headings, class: name, children }: TableProps) {
+export function Table({ label, headings, class: name, hasGroups, children }: TableProps) {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it
     <div class="table-scroll" tabIndex={0}>
@@ -48,24 +49,30 @@ export function Table({ label, headings, class: name, children }: TableProps) {
             ))}
           </tr>
         </thead>
-        <tbody>{children}</tbody>
+        {hasGroups ? children : <tbody>{children}</tbody>}
       </table>
     </div>
   );
 }
 
-/** Measures the element that gets the returned ref, in CSS pixels. It must always be rendered. */
-export function useWidth(): readonly [RefObject<HTMLDivElement | null>, number] {
+/**
+ * Measures the element that gets the returned ref, in CSS pixels. It must always be rendered. When
+ * `content` changes, it is measured again before the browser paints.
+ */
+export function useSize(content?: unknown) {
   const element = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(320);
+  const [height, setHeight] = useState(320);
   useLayoutEffect(() => {
-    const measured = element.current;
-    if (measured === null) return undefined;
-    const measure = () => setWidth(measured.clientWidth);
+    const measured = element.current as HTMLElement;
+    const measure = () => {
+      setWidth(measured.clientWidth);
+      setHeight(measured.clientHeight);
+    };
     const observer = new ResizeObserver(measure);
     observer.observe(measured);
     measure();
     return () => observer.disconnect();
-  }, []);
-  return [element, width];
+  }, [content]);
+  return [element, width, height] as const;
 }

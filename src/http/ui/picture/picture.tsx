@@ -1,6 +1,6 @@
 /** The picture of the nodes and their links, which the overview, the faults and lessons share. */
 import type { ComponentChildren } from "preact";
-import { useWidth } from "../parts/layout.tsx";
+import { useSize } from "../parts/layout.tsx";
 import type { Tone } from "../parts/note.tsx";
 import { type Curve, curveOf, type Layout, layOut } from "./layout.ts";
 
@@ -28,7 +28,7 @@ interface PictureProps {
   readonly nodes: readonly PictureNode[];
   readonly links: readonly PictureLink[];
   /** The height of each node's box, in CSS pixels. */
-  readonly boxHeight?: number;
+  readonly boxHeight: number;
   /** Spreads the boxes over at least this height, to make room for an overlay. */
   readonly minHeight?: number;
   /** Draws on top of the links, such as messages that move along them. */
@@ -38,8 +38,8 @@ interface PictureProps {
   ) => ComponentChildren;
 }
 
-export function Picture({ nodes, links, boxHeight = 84, minHeight, overlay }: PictureProps) {
-  const [element, width] = useWidth();
+export function Picture({ nodes, links, boxHeight, minHeight, overlay }: PictureProps) {
+  const [element, width] = useSize();
   const layout = layOut(nodes.length, width, boxHeight, minHeight);
   const { box, centers, height } = layout;
   const indexOf = (name: string) => nodes.findIndex((node) => node.name === name);

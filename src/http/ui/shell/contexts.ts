@@ -1,10 +1,9 @@
 /** What the shell provides to all views. */
 import { createContext } from "preact";
-import { useContext, useEffect, useMemo, useState } from "preact/hooks";
+import { useContext, useEffect, useState } from "preact/hooks";
 import type { Overview } from "../../../api/overview.ts";
 import type { Session } from "../../../api/session.ts";
 import { denialOf, type Permission } from "./permissions.ts";
-import { type Route, routeOf, type ViewName } from "./route.ts";
 import type { Rate } from "./traffic.ts";
 
 export const SessionContext = createContext<Session | undefined>(undefined);
@@ -17,7 +16,8 @@ export function useSession(): Session {
 
 /** Returns why the user's token lacks the permission, or undefined if it has it. */
 export function useDenial(needs: Permission | undefined): string | undefined {
-  const { token } = useSession();
+  // The stories page has no session.
+  const token = useContext(SessionContext)?.token ?? null;
   return needs && denialOf(token, needs);
 }
 
@@ -68,12 +68,6 @@ export function useFollowed<T>(target: EventTarget, event: string, read: () => T
     return () => target.removeEventListener(event, follow);
   }, [target, event]);
   return value;
-}
-
-/** Follows the URL. `home` is the view for a URL that names none. */
-export function useRoute(home: ViewName): Route {
-  const fragment = useFollowed(window, "hashchange", () => location.hash);
-  return useMemo(() => routeOf(fragment, home), [fragment, home]);
 }
 
 /** Goes to a link from `hrefOf`. With `replace`, the Back button skips the current URL. */

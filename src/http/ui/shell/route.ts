@@ -6,16 +6,12 @@ export type ViewName = (typeof VIEWS)[number];
 
 export type RouteParameters = Readonly<Record<string, string | undefined>>;
 
-export interface Route {
-  readonly view: ViewName;
-  readonly parameters: RouteParameters;
-}
-
 /** Parses a URL fragment. One that names no view leads to `home`. */
-export function routeOf(fragment: string, home: ViewName): Route {
+export function routeOf(fragment: string, home: ViewName) {
   const [, name, query] = /^#\/(\w+)(?:\?(.*))?$/.exec(fragment) ?? [];
   const view = VIEWS.find((one) => one === name) ?? home;
-  return { view, parameters: Object.fromEntries(new URLSearchParams(query)) };
+  const parameters: RouteParameters = Object.fromEntries(new URLSearchParams(query));
+  return { view, parameters };
 }
 
 /** The link to a view. Undefined parameters are left out. */

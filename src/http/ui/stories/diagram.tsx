@@ -2,8 +2,10 @@
  * The space-time diagram. The client and each node have a lane, time runs downward, and each
  * message is an arrow. A lane is thick while its node is the leader and dashed while it is empty.
  */
+
 import type { Point } from "../picture/layout.ts";
-import { type Arrow, CLIENT, type NodeState, rowsOf, type StoryRun } from "./story.ts";
+import { type Position, runOf, slipOf } from "./position.ts";
+import { type Arrow, CLIENT, type NodeState, rowsOf } from "./story.ts";
 
 /** In CSS pixels. In a lower row, labels would overlap. */
 const ROW = { least: 20, most: 44 };
@@ -15,23 +17,21 @@ const [LEAVES, ARRIVES] = [0.3, 0.85];
 /** The point on a lane. A fraction of `row` lies within that row. */
 type At = (lane: number, row: number) => Point;
 
-/** Returns the row height at which a run fits into `height`, if that is legible. */
-export function rowHeightFor(rows: number, height: number): number {
-  return Math.min(ROW.most, Math.max(ROW.least, Math.floor((height - MARGIN) / rows)));
-}
-
 interface DiagramProps {
-  readonly run: StoryRun;
+  /** Later steps are not drawn. */
+  readonly position: Position;
   readonly states: readonly (readonly NodeState[])[];
-  /** The current step. Later steps are not drawn. */
-  readonly step: number;
-  /** The step in which the bug occurs. */
-  readonly slip: number | undefined;
   readonly width: number;
-  readonly rowHeight: number;
+  /** The height into which the whole run should fit, if that is legible. */
+  readonly room: number;
 }
 
-export function Diagram({ run, states, step, slip, width, rowHeight }: DiagramProps) {
+export function Diagram({ position, states, width, room }: DiagramProps) {
+  const { step } = position;
+  const run = runOf(position);
+  const slip = slipOf(position);
+  const fitting = Math.floor((room - MARGIN) / rowsOf(run.steps));
+  const rowHeight = Math.min(ROW.most, Math.max(ROW.least, fitting));
   const lanes = (states[0]?.length ?? 0) + 1;
   const at: At = (lane, row) => ({
     x: ((lane - CLIENT + 0.5) * width) / lanes,
@@ -81,14 +81,8 @@ export function Diagram({ run, states, step, slip, width, rowHeight }: DiagramPr
       {messages.map((message, index) => (
         <Message key={index} {...message} />
       ))}
-      {labeled(messages).map(({ arrow, start, end, isNow }) => (
-        <text
-          key={labelKey(arrow)}
-          class={isNow ? "label now" : "label"}
-          {...labelPlace(start, end)}
-        >
-          {arrow.label}
-        </text>
+      {labeled(messages).map((message) => (
+        <Label key={labelKey(message.arrow)} {...message} />
       ))}
       {rows.map(
         ({ sign }, row) =>
@@ -154,11 +148,15 @@ function Message({ arrow, start, end, isHere, isNow }: Placed) {
 }
 
 /** Puts the label above the line and nearer its end, because arrows may share a starting point. */
-function labelPlace(start: Point, end: Point): { x: string; y: string } {
+function Label({ arrow, start, end, isNow }: Placed) {
   const share = 0.62;
   const x = start.x + share * (end.x - start.x);
   const y = start.y + share * (end.y - start.y) - 4;
-  return { x: x.toFixed(1), y: y.toFixed(1) };
+  return (
+    <text class={isNow ? "label now" : "label"} x={x.toFixed(1)} y={y.toFixed(1)}>
+      {arrow.label}
+    </text>
+  );
 }
 
 function head(start: Point, end: Point): string {
@@ -172,11 +170,8 @@ function head(start: Point, end: Point): string {
 }
 
 function cross({ x, y }: Point): string {
-  const arm = HEAD / 2;
-  return (
-    `M${place({ x: x - arm, y: y - arm })}L${place({ x: x + arm, y: y + arm })}` +
-    `M${place({ x: x - arm, y: y + arm })}L${place({ x: x + arm, y: y - arm })}`
-  );
+  const [left, top] = [x - HEAD / 2, y - HEAD / 2];
+  return `M${place({ x: left, y: top })}l${HEAD} ${HEAD}m${-HEAD} 0l${HEAD} ${-HEAD}`;
 }
 
 function place({ x, y }: Point): string {

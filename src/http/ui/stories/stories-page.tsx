@@ -1,5 +1,7 @@
 /** The stories page: the list of stories, the diagram, and the text with its controls. */
+
 import { count } from "../../../base/words.ts";
+import { Button } from "../parts/controls.tsx";
 import {
   atStep,
   divergenceOf,
@@ -102,16 +104,12 @@ function Caption({ player: { position, go } }: { readonly player: Player }) {
       <Remark position={position} />
       {isViolation && (
         <div class="buttons">
-          <button type="button" class="strong small" onClick={() => leaveFor(inOtherRun(position))}>
+          <Button small look="strong" onClick={() => leaveFor(inOtherRun(position))}>
             Replay without the bug
-          </button>
-          <button
-            type="button"
-            class="plain small"
-            onClick={() => leaveFor(atStep(position, slip ?? 0))}
-          >
+          </Button>
+          <Button small onClick={() => leaveFor(atStep(position, slip ?? 0))}>
             Back to the bug
-          </button>
+          </Button>
         </div>
       )}
     </div>
@@ -152,9 +150,9 @@ function Controls({ player }: { readonly player: Player }) {
       <div>
         {stepButton("First step", "M2 1v10M10 1L5 6l5 5", 0)}
         {stepButton("Previous step", "M8 1L3 6l5 5", step - 1)}
-        <button type="button" class="strong" onClick={player.playOrPause}>
+        <Button look="strong" onClick={player.playOrPause}>
           {isPlaying ? "Pause" : "Play"}
-        </button>
+        </Button>
         {stepButton("Next step", "M4 1l5 5-5 5", step + 1)}
         <select
           aria-label="Speed"
@@ -189,15 +187,13 @@ function Versions({ player: { position, go } }: { readonly player: Player }) {
   return (
     <fieldset class="versions" aria-label="Version of the code">
       {[false, true].map((isCorrect) => (
-        <button
+        <Button
           key={isCorrect}
-          type="button"
-          class="plain"
-          aria-pressed={position.isCorrect === isCorrect}
+          pressed={position.isCorrect === isCorrect}
           onClick={() => position.isCorrect !== isCorrect && go(inOtherRun(position))}
         >
           {isCorrect ? "Without the bug" : "With the bug"}
-        </button>
+        </Button>
       ))}
     </fieldset>
   );

@@ -14,15 +14,7 @@ import type { Classic, Story } from "./story.ts";
 /** How long each step is shown during playback, in ms. */
 const STEP_MS = 2_400;
 
-export interface Player {
-  readonly position: Position;
-  readonly isPlaying: boolean;
-  readonly speed: number;
-  /** Pauses there. */
-  go(position: Position): void;
-  playOrPause(): void;
-  setSpeed(speed: number): void;
-}
+export type Player = ReturnType<typeof usePlayer>;
 
 const MOVES: Readonly<Record<string, (from: Position) => Position>> = {
   ArrowRight: (from) => atStep(from, from.step + 1),
@@ -40,12 +32,13 @@ const KEY_HANDLERS: Readonly<Record<string, string>> = {
   M: "select",
 };
 
-export function usePlayer(stories: readonly (Story | Classic)[]): Player {
+export function usePlayer(stories: readonly (Story | Classic)[]) {
   const [{ position, isPlaying }, setState] = useState(() => {
     const first = startOf(stories[0] as Story | Classic);
     return { position: parseHash(stories, location.hash) ?? first, isPlaying: false };
   });
   const [speed, setSpeed] = useState(1);
+  /** Pauses there. */
   const go = (to: Position) => setState({ position: to, isPlaying: false });
   const playOrPause = () => {
     const from = isAtEnd(position) ? atStep(position, 0) : position;

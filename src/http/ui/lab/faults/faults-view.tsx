@@ -6,7 +6,7 @@ import { count } from "../../../../base/words.ts";
 import { ask } from "../../net/browser.ts";
 import { failureNote, type Note, type Reply } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";
-import { Button, Field, Form } from "../../parts/controls.tsx";
+import { Button, Field, Form, useBusy } from "../../parts/controls.tsx";
 import { Card } from "../../parts/layout.tsx";
 import { Answer, Banner } from "../../parts/note.tsx";
 import { Picture } from "../../picture/picture.tsx";
@@ -23,8 +23,8 @@ const BOX_HEIGHT = 118;
 export function FaultsView({ parameters }: { readonly parameters: RouteParameters }) {
   const [key, setKey] = useState(parameters.key ?? "greeting");
   const [note, setNote] = useState<Note>();
-  const [isWriting, setWriting] = useState(false);
-  const [isRepairing, setRepairing] = useState(false);
+  const [isWriting, showingWrite] = useBusy();
+  const [isRepairing, whileRepairing] = useBusy();
   const { overview, refresh: refreshOverview } = useOverview();
   const { data, refresh } = usePoll<LabView>(`/lab/state?key=${encodeURIComponent(key)}`, POLL_MS);
   // The nodes stay in place while the user types another key.
@@ -42,11 +42,8 @@ export function FaultsView({ parameters }: { readonly parameters: RouteParameter
     void refreshOverview();
     await refresh();
   };
-  const repair = async () => {
-    setRepairing(true);
-    await inject("/lab/heal", {});
-    setRepairing(false);
-  };
+  const repair = () => whileRepairing(inject("/lab/heal", {}));
+  const whileWriting = (write: Promise<unknown>) => showingWrite(write.then(refresh));
   const watch = (to: string) => {
     setKey(to);
     navigate(hrefOf("lab", { part: "faults", key: to }), { replace: true });
@@ -78,13 +75,7 @@ export function FaultsView({ parameters }: { readonly parameters: RouteParameter
         <Answer note={note} />
       </Card>
       <div class="stack">
-        <WriteCard
-          state={state}
-          refresh={refresh}
-          watched={key}
-          onWatch={watch}
-          onWriting={setWriting}
-        />
+        <WriteCard state={state} watched={key} onWatch={watch} whileWriting={whileWriting} />
         <LinksCard state={state} watched={key} inject={inject} />
       </div>
     </div>
@@ -101,8 +92,7 @@ interface WriteProps {
   readonly state: LabState;
   readonly watched: string;
   onWatch(key: string): void;
-  onWriting(isWriting: boolean): void;
-  refresh(): Promise<void>;
+  whileWriting(write: Promise<unknown>): Promise<unknown>;
 }
 
 const NO_LEADER: Note = {
@@ -112,7 +102,7 @@ const NO_LEADER: Note = {
 };
 
 /** Writes a key at a node. It also selects the key whose value each node shows. */
-function WriteCard({ state, watched, onWatch, onWriting, refresh }: WriteProps) {
+function WriteCard({ state, watched, onWatch, whileWriting }: WriteProps) {
   const [note, setNote] = useState<Note>();
   const [chosen, setChosen] = useState<string>();
   const writable = writableNodes(state);
@@ -120,11 +110,9 @@ function WriteCard({ state, watched, onWatch, onWriting, refresh }: WriteProps) 
   const write = async (value: string | undefined) => {
     if (node === undefined) return setNote(NO_LEADER);
     setNote({ tone: "busy", title: `Waiting for ${node} …`, sentence: "" });
-    onWriting(true);
     const body = JSON.stringify({ node, key: watched, value });
-    setNote(noteOf(await ask({ method: "POST", path: "/lab/write", body }), state));
-    await refresh();
-    onWriting(false);
+    const sent = ask({ method: "POST", path: "/lab/write", body });
+    await whileWriting(sent.then((reply) => setNote(noteOf(reply, state))));
   };
   const target = writable.length > 1 && (
     <label class="faults-choice">

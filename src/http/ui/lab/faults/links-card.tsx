@@ -37,6 +37,21 @@ export function LinksCard(props: { state: LabState; watched: string; inject: Inj
     const back = both ? [{ from: to, to: from, ...fault }] : [];
     void inject("/lab/link", { from, to, ...fault }, ...back);
   };
+  const link = (from: NodeView, to: NodeView) => {
+    const [look, text, condition] = lookOf(state, from, to);
+    const label = `From ${from.name} to ${to.name}: ${condition}`;
+    return (
+      <button
+        type="button"
+        class={`faults-link faults-link-${look}`}
+        title={label}
+        aria-label={label}
+        onClick={() => toggle(from.name, to.name)}
+      >
+        {text}
+      </button>
+    );
+  };
   const tools = (
     <div class="faults-tools">
       <label class="faults-choice">
@@ -66,9 +81,7 @@ export function LinksCard(props: { state: LabState; watched: string; inject: Inj
           <tr key={from.name}>
             <th scope="row">{from.name}</th>
             {nodes.map((to) => (
-              <td key={to.name}>
-                {to !== from && <Link state={state} from={from} to={to} toggle={toggle} />}
-              </td>
+              <td key={to.name}>{to !== from && link(from, to)}</td>
             ))}
           </tr>
         ))}
@@ -78,34 +91,12 @@ export function LinksCard(props: { state: LabState; watched: string; inject: Inj
   );
 }
 
-interface LinkProps {
-  readonly state: LabState;
-  readonly from: NodeView;
-  readonly to: NodeView;
-  toggle(from: string, to: string): void;
-}
-
-function Link({ state, from, to, toggle }: LinkProps) {
+/** The class, text and spoken state of a link's button. */
+function lookOf(state: LabState, from: NodeView, to: NodeView) {
   const fault = faultOf(state, from.name, to.name);
-  const delay = delayText(fault?.delayMs ?? 0);
-  const [look, text, condition] =
-    fault === undefined
-      ? [carriesWrites(state, from, to) ? "used" : "idle", "→", "connected"]
-      : fault.cut
-        ? ["cut", "✕", "cut"]
-        : ["slow", delay, `delayed by ${delay}`];
-  const label = `From ${from.name} to ${to.name}: ${condition}`;
-  return (
-    <button
-      type="button"
-      class={`faults-link faults-link-${look}`}
-      title={label}
-      aria-label={label}
-      onClick={() => toggle(from.name, to.name)}
-    >
-      {text}
-    </button>
-  );
+  if (!fault) return [carriesWrites(state, from, to) ? "used" : "idle", "→", "connected"];
+  const delay = delayText(fault.delayMs);
+  return fault.cut ? ["cut", "✕", "cut"] : ["slow", delay, `delayed by ${delay}`];
 }
 
 function hintOf({ partitioned, leader }: LabState, key: string): string {

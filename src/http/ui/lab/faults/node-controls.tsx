@@ -1,6 +1,4 @@
-/** The contents of a node's box: its value of the watched key, and what can be done to it. */
-import { useState } from "preact/hooks";
-import { Button } from "../../parts/controls.tsx";
+import { Button, useBusy } from "../../parts/controls.tsx";
 import { canPromote, heldText, isStale, type LabState, type NodeView } from "./lab-state.ts";
 
 /** Sends these requests to the lab, and resolves when their effect is shown. */
@@ -17,12 +15,8 @@ const LABELS = { stop: "Stop", freeze: "Freeze", kill: "Kill", thaw: "Unfreeze",
 export function NodeControls(props: { node: NodeView; state: LabState; inject: Inject }) {
   const { node, state, inject } = props;
   const { name, url, status, held } = node;
-  const [busy, setBusy] = useState(false);
-  const send = async (path: string, request: object) => {
-    setBusy(true);
-    await inject(path, { node: name, ...request });
-    setBusy(false);
-  };
+  const [busy, during] = useBusy();
+  const send = (path: string, request: object) => during(inject(path, { node: name, ...request }));
   const epoch = status && !state.partitioned ? `epoch ${Math.floor(status.epoch)}` : "";
   const stale = isStale(node, state);
   const text = heldText(node);

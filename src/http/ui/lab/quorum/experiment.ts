@@ -121,10 +121,11 @@ interface WriteClock {
 /** Reads the leader's metrics, because timing in the browser would add its own overhead. */
 async function readWriteClock(ask: Ask): Promise<WriteClock | undefined> {
   const reply = await ask({ path: `${LEADER}/metrics` });
-  const seconds = metricIn(reply.text, "kvnode_write_duration_seconds_sum");
-  const writes = metricIn(reply.text, "kvnode_write_duration_seconds_count");
+  const metric = (name: string) =>
+    new RegExp(`^kvnode_write_duration_seconds_${name} (\\S+)$`, "m").exec(reply.text)?.[1];
+  const [seconds, writes] = [metric("sum"), metric("count")];
   if (seconds === undefined || writes === undefined) return undefined;
-  return { writes, totalMs: seconds * 1_000 };
+  return { writes: Number(writes), totalMs: Number(seconds) * 1_000 };
 }
 
 /** The writes between two readings. Undefined if there were none or the node restarted. */
@@ -136,9 +137,4 @@ export function writesBetween(
   const writes = after.writes - before.writes;
   if (writes <= 0) return undefined;
   return { writes, meanMs: Math.max(0, after.totalMs - before.totalMs) / writes };
-}
-
-function metricIn(metrics: string, name: string): number | undefined {
-  const text = new RegExp(`^${name} (\\S+)$`, "m").exec(metrics)?.[1];
-  return text === undefined ? undefined : Number(text);
 }

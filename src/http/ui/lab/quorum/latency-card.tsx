@@ -1,7 +1,7 @@
 import { votingFollowers } from "../../../../api/quorum-risk.ts";
 import { duration } from "../../../../base/words.ts";
 import { Button } from "../../parts/controls.tsx";
-import { Card, Table, useWidth } from "../../parts/layout.tsx";
+import { Card, Table, useSize } from "../../parts/layout.tsx";
 import { Answer } from "../../parts/note.tsx";
 import type { NodeStatus } from "../node-status.ts";
 import { LATENCY_KEY, WRITES_PER_RUN } from "./experiment.ts";
@@ -57,7 +57,7 @@ export function LatencyCard(props: { status: NodeStatus; allows(of: Action): Pro
 }
 
 function Chart({ samples }: { readonly samples: readonly Sample[] }) {
-  const [element, width] = useWidth();
+  const [element, width] = useSize();
   const { height, left, right, top, description, grid, runs } = latencyChart(samples, width);
   return (
     <div ref={element} class="lab-chart">

@@ -3,15 +3,11 @@
 import { duration } from "../../../../base/words.ts";
 import { axisTop, tenth } from "../../parts/scale.ts";
 
-/** The settings that were in effect during a write. */
-interface Conditions {
+export interface Sample {
   /** The write quorum, in followers. */
   readonly required: number;
   /** The simulated delay, such as `0.1ms–1ms`. */
   readonly network: string;
-}
-
-export interface Sample extends Conditions {
   /** The time from request to response at the leader. For several writes, it is their mean. */
   readonly ms: number;
   /** The number of writes that the sample represents. */
@@ -19,12 +15,11 @@ export interface Sample extends Conditions {
 }
 
 /** Consecutive samples with the same settings. */
-interface Run extends Conditions {
+interface Run extends Pick<Sample, "required" | "network"> {
   /** The index of the run's first sample. */
   readonly from: number;
-  readonly ms: readonly number[];
-  /** The number of writes that the samples represent. */
-  readonly writes: number;
+  readonly ms: number[];
+  writes: number;
 }
 
 export const SAMPLES_MAX = 240;
@@ -35,7 +30,7 @@ export function addSample(samples: readonly Sample[], sample: Sample): readonly 
 
 /** Splits the samples wherever the settings change. */
 export function toRuns(samples: readonly Sample[]): Run[] {
-  const runs: (Conditions & { from: number; ms: number[]; writes: number })[] = [];
+  const runs: Run[] = [];
   for (const [index, { required, network, ms, writes }] of samples.entries()) {
     const last = runs.at(-1);
     if (last?.required === required && last.network === network) {

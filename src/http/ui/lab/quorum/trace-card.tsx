@@ -5,8 +5,8 @@ import type { SeenWrite } from "../../../../api/write-trace.ts";
 import { ask } from "../../net/browser.ts";
 import { failureNote, type Note } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";
-import { Button } from "../../parts/controls.tsx";
-import { Card, useWidth } from "../../parts/layout.tsx";
+import { Button, useBusy } from "../../parts/controls.tsx";
+import { Card, useSize } from "../../parts/layout.tsx";
 import { Answer } from "../../parts/note.tsx";
 import type { Action } from "./lab-questions.ts";
 import { type WaterfallRow, waterfall } from "./waterfall.ts";
@@ -21,14 +21,12 @@ export function TraceCard({ allows }: { allows(action: Action): Promise<boolean>
   const { data } = usePoll<{ readonly write: SeenWrite | null }>(TRACE_PATH);
   const [write, setWrite] = useState<SeenWrite>();
   const [note, setNote] = useState<Note>();
-  const [busy, setBusy] = useState(false);
+  const [busy, during] = useBusy();
   useEffect(() => setWrite((last) => data?.write ?? last), [data]);
   const writeOnce = async () => {
     if (!(await allows("trace"))) return;
-    setBusy(true);
-    const reply = await traceWrite(ask, setWrite);
+    const reply = await during(traceWrite(ask, setWrite));
     setNote(reply.ok ? undefined : failureNote(reply, { isWrite: true }));
-    setBusy(false);
   };
   const action = (
     <Button small look="strong" needs="write" disabled={busy} onClick={writeOnce}>
@@ -76,7 +74,7 @@ function Trace({ write }: { readonly write: SeenWrite }) {
 }
 
 function Waterfall({ write }: { readonly write: SeenWrite }) {
-  const [element, given] = useWidth();
+  const [element, given] = useSize();
   const { width, right, description, axis, rows, answer } = waterfall(write, given);
   const bottom = TOP + rows.length * ROW;
   const isLate = answer !== undefined && answer.x > width / 2;
