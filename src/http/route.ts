@@ -4,7 +4,7 @@ import type { Fetch } from "./request/path.ts";
 import { type Query, strictQuery } from "./request/query.ts";
 
 /** A method and a path, as in access/rules.ts. A trailing `*` matches the rest of the path. */
-type Endpoint = `${"GET" | "PUT" | "POST" | "PATCH" | "DELETE"} /${string}`;
+export type Endpoint = `${"GET" | "PUT" | "POST" | "PATCH" | "DELETE"} /${string}`;
 
 export interface Route {
   readonly method: string;

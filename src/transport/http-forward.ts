@@ -5,7 +5,7 @@ import type { KeyForward, LeaderForward, Sent } from "../api/forward-port.ts";
 import { prefixEntry } from "../api/prefixes.ts";
 import type { CurrentConfig, ListPage } from "../api/service.ts";
 import { inDatabase } from "../base/databases.ts";
-import { durationMs, readDuration } from "../base/duration.ts";
+import { readMs } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { clientKey, databaseOf, storedKey } from "../entries/databases.ts";
@@ -38,19 +38,19 @@ export function createHttpForward(
 
 function readConfig(body: string): CurrentConfig {
   const { writeQuorum, minDelay, maxDelay, revert } = JSON.parse(body);
-  const config = { writeQuorum, minDelayMs: readMs(minDelay), maxDelayMs: readMs(maxDelay) };
+  const config = { writeQuorum, minDelayMs: delayMsOf(minDelay), maxDelayMs: delayMsOf(maxDelay) };
   if (revert === undefined) return config;
   const [afterMs, minDelayMs, maxDelayMs] = [revert.after, revert.minDelay, revert.maxDelay].map(
-    (text) => (text === undefined ? undefined : readMs(text)),
+    (text) => (text === undefined ? undefined : delayMsOf(text)),
   );
   const pending = { afterMs, writeQuorum: revert.writeQuorum, minDelayMs, maxDelayMs };
   return { ...config, revert: pending };
 }
 
-function readMs(text: string): number {
-  const read = readDuration(text);
-  invariant(read !== undefined, "a node reports its delays as durations");
-  return durationMs(read.amount, read.unit ?? "ms");
+function delayMsOf(text: string): number {
+  const ms = readMs(text, "ms");
+  invariant(ms !== undefined, "a node reports its delays as durations");
+  return ms;
 }
 
 /** Older nodes reject the parameters that they do not know. */

@@ -41,13 +41,10 @@ export function becomeSubreaper(): Libc | undefined {
   }
 }
 
-/** Under `bun --no-orphans`, every child is set up to be killed when its parent dies. */
-export function surviveParent(libc: Libc): void {
+/** Lets this process outlive its parent, under the name that `killall` and `pkill` match. */
+export function standAlone(libc: Libc, name: string): void {
+  // Under `bun --no-orphans`, every child is set up to be killed when its parent dies.
   libc.prctl(PR_SET_PDEATHSIG, 0, 0, 0, 0);
-}
-
-/** Sets the name that `killall` and `pkill` match. */
-export function setProcessName(libc: Libc, name: string): void {
   const bytes = Buffer.from(`${name}\0`);
   libc.prctl(PR_SET_NAME, ptr(bytes), 0, 0, 0);
 }

@@ -23,7 +23,7 @@ function listFromProc(): ProcessEntry[] {
       const [state, parent, group] = fields;
       // A process whose main thread has exited looks like a zombie while its other threads run.
       if (state === "Z" && fields[17] === "1") return [];
-      return [{ pid: Number(name), parent: Number(parent), group: Number(group) }];
+      return [entryOf([name, parent, group])];
     } catch {
       return [];
     }
@@ -35,13 +35,11 @@ export function listFromPs(): ProcessEntry[] {
   const columns = ["pid=", "ppid=", "pgid=", "stat="].flatMap((column) => ["-o", column]);
   const ps = Bun.spawnSync(["/bin/ps", "-A", ...columns], { detached: true });
   const rows = ps.stdout.toString().matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z\s]/gm);
-  return [...rows]
-    .map(([, pid, parent, group]) => ({
-      pid: Number(pid),
-      parent: Number(parent),
-      group: Number(group),
-    }))
-    .filter(({ pid }) => pid !== ps.pid);
+  return [...rows].map(([, ...ids]) => entryOf(ids)).filter(({ pid }) => pid !== ps.pid);
+}
+
+function entryOf([pid, parent, group]: readonly (string | undefined)[]): ProcessEntry {
+  return { pid: Number(pid), parent: Number(parent), group: Number(group) };
 }
 
 /**

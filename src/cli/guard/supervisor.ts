@@ -2,7 +2,7 @@
 import { codeOfSignal } from "../../base/stop-signals.ts";
 import { pause } from "../../client/time.ts";
 import { type Launcher, PortableLauncher } from "./launcher.ts";
-import { becomeSubreaper, setProcessName, surviveParent } from "./libc.ts";
+import { becomeSubreaper, standAlone } from "./libc.ts";
 import { LinuxLauncher } from "./linux-launcher.ts";
 import {
   clockOriginMs,
@@ -144,10 +144,7 @@ export async function runGuard(): Promise<void> {
   const signals = process.platform === "win32" ? ["SIGINT"] : [...SURVIVED, ...JOB_CONTROL];
   for (const signal of signals) process.on(signal, () => {});
   const libc = becomeSubreaper();
-  if (libc !== undefined) {
-    surviveParent(libc);
-    setProcessName(libc, GUARD_NAME);
-  }
+  if (libc !== undefined) standAlone(libc, GUARD_NAME);
   const launcher = libc === undefined ? new PortableLauncher() : new LinuxLauncher(libc);
   // The callback receives the error if the parent has gone.
   const report = (message: Report) => void process.send?.(message, () => {});

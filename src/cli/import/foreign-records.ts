@@ -100,14 +100,6 @@ export function foreignEntry(
   return { key: key.toString(), ...fromBytes(value), ...expiry, line };
 }
 
-/** etcd exports empty and omitted values identically, so an import could erase every value. */
-export function refuseKeysOnly(): never {
-  throw new WrongFile(
-    "no key in this etcd export has a value; export it without --keys-only, or add " +
-      '"value":"" to a key if the values really are empty.',
-  );
-}
-
 function isSet(record: JsonRecord, field: string | undefined): boolean {
   return field !== undefined && ![null, 0, "0", ""].includes(fieldOf(record, field) as never);
 }

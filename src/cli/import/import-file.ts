@@ -59,12 +59,7 @@ export async function importFile(path: string, options: FileImportOptions): Prom
   printImported({ file: path }, progress.end(writer.written), outcome);
 }
 
-interface Largest {
-  readonly entry: FileEntry;
-  readonly bytes: number;
-  /** Set for a collection. */
-  readonly member?: string | undefined;
-}
+type Largest = ReturnType<typeof largestMemberOf> & { readonly entry: FileEntry };
 
 async function writeFirst(writer: BulkWriter, { entry, member }: Largest): Promise<void> {
   const operations = operationsOf(entry);

@@ -55,7 +55,6 @@ export class WrongFile extends Error {
   }
 }
 
-/** Quotes a string and truncates it. */
 export function quote(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
 }

@@ -11,7 +11,7 @@ import { memberFromJson } from "../../entries/collections/member-json.ts";
 import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
 import type { Contents } from "../transfer/operations.ts";
 import { withTtlUnit } from "./check-entries.ts";
-import { foreignEntry, foreignStoreOf, refuseKeysOnly } from "./foreign-records.ts";
+import { foreignEntry, foreignStoreOf } from "./foreign-records.ts";
 import {
   type FileEntry,
   type InputFile,
@@ -53,7 +53,13 @@ export class RecordEntries {
   }
 
   end(): FileEntry[] {
-    if (this.#etcd.keys > 0 && this.#etcd.values === 0) refuseKeysOnly();
+    // etcd exports empty and omitted values identically, so an import could erase every value.
+    if (this.#etcd.keys > 0 && this.#etcd.values === 0) {
+      throw new WrongFile(
+        "no key in this etcd export has a value; export it without --keys-only, or add " +
+          '"value":"" to a key if the values really are empty.',
+      );
+    }
     const { ttlColumn } = this.#file.options;
     if (typeof ttlColumn === "string" && !this.#hasTtlField && this.#entries.length > 0) {
       const what = `no entry has the field ${quote(ttlColumn)}; check --ttl-column.`;
@@ -69,7 +75,7 @@ export class RecordEntries {
     const { fields, line } = record;
     const fail = (problem: string) => new WrongFile(problem, line);
     const isDelete = fields.size === (fields.has("db") ? 3 : 2) && fields.get("deleted") === "true";
-    const isCollection = isCollectionRecord(record);
+    const isCollection = fields.has("type") && !fields.has("value") && !fields.has("base64");
     for (const name of fields.keys()) {
       if (isCollection && COLLECTION_FIELDS.includes(name)) continue;
       if (isDelete && name === "deleted") continue;
@@ -136,10 +142,6 @@ function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefine
 const COLLECTION_FIELDS = ["type", "members", "lastId", "size", "offset", "next"];
 
 type Fail = (problem: string) => Error;
-
-function isCollectionRecord({ fields }: JsonRecord): boolean {
-  return fields.has("type") && !fields.has("value") && !fields.has("base64");
-}
 
 function readContents(record: JsonRecord, fail: Fail): Contents {
   const type = COLLECTION_TYPES.find((name) => name === fieldOf(record, "type"));

@@ -41,7 +41,6 @@ export function printImported(source: object, rate: string, outcome: Outcome): v
   print(outcome, sentence, { ...source, entries: outcome.entries });
 }
 
-/** Reports that a failed import has already written some keys. */
 export function printIncomplete(written: number, total: number): void {
   if (written === 0) return;
   printNote(`The import stopped after writing ${written} of ${total} keys; it is safe to rerun.`);

@@ -1,6 +1,8 @@
 /** Decompresses a file. The format is recognized by content, because names are often wrong. */
+
 import { brotliDecompressSync, gunzipSync, type Zlib } from "node:zlib";
 import { compressionByMagic } from "../input.ts";
+import { COMPRESSED_NAME } from "../transfer/formats.ts";
 import { WrongFile } from "./input-file.ts";
 import { type NamedBytes, unzip } from "./unzip.ts";
 
@@ -43,22 +45,18 @@ function compressionOf({ name, bytes }: NamedBytes): Compression | undefined {
   return /\.zip$/i.test(name) ? "zip" : undefined;
 }
 
-function decompress(compression: Compression, packed: NamedBytes): NamedBytes {
-  const { bytes } = packed;
+function decompress(compression: Compression, { name, bytes }: NamedBytes): NamedBytes {
   if (bytes.length === 0) throw new Error("no data");
-  const name = packed.name.replace(/\.(gz|gzip|zst|zstd|br)$/i, "");
-  switch (compression) {
-    case "zip":
-      return unzip(bytes);
-    case "zstd":
-      // Not node:zlib's: that one accepts a truncated frame and ignores what follows the last one.
-      return { name, bytes: Bun.zstdDecompressSync(bytes) };
-    case "gzip":
-      return { name, bytes: decompressAll(gunzipSync, bytes) };
-    case "brotli":
-      return { name, bytes: decompressAll(brotliDecompressSync, bytes) };
-  }
+  if (compression === "zip") return unzip(bytes);
+  return { name: name.replace(COMPRESSED_NAME, ""), bytes: DECOMPRESSORS[compression](bytes) };
 }
+
+const DECOMPRESSORS = {
+  // Not node:zlib's: that one accepts a truncated frame and ignores what follows the last one.
+  zstd: (bytes: Buffer) => Bun.zstdDecompressSync(bytes),
+  gzip: (bytes: Buffer) => decompressAll(gunzipSync, bytes),
+  brotli: (bytes: Buffer) => decompressAll(brotliDecompressSync, bytes),
+};
 
 /** zlib may stop before the end of its input without an error; only padding may be left over. */
 function decompressAll(run: (bytes: Buffer, options: object) => unknown, bytes: Buffer): Buffer {

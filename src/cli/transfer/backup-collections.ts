@@ -5,6 +5,7 @@
  */
 import { isMemberLine } from "../../api/backup.ts";
 import {
+  type BackupCollection,
   type BackupEntry,
   type BackupMember,
   readBackupEntry,
@@ -15,10 +16,8 @@ import {
 import type { BulkOperation } from "./bulk-writer.ts";
 import { CHUNK_MAX, loadOperation, type Target } from "./operations.ts";
 
-interface Planned extends Target {
-  readonly id: string;
-  readonly ttl: string | undefined;
-  readonly lastId: string | undefined;
+interface Planned extends Target, BackupCollection {
+  readonly ttl?: string;
   isStarted: boolean;
 }
 
@@ -79,20 +78,9 @@ export class BackupCollections {
   #planKey(entry: BackupEntry, momentMs: number): void {
     const { db, key, collection } = entry;
     const expiry = ttlAt(momentMs, entry);
-    if (collection === undefined || expiry === null) {
-      this.#byKey.delete(placeOf(entry));
-      return;
-    }
-    const { id, type, lastId } = collection;
-    this.#byKey.set(placeOf(entry), {
-      db,
-      key,
-      id,
-      type,
-      lastId,
-      isStarted: false,
-      ttl: expiry.ttl,
-    });
+    const place = placeOf(entry);
+    if (collection === undefined || expiry === null) this.#byKey.delete(place);
+    else this.#byKey.set(place, { ...collection, ...expiry, db, key, isStarted: false });
   }
 
   #planRemoval({ id, removed = "" }: BackupMember, number: number): void {

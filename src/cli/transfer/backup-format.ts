@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
 import type { CollectionType } from "../../base/collection-types.ts";
-import { type CommandError, UsageError } from "../../base/exit-code.ts";
+import { UsageError } from "../../base/exit-code.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { parseObject } from "../../client/exchange.ts";
 import { shortName } from "../../entries/collections/member-entry.ts";
@@ -88,7 +88,8 @@ const HEAD_BYTES_MAX = 1_024;
 export class BackupCheck {
   readonly #source: string;
   readonly #checksum = createHash("sha256");
-  #head: BackupHead | undefined;
+  /** The first line, once it has been read. */
+  head: BackupHead | undefined;
   /** Lines before the last one, and the resets among them. */
   readonly #seen = { lines: 0, resets: 0 };
   /** The last line so far, which may be incomplete. The checksum covers all lines before it. */
@@ -102,19 +103,14 @@ export class BackupCheck {
   /** Adds the next bytes. Throws CommandError if they are not part of a backup. */
   add(bytes: Uint8Array): void {
     const all = this.#last.length === 0 ? Buffer.from(bytes) : Buffer.concat([this.#last, bytes]);
-    if (this.#head === undefined && (all.includes(LINE_FEED) || all.length > HEAD_BYTES_MAX)) {
-      this.#head = this.#readHead(all);
+    if (this.head === undefined && (all.includes(LINE_FEED) || all.length > HEAD_BYTES_MAX)) {
+      this.head = this.#readHead(all);
     }
     // A line feed at the very end belongs to the last line.
     const end = all.lastIndexOf(LINE_FEED, all.length - 2) + 1;
     this.#checksum.update(all.subarray(0, end));
     this.#count(all.subarray(0, end));
     this.#last = all.subarray(end);
-  }
-
-  /** The first line, once it has been read. */
-  get head(): BackupHead | undefined {
-    return this.#head;
   }
 
   #count(lines: Buffer): void {
@@ -133,7 +129,7 @@ export class BackupCheck {
    */
   end(): BackupEnd {
     if (this.#last.length === 0) throw this.#wrong("is empty: check the command that produced it");
-    this.#head ??= this.#readHead(this.#last);
+    this.head ??= this.#readHead(this.#last);
     const end = parseObject(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
     if (end?.sha256 === undefined || this.#last.at(-1) !== LINE_FEED) {
       throw this.#wrong("is truncated: use a complete copy or another backup");
@@ -164,7 +160,7 @@ export class BackupCheck {
     return head as BackupHead;
   }
 
-  #wrong(what: string): CommandError {
+  #wrong(what: string): UsageError {
     return new UsageError(`${this.#source} ${what}.`);
   }
 }

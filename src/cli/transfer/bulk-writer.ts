@@ -39,12 +39,12 @@ const RETRY = { everyMs: 200, forMs: 30_000 };
 /** The buffered operations of one database, for one partition or for the whole group. */
 interface Lane {
   readonly db: number;
-  operations: BulkOperation[];
-  bytes: number;
-  members: number;
+  buffer: ReturnType<typeof emptyBuffer>;
   /** Batches that have not been confirmed. */
   readonly inFlight: Set<Promise<void>>;
 }
+
+const emptyBuffer = () => ({ operations: [] as BulkOperation[], bytes: 0, members: 0 });
 
 /** The node rejected a batch because a value exceeds MAX_VALUE_BYTES. */
 export class TooLargeError extends CommandError {
@@ -57,9 +57,11 @@ export class TooLargeError extends CommandError {
   }
 }
 
+type Cluster = WorkerStatus["cluster"] | undefined;
+
 export class BulkWriter {
   readonly #client: NodeClient;
-  readonly #cluster: WorkerStatus["cluster"] | undefined;
+  readonly #cluster: Cluster;
   readonly #lanes = new Map<string, Lane>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
@@ -67,11 +69,7 @@ export class BulkWriter {
   /** The number of keys whose first operation is confirmed. */
   written = 0;
 
-  private constructor(
-    client: NodeClient,
-    cluster: WorkerStatus["cluster"] | undefined,
-    laneLimit: number,
-  ) {
+  private constructor(client: NodeClient, cluster: Cluster, laneLimit: number) {
     this.#client = client;
     this.#cluster = cluster;
     this.#laneLimit = laneLimit;
@@ -92,22 +90,17 @@ export class BulkWriter {
   async add(operation: BulkOperation): Promise<void> {
     const { db = selectedDatabase(), key, text, members = 0 } = operation;
     const at = `${db} ${this.#cluster ? partitionIn(this.#cluster, key) : 0}`;
-    const lane = this.#lanes.get(at) ?? {
-      db,
-      operations: [],
-      bytes: 0,
-      members: 0,
-      inFlight: new Set(),
-    };
+    const lane = this.#lanes.get(at) ?? { db, buffer: emptyBuffer(), inFlight: new Set() };
     this.#lanes.set(at, lane);
     const bytes = Buffer.byteLength(text);
     const isFull =
-      lane.bytes + bytes > BATCH_MAX.bytes || lane.members + members > BATCH_MAX.members;
-    if (lane.operations.length > 0 && isFull) await this.#flush(lane);
-    lane.operations.push(operation);
-    lane.bytes += bytes;
-    lane.members += members;
-    if (lane.operations.length === BATCH_MAX.operations) await this.#flush(lane);
+      lane.buffer.bytes + bytes > BATCH_MAX.bytes ||
+      lane.buffer.members + members > BATCH_MAX.members;
+    if (lane.buffer.operations.length > 0 && isFull) await this.#flush(lane);
+    lane.buffer.operations.push(operation);
+    lane.buffer.bytes += bytes;
+    lane.buffer.members += members;
+    if (lane.buffer.operations.length === BATCH_MAX.operations) await this.#flush(lane);
   }
 
   /** Writes one operation now, in a batch of its own. Its failure does not stop the writer. */
@@ -125,7 +118,7 @@ export class BulkWriter {
   async end(): Promise<void> {
     await Promise.all(
       [...this.#lanes.values()].map(async (lane) => {
-        if (lane.operations.length > 0) await this.#flush(lane);
+        if (lane.buffer.operations.length > 0) await this.#flush(lane);
         await Promise.all(lane.inFlight);
       }),
     );
@@ -140,10 +133,8 @@ export class BulkWriter {
       await Promise.race(this.#inFlight);
     }
     this.#check();
-    const { operations } = lane;
-    lane.operations = [];
-    lane.bytes = 0;
-    lane.members = 0;
+    const { operations } = lane.buffer;
+    lane.buffer = emptyBuffer();
     const sent = this.#send(lane.db, operations)
       .catch((error: unknown) => {
         this.#failure ??= error;

@@ -17,9 +17,10 @@ const BY_EXTENSION: Readonly<Record<string, FileFormat>> = {
   tab: "tsv",
 };
 
-/** Infers the format from the file extension. Returns undefined for an unknown extension. */
+export const COMPRESSED_NAME = /\.(gz|gzip|zst|zstd|br)$/i;
+
 export function formatOfName(name: string): FileFormat | undefined {
-  const plain = name.replace(/\.(gz|gzip|zst|zstd|br)$/i, "").toLowerCase();
+  const plain = name.replace(COMPRESSED_NAME, "").toLowerCase();
   return BY_EXTENSION[/\.([a-z]+)$/.exec(plain)?.[1] ?? ""];
 }
 
@@ -47,20 +48,9 @@ export function unguardText(text: string): string {
 
 const ROWS_TOGETHER = 1_000;
 
-export function writeEntries(
-  format: FileFormat,
-  entries: readonly StoredEntry[],
-): Iterable<string> {
-  switch (format) {
-    case "jsonl":
-      return lines(entries);
-    case "json":
-      return array(entries);
-    case "csv":
-      return table(entries, ",");
-    case "tsv":
-      return table(entries, "\t");
-  }
+export function writeEntries(format: FileFormat, entries: readonly StoredEntry[]) {
+  if (format === "jsonl") return lines(entries);
+  return format === "json" ? array(entries) : table(entries, format === "csv" ? "," : "\t");
 }
 
 function* lines(entries: readonly StoredEntry[]): Generator<string> {

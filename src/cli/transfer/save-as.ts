@@ -23,8 +23,10 @@ export async function saveAs(file: string, content: Content): Promise<void> {
   try {
     const target = openTarget(file);
     try {
+      const { fd } = target;
       const write = async (pieces: Content) => {
-        for await (const bytes of pieces) await target.write(bytes);
+        for await (const bytes of pieces)
+          await (fd === STDOUT ? writeStdout(bytes) : writeAll(fd, bytes));
       };
       const compressor = compressorFor(file);
       await (compressor === undefined ? write(content) : pipeline(content, compressor, write));
@@ -63,8 +65,7 @@ const writeSome = promisify(fs.write);
 
 /** Its methods throw the errors of the file system. */
 interface Target {
-  /** Resolves when the operating system has taken all of the bytes. */
-  write(bytes: Uint8Array): Promise<void>;
+  readonly fd: number;
   /** Makes what was written durable, and visible under the target's name. */
   commit(): void;
   /** Without a commit, a regular file keeps its old content. */
@@ -74,25 +75,17 @@ interface Target {
 /** Waits for a reader if the file is a named pipe. */
 function openTarget(file: string): Target {
   if (isStandardOutput(file)) {
-    return { write: writeStdout, commit: () => syncIfPossible(STDOUT), close() {} };
+    return { fd: STDOUT, commit: () => syncIfPossible(STDOUT), close() {} };
   }
   checkTarget(file);
   if (isReplaced(file)) {
     const draft = new DraftFile(targetOf(file), 0o666);
-    return {
-      write: (bytes) => writeAll(draft.fd, bytes),
-      commit: () => draft.commit(),
-      close: () => draft.discard(),
-    };
+    return { fd: draft.fd, commit: () => draft.commit(), close: () => draft.discard() };
   }
   // A regular file behind a descriptor was opened by the shell, perhaps with >>.
   const { O_WRONLY, O_APPEND } = fs.constants;
   const fd = fs.openSync(file, fs.statSync(file).isFile() ? O_WRONLY | O_APPEND : O_WRONLY);
-  return {
-    write: (bytes) => writeAll(fd, bytes),
-    commit: () => syncIfPossible(fd),
-    close: () => fs.closeSync(fd),
-  };
+  return { fd, commit: () => syncIfPossible(fd), close: () => fs.closeSync(fd) };
 }
 
 /** Throws if the file can't be written. It opens nothing, which would end a pipe's reader. */

@@ -7,28 +7,26 @@ import { checkKey } from "../../api/keys.ts";
 import { optional, rare, text, texts, whole } from "../../api/schema.ts";
 import type { PartitionedService } from "../../api/service.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
-import { ANY_VALUE, answerLike, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
+import { ANY_VALUE, answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { invalidField, parseFields, parseObject, readBody } from "../request/body.ts";
+import { invalidField, parseObject, readBody } from "../request/body.ts";
 import { checkBody, withFallbacks } from "../request/json-body.ts";
-import { keyOfPath } from "../request/path.ts";
 import { errorFields, jsonOf, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
-import { rawRoute } from "../route.ts";
 import {
-  answering,
   bodyWith,
-  COMPAT_TAGS,
+  type CompatDoc,
+  dialect,
   type ErrorForm,
-  failures,
   ITEM,
   ITEM_IN_QUERY,
   type Item,
+  readItemAt,
   readItemOrQuery,
-  valueField,
+  VALUE_FAILURES,
+  withMessageAsError,
 } from "./shared.ts";
 
-/** Compatibility endpoints `GET /ping` and `POST /replicate`. */
 const MANUAL_VERSION = optional(whole(7, { minimum: 1 }));
 const INSERTED = answerLike("The entry was stored, or a newer one exists.", {
   success: true,
@@ -37,29 +35,25 @@ const INSERTED = answerLike("The entry was stored, or a newer one exists.", {
 });
 
 export function pingReplicate(parts: HttpParts) {
-  const replicate = answering(parts, replicateError, async (request) =>
-    insert(parts, await readItemOrQuery(request, parts)),
-  );
+  const route = dialect(parts, "pingReplicate", replicateError);
   return [
-    rawRoute("GET /ping", PING_DOC, () => jsonOf({ status: "ok", node: parts.service.nodeId })),
-    rawRoute("POST /replicate", REPLICATE_DOC, replicate),
+    route("GET /ping", PING_DOC, () => jsonOf({ status: "ok", node: parts.service.nodeId })),
+    route("POST /replicate", REPLICATE_DOC, async (request) =>
+      insert(parts, await readItemOrQuery(request, parts)),
+    ),
   ];
 }
 
 const replicateError: ErrorForm = (error) => {
-  const { error: code, ...rest } = errorFields(error);
-  const fields = { ...rest, success: false, status: "error", error: error.message, code };
-  return [fields, error.status];
+  return [withMessageAsError(error, { status: "error" }), error.status];
 };
 
-const PING_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.pingReplicate.name,
+const PING_DOC: CompatDoc = {
   summary: "Ping the node",
   answer: { description: "The process is alive.", example: { status: "ok", node: "leader" } },
 };
 
-const REPLICATE_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.pingReplicate.name,
+const REPLICATE_DOC: CompatDoc = {
   summary: "Insert an entry into a follower manually",
   description:
     "For manual tests. Version n is stored as 0.n, which is lower than any version assigned " +
@@ -69,36 +63,24 @@ const REPLICATE_DOC: RouteDoc = {
   parameters: ITEM_IN_QUERY,
   body: bodyWith({ ...ITEM, version: MANUAL_VERSION }, false),
   answer: INSERTED,
-  answers: failures(replicateError, {
-    invalid_request: "Invalid request.",
-    not_follower: "This node is the leader.",
-    too_large: "The value is too large.",
-    out_of_memory: "The memory limit is reached.",
-  }),
+  failures: { ...VALUE_FAILURES, not_follower: "This node is the leader." },
 };
 
 export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" | "pull">) {
-  const keys = answering(parts, toError, () =>
-    streamMembers(own.keys(), { head: '{"keys":[', member: quote, tail: "]}" }),
-  );
-
-  const replicate = answering(parts, toError, async (request) => {
-    const key = keyOfPath(request.url, "/replicate/");
-    const fields = parseFields(await readBody(request, parts));
-    return insert(parts, { key, value: valueField(fields, parts), fields });
-  });
-
-  const pull = answering(parts, toError, async (request) => {
-    const body = withFallbacks(parseObject(await readBody(request, parts)), PULL.schema);
-    const { source, keys } = checkBody(body as object, PULL.schema);
-    const pulled = await own.pull({ source, keys: keys?.map(checkKey) });
-    return jsonOf({ pulled, success: true, status: "ok" });
-  });
-
+  const route = dialect(parts, "keysPull", toError);
   return [
-    rawRoute("GET /keys", KEYS_DOC, keys),
-    rawRoute("POST /replicate/*", REPLICATE_KEY_DOC, replicate),
-    rawRoute("POST /pull", PULL_DOC, pull),
+    route("GET /keys", KEYS_DOC, () =>
+      streamMembers(own.keys(), { head: '{"keys":[', member: quote, tail: "]}" }),
+    ),
+    route("POST /replicate/*", REPLICATE_KEY_DOC, async (request) =>
+      insert(parts, await readItemAt("/replicate/", request, parts)),
+    ),
+    route("POST /pull", PULL_DOC, async (request) => {
+      const body = withFallbacks(parseObject(await readBody(request, parts)), PULL.schema);
+      const { source, keys } = checkBody(body as object, PULL.schema);
+      const pulled = await own.pull({ source, keys: keys?.map(checkKey) });
+      return jsonOf({ pulled, success: true, status: "ok" });
+    }),
   ];
 }
 
@@ -118,18 +100,16 @@ const toError: ErrorForm = (error) => {
   return [fields, error.status];
 };
 
-const KEYS_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.keysPull.name,
+const KEYS_DOC: CompatDoc = {
   summary: "List the keys stored on this node",
   description:
     "Streams the keys of all local replicas in key order. To list the keys of a whole " +
     "partitioned cluster, use GET /kv.",
   answer: answerLike("Live keys.", { keys: ["greeting"] }, ["keys"]),
-  answers: failures(toError, { storage_failed: "The disk is failing." }),
+  failures: { storage_failed: "The disk is failing." },
 };
 
-const REPLICATE_KEY_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.keysPull.name,
+const REPLICATE_KEY_DOC: CompatDoc = {
   summary: "Insert an entry into a local replica manually",
   description:
     "Works like POST /replicate. Version n is stored as 0.n, which is lower than any " +
@@ -138,13 +118,11 @@ const REPLICATE_KEY_DOC: RouteDoc = {
   parameters: [KEY_IN_PATH],
   body: bodyWith({ value: ANY_VALUE, version: MANUAL_VERSION }),
   answer: INSERTED,
-  answers: failures(toError, {
-    invalid_request: "Invalid request.",
+  failures: {
+    ...VALUE_FAILURES,
     not_follower: "This node is the key's primary.",
     not_member: "This worker has no replica of the key's partition.",
-    too_large: "The value is too large.",
-    out_of_memory: "The memory limit is reached.",
-  }),
+  },
 };
 
 const PULL = bodyWith({
@@ -153,8 +131,7 @@ const PULL = bodyWith({
   keys: rare(texts(["greeting"], { maxItems: 10_000, description: "Default: all keys." })),
 });
 
-const PULL_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.keysPull.name,
+const PULL_DOC: CompatDoc = {
   summary: "Pull newer entries from another worker",
   description:
     "Replicas catch up automatically. This request waits until the local replicas have the " +
@@ -162,9 +139,9 @@ const PULL_DOC: RouteDoc = {
     "`pulled` is the number of keys.",
   body: PULL,
   answer: answerLike("Done.", { pulled: 3, success: true, status: "ok" }, ["pulled"]),
-  answers: failures(toError, {
+  failures: {
     invalid_request: "Invalid request.",
     not_member: "The source is not a worker of this cluster.",
     worker_unreachable: "The source did not respond.",
-  }),
+  },
 };

@@ -10,22 +10,22 @@ import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import type { StatusExtra } from "../admin/status.ts";
 import { writeItem } from "../kv/transactions.ts";
-import { answerLike, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
+import { answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { keyOfPath } from "../request/path.ts";
-import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
+import { jsonOf, jsonText, quote } from "../response/answers.ts";
 import { plainValueField } from "../response/transaction-text.ts";
-import { rawRoute } from "../route.ts";
 import {
-  answering,
   bodyWith,
-  COMPAT_TAGS,
+  type CompatDoc,
+  dialect,
   type ErrorForm,
-  failures,
   ITEM,
   isQuorumFailure,
+  LOCAL_READ,
   readItem,
-  WRITE_FAILURES,
+  WRITE_WITH_500,
+  withMessageAsError,
 } from "./shared.ts";
 
 const STATUS_KEYS = 1000;
@@ -33,31 +33,31 @@ const STATUS_KEYS = 1000;
 const STATUS_TEXT = 4 * 1024 * 1024;
 
 export function setGet(parts: HttpParts) {
-  const { service } = parts;
-  const node = quote(service.nodeId);
+  const node = quote(parts.service.nodeId);
 
-  const set = answering(parts, setError, async (request) => {
+  async function set(request: Request): Promise<Response> {
     const { key, value } = await readItem(request, parts);
     const { version, acks } = await writeItem(request, parts, { key, value });
     return jsonText(
       `{"success":true,"key":${quote(key)},"value":${value},"replicas":${acks},` +
         `"version":"${formatVersion(version)}","node":${node}}`,
     );
-  });
+  }
 
-  const get = answering(parts, getError, async (request) => {
+  async function get(request: Request): Promise<Response> {
     const key = keyOfPath(request.url, "/get/");
     const entry = await keysFor(request, parts).service.readLocal(key);
-    if (entry?.value === undefined) {
-      return jsonOf(noSuchKey(key), 404);
-    }
+    if (entry?.value === undefined) return jsonOf(noSuchKey(key), 404);
     return jsonText(
       `{"success":true,"found":true,"key":${quote(key)},${plainValueField(entry)},` +
         `"version":"${formatVersion(entry)}","node":${node}}`,
     );
-  });
+  }
 
-  return [rawRoute("POST /set", SET_DOC, set), rawRoute("GET /get/*", GET_DOC, get)];
+  return [
+    dialect(parts, "setGet", setError)("POST /set", SET_DOC, set),
+    dialect(parts, "setGet", getError)("GET /get/*", GET_DOC, get),
+  ];
 }
 
 function noSuchKey(key: string) {
@@ -65,22 +65,14 @@ function noSuchKey(key: string) {
 }
 
 const setError: ErrorForm = (error) => {
-  const { error: code, ...rest } = errorFields(error);
-  const fields = { ...rest, success: false, error: error.message, code };
-  return [fields, isQuorumFailure(error) ? 500 : error.status];
+  return [withMessageAsError(error), isQuorumFailure(error) ? 500 : error.status];
 };
 
-const getError: ErrorForm = (error) => {
-  const { error: code, ...rest } = errorFields(error);
-  return [{ ...rest, success: false, found: false, error: error.message, code }, error.status];
-};
+const getError: ErrorForm = (error) => [withMessageAsError(error, { found: false }), error.status];
 
-const SET_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.setGet.name,
+const SET_DOC: CompatDoc = {
   summary: "Write a value with /set",
-  description:
-    "Returns 500 if the quorum is not reached; `outcome` tells you whether the write may have " +
-    "been applied.",
+  ...WRITE_WITH_500,
   body: bodyWith(ITEM),
   answer: answerLike("Acknowledged.", {
     success: true,
@@ -88,17 +80,11 @@ const SET_DOC: RouteDoc = {
     value: "hello",
     replicas: 3,
   }),
-  answers: failures(setError, {
-    ...WRITE_FAILURES,
-    quorum_timeout: "The quorum was not reached.",
-    stopping: "The node is not ready.",
-  }),
 };
 
-const GET_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.setGet.name,
+const GET_DOC: CompatDoc = {
   summary: "Read a local value with /get",
-  description: "A collection has `type` and `size` instead of `value`.",
+  ...LOCAL_READ,
   parameters: [KEY_IN_PATH],
   answer: answerLike("The value.", {
     success: true,
@@ -109,10 +95,6 @@ const GET_DOC: RouteDoc = {
   }),
   answers: {
     404: answerLike("No such key.", noSuchKey("greeting"), ["success", "found", "error", "key"]),
-    ...failures(getError, {
-      invalid_request: "Invalid request.",
-      recovering: "The node has no data yet.",
-    }),
   },
 };
 

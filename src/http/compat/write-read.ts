@@ -5,52 +5,49 @@
 
 import { checkKey } from "../../api/keys.ts";
 import { writeItem } from "../kv/transactions.ts";
-import { answerLike, type RouteDoc } from "../openapi/openapi.ts";
+import { answerLike } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { queryOf } from "../request/query.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
 import { plainValueField } from "../response/transaction-text.ts";
-import { rawRoute } from "../route.ts";
 import {
-  answering,
   bodyWith,
-  COMPAT_TAGS,
+  type CompatDoc,
+  dialect,
   type ErrorForm,
-  failures,
   ITEM,
   ITEM_IN_QUERY,
   isQuorumFailure,
+  LOCAL_READ,
   readItemOrQuery,
-  requiredParameter,
+  required,
   WRITE_FAILURES,
 } from "./shared.ts";
 
 export function writeRead(parts: HttpParts) {
-  const { service } = parts;
-  const node = quote(service.nodeId);
+  const route = dialect(parts, "writeRead", toError);
+  const node = quote(parts.service.nodeId);
 
-  const write = answering(parts, toError, async (request) => {
+  async function write(request: Request): Promise<Response> {
     const { key, value } = await readItemOrQuery(request, parts);
     const { version, acks } = await writeItem(request, parts, { key, value });
     return jsonText(
       `{"status":"success","key":${quote(key)},"value":${value},"node":${node},` +
         `"version":${version.sequence},"acks":${acks}}`,
     );
-  });
+  }
 
-  const read = answering(parts, toError, async (request) => {
-    const key = checkKey(requiredParameter(queryOf(request.url, ["key"]), "key"));
+  async function read(request: Request): Promise<Response> {
+    const key = checkKey(required(queryOf(request.url, ["key"]), "key", "the query"));
     const entry = await keysFor(request, parts).service.readLocal(key);
-    if (entry?.value === undefined) {
-      return jsonOf(noSuchKey(key), 404);
-    }
+    if (entry?.value === undefined) return jsonOf(noSuchKey(key), 404);
     return jsonText(
       `{"key":${quote(key)},${plainValueField(entry)},"node":${node},` +
         `"version":${entry.sequence}}`,
     );
-  });
+  }
 
-  return [rawRoute("POST /write", WRITE_DOC, write), rawRoute("GET /read", READ_DOC, read)];
+  return [route("POST /write", WRITE_DOC, write), route("GET /read", READ_DOC, read)];
 }
 
 function noSuchKey(key: string) {
@@ -64,8 +61,7 @@ const toError: ErrorForm = (error) => {
   return [fields, isQuorumFailure(error) ? 503 : error.status];
 };
 
-const WRITE_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.writeRead.name,
+const WRITE_DOC: CompatDoc = {
   summary: "Write a value with /write",
   description:
     "Send the key and value as JSON or as query parameters; a value in the query is stored " +
@@ -81,16 +77,15 @@ const WRITE_DOC: RouteDoc = {
     version: 42,
     acks: 3,
   }),
-  answers: failures(toError, {
+  failures: {
     ...WRITE_FAILURES,
     quorum_timeout: "The quorum was not reached, or the node is not ready.",
-  }),
+  },
 };
 
-const READ_DOC: RouteDoc = {
-  tag: COMPAT_TAGS.writeRead.name,
+const READ_DOC: CompatDoc = {
   summary: "Read a local value with /read",
-  description: "A collection has `type` and `size` instead of `value`.",
+  ...LOCAL_READ,
   parameters: [
     { name: "key", in: "query", required: true, description: "The key.", example: "greeting" },
   ],
@@ -102,9 +97,5 @@ const READ_DOC: RouteDoc = {
   }),
   answers: {
     404: answerLike("No such key.", noSuchKey("greeting"), ["status", "error", "detail"]),
-    ...failures(toError, {
-      invalid_request: "Invalid request.",
-      recovering: "The node has no data yet.",
-    }),
   },
 };

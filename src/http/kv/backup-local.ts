@@ -43,8 +43,14 @@ export async function localBackup(options: LocalBackupOptions): Promise<Source> 
   const sourceOf = (pages: Pages) => ({ watch: watchOf([pages]), format: service.backupFormat() });
   if (partitioned === undefined) return sourceOf(pagesOf(service.entries("backup")));
   if (partition === undefined) return findReplicas(partitioned, options);
-  if (!partitioned.hasReadableCopy(partition)) throw noReplica(partition);
-  return sourceOf(pagesOf(partitioned.entries(partition, "backup"), partition));
+  const pages = pagesHere(partitioned, partition);
+  if (pages === undefined) throw noReplica(partition);
+  return sourceOf(pages);
+}
+
+function pagesHere(partitioned: PartitionedService, partition: number): Pages | undefined {
+  if (!partitioned.hasReadableCopy(partition)) return undefined;
+  return pagesOf(partitioned.entries(partition, "backup"), partition);
 }
 
 /**
@@ -80,12 +86,7 @@ async function findReplicas(
   const copies: Pages[] = [];
   const { partitions = 0 } = partitioned.status().cluster ?? {};
   for (let partition = 0; partition < partitions; partition++) {
-    const isHere = partitioned.hasReadableCopy(partition);
-    copies.push(
-      isHere
-        ? pagesOf(partitioned.entries(partition, "backup"), partition)
-        : await findRemote(partition),
-    );
+    copies.push(pagesHere(partitioned, partition) ?? (await findRemote(partition)));
   }
   return { watch: watchOf(copies), format };
 }

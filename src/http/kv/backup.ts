@@ -19,14 +19,12 @@ import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { countOf, type Query } from "../request/query.ts";
-import { jsonOf, NO_STORE } from "../response/answers.ts";
+import { jsonOf, LINES_HEADERS } from "../response/answers.ts";
 import { route } from "../route.ts";
 import { delayedLine, keyLine, memberLine } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
 import { PARTITION_IN_QUERY } from "./contents.ts";
 import { databasesInUse, FIRST_KEY } from "./list.ts";
-
-const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
 /** While other requests are active, pause after each page for this multiple of the time it took. */
 const PAUSE = { times: 20, msMax: 250 };
@@ -40,7 +38,7 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
   const orAtLeader = createLeaderFallback(service, proxy);
 
   function respond(request: Request, { watch: moment, format }: Source, stale: boolean): Response {
-    const headers = { ...HEADERS, [FORMAT_HEADER]: String(format) };
+    const headers = { ...LINES_HEADERS, [FORMAT_HEADER]: String(format) };
     if (request.method === "HEAD") {
       moment.close();
       return new Response(null, { headers });

@@ -2,6 +2,7 @@
 
 import { exampleOf, object, whole } from "../../api/schema.ts";
 import { systemClock } from "../../base/clock.ts";
+import type { ErrorCode } from "../../base/errors.ts";
 import { runInSlices, TimeSlice } from "../../base/time-slice.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { generationOf } from "../../entries/epoch.ts";
@@ -19,19 +20,14 @@ import { STORED_OR_COLLECTION } from "./kv-docs.ts";
 export function contents({ service }: HttpParts) {
   const { partitioned } = service;
   const parameters = partitioned ? [PARTITION_IN_QUERY] : [];
-  const notMember = partitioned ? (["not_member"] as const) : [];
-  const digestDoc: RouteDoc = {
-    ...DIGEST_DOC,
-    parameters,
-    errors: ["invalid_request", ...notMember],
-  };
+  const errors: ErrorCode[] = partitioned ? ["invalid_request", "not_member"] : ["invalid_request"];
   const dumpDoc: RouteDoc = {
     ...DUMP_DOC,
     parameters: [DATABASE_IN_QUERY, ...parameters],
-    errors: ["invalid_request", "recovering", ...notMember],
+    errors: [...errors, "recovering"],
   };
   return [
-    route("GET /digest", digestDoc, async (_, query) => {
+    route("GET /digest", { ...DIGEST_DOC, parameters, errors }, async (_, query) => {
       const partition = countOf(query, "partition");
       const own = partition === undefined ? undefined : partitioned?.digest(partition);
       return jsonOf(await runInSlices<object>(own ?? service.digest(), new TimeSlice(systemClock)));

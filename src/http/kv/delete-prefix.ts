@@ -2,7 +2,6 @@
 
 import { DELETE_STEP, USAGE_STEP } from "../../api/prefixes.ts";
 import type { Schema } from "../../api/schema.ts";
-import type { KvError } from "../../base/errors.ts";
 import { noteAudited, noteOutcome } from "../access/audit.ts";
 import { clientGone } from "../connections.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
@@ -10,14 +9,12 @@ import { invalidField, invalidRequest, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { failWithoutKey } from "../request/path.ts";
 import { databaseIn, flagOf, queryOf, strictQuery } from "../request/query.ts";
-import { errorFields, jsonOf, NO_STORE, toKvError } from "../response/answers.ts";
+import { errorFields, jsonOf, LINES_HEADERS, toKvError } from "../response/answers.ts";
 import { rawRoute, route } from "../route.ts";
 import { DELETE_BATCH_DOC, DELETE_PREFIX_DOC, USAGE_PAGE_DOC } from "./prefix-docs.ts";
 
 /** The shortest time between two lines of progress. */
 const PROGRESS_EVERY_MS = 200;
-
-const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
 export function deletePrefix(parts: HttpParts) {
   return rawRoute("DELETE /kv", DELETE_PREFIX_DOC, async (request) => {
@@ -28,20 +25,19 @@ export function deletePrefix(parts: HttpParts) {
     const { service } = rangesFor(request, parts);
     const options = { prefix, signal: clientGone(request) };
     if (!progress) return jsonOf({ deleted: await service.deletePrefix(options) });
-    const lines = new ProgressLines(options.signal);
-    const onProgress = (deleted: number) => lines.progress(deleted);
-    const deleting = service.deletePrefix({ ...options, onProgress });
+    const lines = progressLines(options.signal);
+    const deleting = service.deletePrefix({ ...options, onProgress: lines.progress });
     // A refusal still gets its own status.
     await Promise.race([lines.started, deleting]);
     const ended = deleting.then(
       (deleted) => lines.end({ deleted, done: true }, "done"),
       (thrown) => {
-        const error: KvError = toKvError(thrown, parts.logger, request);
+        const error = toKvError(thrown, parts.logger, request);
         return lines.end(errorFields(error), error.code);
       },
     );
     noteOutcome(request, ended);
-    return new Response(lines.body, { headers: HEADERS });
+    return new Response(lines.body, { headers: LINES_HEADERS });
   });
 }
 
@@ -62,43 +58,31 @@ function readOptions({ url, headers }: Request) {
 }
 
 /** A response with one JSON object per line, which keeps clients and proxies from timing out. */
-class ProgressLines {
-  readonly body: ReadableStream<string>;
-  readonly #started = Promise.withResolvers<void>();
-  #controller: ReadableStreamDefaultController<string> | undefined;
-  #dueAtMs = performance.now() + PROGRESS_EVERY_MS;
-
-  constructor(gone: AbortSignal) {
-    const forget = () => {
-      this.#controller = undefined;
-    };
-    gone.addEventListener("abort", forget);
-    this.body = new ReadableStream({
-      start: (controller) => {
-        this.#controller = controller;
-      },
-      cancel: forget,
-    });
-  }
-
-  /** Resolves when there is a first line. */
-  get started(): Promise<void> {
-    return this.#started.promise;
-  }
-
-  progress(deleted: number): void {
-    if (performance.now() < this.#dueAtMs) return;
-    this.#dueAtMs = performance.now() + PROGRESS_EVERY_MS;
-    this.#controller?.enqueue(`{"deleted":${deleted}}\n`);
-    this.#started.resolve();
-  }
-
-  /** Sends the last line, and returns `outcome`. */
-  end(last: object, outcome: string): string {
-    this.#controller?.enqueue(`${JSON.stringify(last)}\n`);
-    this.#controller?.close();
-    return outcome;
-  }
+function progressLines(gone: AbortSignal) {
+  const first = Promise.withResolvers<void>();
+  let controller: ReadableStreamDefaultController<string> | undefined;
+  let dueAtMs = performance.now() + PROGRESS_EVERY_MS;
+  const attach = (to?: typeof controller) => {
+    controller = to;
+  };
+  gone.addEventListener("abort", () => attach(undefined));
+  return {
+    body: new ReadableStream<string>({ start: attach, cancel: () => attach(undefined) }),
+    /** Resolves when there is a first line. */
+    started: first.promise,
+    progress(deleted: number): void {
+      if (performance.now() < dueAtMs) return;
+      dueAtMs = performance.now() + PROGRESS_EVERY_MS;
+      controller?.enqueue(`{"deleted":${deleted}}\n`);
+      first.resolve();
+    },
+    /** Sends the last line, and returns `outcome`. */
+    end(last: object, outcome: string): string {
+      controller?.enqueue(`${JSON.stringify(last)}\n`);
+      controller?.close();
+      return outcome;
+    },
+  };
 }
 
 /** Enough for 65,536 partitions. */

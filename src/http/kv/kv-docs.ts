@@ -59,6 +59,14 @@ export const PRECONDITION_HEADERS = [
   IDEMPOTENCY_KEY,
 ];
 
+export const WRITE_ERRORS = [
+  "invalid_request",
+  "not_leader",
+  ...UNAVAILABLE,
+  ...INDETERMINATE,
+] as const;
+export const SIZE_ERRORS = ["too_large", "out_of_memory"] as const;
+
 /** Errors that only writes with a precondition, TTL or idempotency key can return. */
 export const PRECONDITION_ERRORS = [
   "condition_failed",
@@ -147,15 +155,7 @@ export const PUT_DOC: RouteDoc = {
     description: "Acknowledged: the leader and at least `required` followers have stored it.",
     schema: object({ key: KEY, version: VERSION, ...CONFIRMED }) satisfies Schema<Written>,
   },
-  errors: [
-    "invalid_request",
-    "not_leader",
-    "too_large",
-    "out_of_memory",
-    ...PRECONDITION_ERRORS,
-    ...UNAVAILABLE,
-    ...INDETERMINATE,
-  ],
+  errors: [...WRITE_ERRORS, ...SIZE_ERRORS, ...PRECONDITION_ERRORS],
 };
 
 const READ_PARAMETERS = {
@@ -232,11 +232,5 @@ export const DELETE_DOC: RouteDoc = {
       ...CONFIRMED,
     }) satisfies Schema<Deleted>,
   },
-  errors: [
-    "invalid_request",
-    "not_leader",
-    ...PRECONDITION_ERRORS,
-    ...UNAVAILABLE,
-    ...INDETERMINATE,
-  ],
+  errors: [...WRITE_ERRORS, ...PRECONDITION_ERRORS],
 };

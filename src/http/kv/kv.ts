@@ -73,12 +73,8 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
   /** A local read that first waits for a version or a change. */
   async function getBlocking(request: Request, key: string, query: Query): Promise<Response> {
     const entry = await blockingRead(request, keysOf(request), { key, query });
-    return answerFound(
-      request,
-      key,
-      entry,
-      entry?.node === undefined ? ownName() : nameOf(entry.node),
-    );
+    const node = entry?.node === undefined ? ownName() : quote(entry.node);
+    return answerFound(request, key, entry, node);
   }
 
   /** The name of the node that served the read, as JSON text. */
@@ -214,9 +210,6 @@ function otherVersion(key: string, version: string): KvError {
 }
 
 function notFound(key: string, version: string | undefined): KvError {
-  return new KvError({
-    code: "not_found",
-    message: "There is no such key.",
-    details: { key, ...(version === undefined ? {} : { version }) },
-  });
+  const details = { key, ...(version !== undefined && { version }) };
+  return new KvError({ code: "not_found", message: "There is no such key.", details });
 }

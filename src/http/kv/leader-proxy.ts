@@ -6,17 +6,15 @@
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
 import { createProxy, leaderAt, noLeader } from "../forwarding/proxy.ts";
-import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
 import { DATABASE_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { keyOfPath } from "../request/path.ts";
 import { rawRoute } from "../route.ts";
-import { PUT_BODY } from "./kv-docs.ts";
+import { PUT_BODY, SIZE_ERRORS, WRITE_ERRORS } from "./kv-docs.ts";
 
 const PREFIX = "/via/leader/";
 const ROUTE = `${PREFIX}kv/*`;
 
-/** The routes to write and delete a key through any group member. */
 export function leaderProxy({ service, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs);
   const pass = (request: Request) => {
@@ -48,14 +46,6 @@ function docOf(summary: string, body?: typeof PUT_BODY): RouteDoc {
     ],
     ...(body && { body }),
     answer: { description: "The leader's response.", example: {} },
-    errors: [
-      "invalid_request",
-      "not_leader",
-      "too_large",
-      "leader_unreachable",
-      "out_of_memory",
-      ...UNAVAILABLE,
-      ...INDETERMINATE,
-    ],
+    errors: ["leader_unreachable", ...WRITE_ERRORS, ...SIZE_ERRORS],
   };
 }

@@ -17,22 +17,19 @@ import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 /** Wait longer than the leader's own timeout, because its error is more informative than ours. */
 const MARGIN_MS = 500;
 
-/** The leader's response headers that are relayed to the client. */
 const PASSED_HEADERS = new Set(["content-type", "etag", "cache-control"]);
 
 const CONDITIONS = ["if-match", "if-none-match"];
-
-export type LeaderRead = (request: Request, key: string) => Promise<Response>;
 
 /**
  * Reads a key linearizably on the leader and relays the response. Rejects with `recovering` if no
  * leader is known or the request was already forwarded, and with `leader_unreachable` if the leader
  * does not respond.
  */
-export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts): LeaderRead {
+export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
   const pool = new HttpPool();
   const mark = forwardedBy(service.nodeId);
-  return async (request, key) => {
+  return async (request: Request, key: string): Promise<Response> => {
     const { leader } = service.status();
     if (leader === null || request.headers.has(FORWARDED_HEADER)) {
       throw refusal(

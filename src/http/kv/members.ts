@@ -6,7 +6,7 @@ import type { Timing } from "../../api/timing.ts";
 import { KvError } from "../../base/errors.ts";
 import { pageAt, parseCursor } from "../../engine/operations/members.ts";
 import { storedKey } from "../../entries/databases.ts";
-import { invalidRequest } from "../request/body.ts";
+import { invalidField } from "../request/body.ts";
 import { databaseIn, queryOf, readLimit } from "../request/query.ts";
 
 export const PAGE_PARAMETERS = ["limit", "after"];
@@ -39,9 +39,7 @@ function operationOf(url: string, key: string): ReadMembers {
   const after = query.get("after");
   const cursor = after === undefined ? { position: "", skip: 0 } : parseCursor(after);
   if (cursor === undefined) {
-    throw invalidRequest("The parameter after must be the next field of an earlier page.", {
-      field: "after",
-    });
+    throw invalidField("after", "The parameter after must be the next field of an earlier page.");
   }
   return { do: "members", key, ...cursor, limit: readLimit(query) };
 }

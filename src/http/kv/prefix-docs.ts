@@ -12,7 +12,6 @@ import {
   texts,
   whole,
 } from "../../api/schema.ts";
-import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
 import {
   DATABASE_IN_QUERY,
   inQuery,
@@ -20,7 +19,7 @@ import {
   type ParameterDoc,
   type RouteDoc,
 } from "../openapi/openapi.ts";
-import { KEY, STORED_OR_COLLECTION, VERSION } from "./kv-docs.ts";
+import { KEY, STORED_OR_COLLECTION, VERSION, WRITE_ERRORS } from "./kv-docs.ts";
 
 const PREFIX_IN_QUERY = inQuery("prefix", text("user:", "Only keys with this prefix."));
 
@@ -38,13 +37,7 @@ const READ_ERRORS = [
   "overloaded",
   "storage_failed",
 ] as const;
-const DELETE_ERRORS = [
-  "invalid_request",
-  "not_leader",
-  "upgrade_first",
-  ...UNAVAILABLE,
-  ...INDETERMINATE,
-] as const;
+const DELETE_ERRORS = ["upgrade_first", ...WRITE_ERRORS] as const;
 
 const LISTED = object({
   key: KEY,

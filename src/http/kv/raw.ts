@@ -19,7 +19,6 @@ export function isRaw(url: string): boolean {
   return raw !== undefined;
 }
 
-/** Returns the operation that stores the body as the value, byte for byte. */
 export async function rawPutOf(request: Request, parts: HttpParts): Promise<Operation> {
   const query = strictQuery(request.url, ["key", "raw", "ttl", "db"]);
   const key = keyOfPath(request.url, "/kv/");

@@ -17,7 +17,6 @@ import {
   whole,
 } from "../../api/schema.ts";
 import { COLLECTION_TYPES } from "../../base/collection-types.ts";
-import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
 import { ANY_VALUE, DATABASE_IN_QUERY, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import {
@@ -27,21 +26,14 @@ import {
   KEY,
   PRECONDITION_ERRORS,
   PRECONDITION_HEADERS,
+  SIZE_ERRORS,
   STORED,
   TTL,
   VERSION,
+  WRITE_ERRORS,
 } from "./kv-docs.ts";
 
-const ERRORS = [
-  "invalid_request",
-  "not_leader",
-  "wrong_type",
-  "too_large",
-  "out_of_memory",
-  ...PRECONDITION_ERRORS,
-  ...UNAVAILABLE,
-  ...INDETERMINATE,
-] as const;
+const ERRORS = ["wrong_type", ...WRITE_ERRORS, ...SIZE_ERRORS, ...PRECONDITION_ERRORS] as const;
 
 export const PATCH_DOC: RouteDoc = {
   tag: "keys",
@@ -166,5 +158,5 @@ export const SETTLE_DOC: RouteDoc = {
     description: "The final outcome of the request.",
     schema: object({ outcome: choice(OUTCOMES), version: optional(orNull(VERSION)) }),
   },
-  errors: ["invalid_request", "not_leader", "upgrade_first", ...UNAVAILABLE, ...INDETERMINATE],
+  errors: ["upgrade_first", ...WRITE_ERRORS],
 };

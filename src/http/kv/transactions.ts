@@ -3,7 +3,6 @@ import { checkKey } from "../../api/keys.ts";
 import type { Operation } from "../../api/operations.ts";
 import { BATCH_BYTES_MAX, type TransactionAnswer } from "../../api/transaction.ts";
 import { invariant } from "../../base/invariant.ts";
-import type { Version } from "../../entries/version.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody, valueOfBody } from "../request/body.ts";
@@ -44,7 +43,7 @@ export async function writeItem(
   request: Request,
   parts: HttpParts,
   { key, value }: { readonly key: string; readonly value: string },
-): Promise<{ readonly version: Version; readonly acks: number }> {
+) {
   const { version, acks } = await executeOne(request, parts, { do: "put", key, value });
   invariant(version !== null, "a put returns a version");
   return { version, acks };

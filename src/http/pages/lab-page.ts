@@ -1,7 +1,7 @@
 /**
  * The console of `kvnode cluster`, which can inject faults. Only a browser on this machine may use
  * it, and only from its page. In a DNS rebinding attack `Host` holds another site's name, so the
- * request is rejected. See also server/cross-site.ts.
+ * request is rejected. See also access/cross-site.ts.
  */
 import type { Session } from "../../api/session.ts";
 import { KvError, refusal } from "../../base/errors.ts";
@@ -10,16 +10,12 @@ import { createVia, splitVia } from "../forwarding/via.ts";
 import { type LabNodes, labDirectory } from "../overview/directories.ts";
 import type { Fetch } from "../request/path.ts";
 import { errorAnswer, jsonOf } from "../response/answers.ts";
-import { STORY_PARTS, storiesDocument } from "./stories.ts";
-import { CONSOLE_DOCUMENT, CONSOLE_PARTS, PAGE_HEADERS, type PagePart, part } from "./ui.ts";
+import { STORY_PARTS, storiesPage } from "./stories.ts";
+import { CONSOLE_PARTS, consolePage, part } from "./ui.ts";
 
 const THIS_MACHINE = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/i;
 
-const PARTS: Readonly<Record<string, PagePart>> = {
-  ...CONSOLE_PARTS,
-  "/ui/stories.js": STORY_PARTS["stories.js"],
-  "/ui/stories.css": STORY_PARTS["stories.css"],
-};
+const PARTS = { ...CONSOLE_PARTS, ...STORY_PARTS };
 
 /** Handles a request, or returns undefined if the request is not for this handler. */
 export type LabHandler = (request: Request) => Promise<Response | undefined>;
@@ -29,20 +25,18 @@ const AT_LEADER = /^\/(members|status|map|events|admin\/drain|swagger)(\/|$)/;
 /** Longer than a write or an election takes. A frozen node never responds. */
 const FORWARD_TIMEOUT_MS = 9_000;
 
-/** Serves the console for these nodes, and the routes of the given handlers. */
 export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
   const directory = labDirectory(lab);
   const send = createVia(directory, FORWARD_TIMEOUT_MS);
   const keys = lab.partitioned ? "/via/any" : "/via/leader";
   const session: Session = { kind: "lab", node: "lab", reads: keys, writes: keys, token: null };
-  const stories = storiesDocument({ parts: "/ui/", home: "/" });
 
   async function route(request: Request): Promise<Response> {
     const { pathname, search } = new URL(request.url);
     const known = PARTS[pathname];
     if (known !== undefined) return part(request, known);
-    if (pathname === "/") return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
-    if (pathname === "/stories") return new Response(stories, { headers: PAGE_HEADERS });
+    if (pathname === "/") return consolePage();
+    if (pathname === "/stories") return storiesPage();
     if (pathname === "/ui/session") return jsonOf(session);
     if (pathname === "/overview") return jsonOf(await directory.look(request));
     if (pathname.startsWith("/via/")) return send(request, ...splitVia(request.url));

@@ -12,7 +12,6 @@ export type PageScript = keyof typeof ENTRIES;
 
 const bundled = new Map<PageScript, Promise<string>>();
 
-/** Returns the embedded script, or bundles it on first use. */
 export function pageScript(name: PageScript): Promise<string> {
   if (typeof KVNODE_PAGE_SCRIPTS !== "undefined") return Promise.resolve(KVNODE_PAGE_SCRIPTS[name]);
   const script = bundled.get(name) ?? bundle(ENTRIES[name]);

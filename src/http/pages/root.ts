@@ -7,7 +7,7 @@ import type { RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerParts, HttpParts } from "../parts.ts";
 import { NO_STORE } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
-import { pageFor } from "./ui.ts";
+import { consolePage, wantsPage } from "./ui.ts";
 
 export function root({ service }: HttpParts) {
   return front(() => linesOf(service));
@@ -19,8 +19,9 @@ export function controllerRoot({ service }: ControllerParts) {
 
 function front(lines: () => readonly string[]) {
   return rawRoute("GET /", DOC, (request) => {
+    if (wantsPage(request)) return consolePage();
     const body = tokenOf(request)?.prefix ? WITHOUT_STATS : lines().join("\n");
-    return pageFor(request) ?? new Response(`${body}\n`, { headers: TEXT_HEADERS });
+    return new Response(`${body}\n`, { headers: TEXT_HEADERS });
   });
 }
 

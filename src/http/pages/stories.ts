@@ -11,25 +11,22 @@ import {
   documentOf,
   PAGE_HEADERS,
   type PagePart,
-  partRoute,
+  partRoutes,
   SCRIPT_TYPE,
   STYLE_TYPE,
 } from "./ui.ts";
 
-export const STORY_PARTS = {
-  "stories.js": { text: () => pageScript("stories"), type: SCRIPT_TYPE },
-  "stories.css": {
-    text: () => [base, forms, frame, look].join("\n"),
-    type: STYLE_TYPE,
-  },
-} as const satisfies Record<string, PagePart>;
+export const STORY_PARTS: Readonly<Record<string, PagePart>> = {
+  "/ui/stories.js": { text: () => pageScript("stories"), type: SCRIPT_TYPE },
+  "/ui/stories.css": { text: () => [base, forms, frame, look].join("\n"), type: STYLE_TYPE },
+};
+
+export function storiesPage(): Response {
+  return new Response(storiesDocument({ parts: "/ui/", home: "/" }), { headers: PAGE_HEADERS });
+}
 
 export function stories() {
-  const page = storiesDocument({ parts: "/ui/", home: "/" });
-  return [
-    rawRoute("GET /stories", DOC, () => new Response(page, { headers: PAGE_HEADERS })),
-    ...Object.entries(STORY_PARTS).map(([name, asset]) => partRoute(`/ui/${name}`, asset)),
-  ];
+  return [rawRoute("GET /stories", DOC, storiesPage), ...partRoutes(STORY_PARTS)];
 }
 
 const DOC: RouteDoc = {

@@ -67,7 +67,7 @@ export interface DocsOptions {
 
 /** Serves the page, its script, and `/swagger/json`, which describes the given routes. */
 export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
-  const { version, description, tags, templates = {} } = options;
+  const { version, description, tags } = options;
   const used = new Set(routes.flatMap(({ hooks }) => hooks.detail?.tags ?? []));
   return new Elysia({ name: "docs" })
     .onBeforeHandle(({ set, path }) => {
@@ -86,17 +86,14 @@ export function docs(routes: readonly DescribedRoute[], options: DocsOptions) {
           info: { title: "kvnode", version, description },
           tags: tags.filter(({ name }) => used.has(name)),
           components: { schemas: { Error: ERROR_SCHEMA }, securitySchemes: SECURITY_SCHEMES },
-          paths: wildcardPaths(routes, templates),
+          paths: wildcardPaths(routes, options),
         },
       }),
     );
 }
 
 /** Describes the routes that end in a wildcard, which the plugin omits. */
-function wildcardPaths(
-  routes: readonly DescribedRoute[],
-  templates: Readonly<Record<string, string>>,
-) {
+function wildcardPaths(routes: readonly DescribedRoute[], { templates = {} }: DocsOptions) {
   const paths: Record<string, Record<string, DocumentDecoration>> = {};
   for (const { method, path, hooks } of routes) {
     if (!path.endsWith("/*") || hooks.detail?.hide) continue;

@@ -87,17 +87,18 @@ export function ui(server: Omit<Session, "token">) {
     const caller = token ? { name: token.name, role: token.role, prefix: token.prefix } : null;
     return jsonOf({ ...server, token: caller } satisfies Session);
   });
-  return [session, ...Object.entries(CONSOLE_PARTS).map(([path, asset]) => partRoute(path, asset))];
+  return [session, ...partRoutes(CONSOLE_PARTS)];
 }
 
-export function partRoute(path: string, asset: PagePart): Route {
-  return { method: "GET", path, doc: undefined, handle: (request) => part(request, asset) };
+export function partRoutes(parts: typeof CONSOLE_PARTS): Route[] {
+  return Object.entries(parts).map(([path, asset]) => {
+    return { method: "GET", path, doc: undefined, handle: (request) => part(request, asset) };
+  });
 }
 
-/** Returns the page if the client accepts HTML, as browsers do and curl does not. */
-export function pageFor(request: Request): Response | undefined {
-  if (!wantsPage(request.headers.get("accept") ?? "")) return undefined;
-  return new Response(CONSOLE_DOCUMENT, { headers: PAGE_HEADERS });
+export function consolePage(): Response {
+  const html = documentOf({ title: "kvnode", parts: "/ui/", name: "page" });
+  return new Response(html, { headers: PAGE_HEADERS });
 }
 
 /** Responds with an asset, or with 304 if the browser has it cached. */
@@ -112,8 +113,8 @@ export async function part(request: Request, { text: read, type }: PagePart): Pr
 }
 
 /** Whether Accept lists `text/html` with a nonzero weight (RFC 9110). Wildcards do not count. */
-function wantsPage(accept: string): boolean {
-  return accept.split(",").some((range) => {
+export function wantsPage({ headers }: Request): boolean {
+  return (headers.get("accept") ?? "").split(",").some((range) => {
     const [type = "", ...parameters] = range.split(";").map((each) => each.trim().toLowerCase());
     return type === "text/html" && !parameters.some((each) => /^q=0(\.0*)?$/.test(each));
   });
@@ -146,5 +147,3 @@ export function documentOf({ title, parts, name, data = "" }: Page): string {
 </html>
 `;
 }
-
-export const CONSOLE_DOCUMENT = documentOf({ title: "kvnode", parts: "/ui/", name: "page" });

@@ -11,6 +11,8 @@ const JSON_TYPE = "application/json";
 
 /** Without Cache-Control, an intermediate cache may store a response and serve it to others. */
 export const NO_STORE = "no-store";
+
+export const LINES_HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 /** For responses with an entity tag: caches may store them, but must revalidate on every use. */
 export const REVALIDATE = "no-cache";
 

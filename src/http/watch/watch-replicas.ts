@@ -12,7 +12,7 @@ import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
-import { NO_STORE } from "../response/answers.ts";
+import { LINES_HEADERS } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
 import { changeText } from "./watch.ts";
 import { streamOf } from "./watch-stream.ts";
@@ -21,8 +21,6 @@ import { streamOf } from "./watch-stream.ts";
 const BODY_BYTES_MAX = 2 * 1024 ** 2;
 /** The other worker switches to another replica after it misses a few keep-alives. */
 const KEEP_ALIVE = { first: "\n", later: "\n", everyMs: 2_000 };
-
-const HEADERS = { "content-type": "application/x-ndjson", "cache-control": NO_STORE };
 
 const encoder = new TextEncoder();
 
@@ -44,7 +42,7 @@ export function watchReplicas(
     const bytesOf = (events: readonly ReplicaEvent[]) =>
       encoder.encode(events.map((event) => eventText(event, isBackup)).join(""));
     const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
-    return new Response(events, { headers: HEADERS });
+    return new Response(events, { headers: LINES_HEADERS });
   });
 }
 

@@ -1,6 +1,8 @@
 /** The latency of a write with asynchronous, semi-synchronous and synchronous replication. */
+
 import { maxOf, minOf } from "../../base/arrays.ts";
 import { duration } from "../../base/words.ts";
+import type { LabNode } from "../faults/local-lab.ts";
 import { writeCaption } from "./captions.ts";
 import { BOOK, type Lesson } from "./lesson.ts";
 import type { Stage } from "./stage.ts";
@@ -26,24 +28,20 @@ export const costOfAWrite: Lesson = {
   correctChoice: 1,
   async play(stage) {
     const { leader, followers } = stage;
-    await stage.noDelay();
-    const delays = followers.map((_, index) => (index + 1) * STEP_MS);
-    const { scene } = await stage.observe(() =>
-      Promise.all(followers.map((node, index) => stage.slowDown(leader, node, delays[index] ?? 0))),
-    );
-    const range = `${duration(minOf(delays))} to ${duration(maxOf(delays))}`;
-    stage.report({
-      node: "",
-      deed: "Delay the links",
-      outcome: range,
-      scene,
-      caption: `The links from ${leader.name} to its followers are delayed by ${range}.`,
-    });
-    const none = await timeWrites(stage, { quorum: 0, name: "Asynchronous", value: "A" });
-    const one = await timeWrites(stage, { quorum: 1, name: "Semi-synchronous", value: "B" });
-    const quorum = followers.length;
-    const all = await timeWrites(stage, { quorum, name: "Synchronous", value: "C" });
+    // Only the link delays should count.
+    await stage.configure(leader, { minDelay: 0, maxDelay: 0 });
     const farthestMs = followers.length * STEP_MS;
+    const delay = (node: LabNode, index: number) =>
+      stage.setLinks(leader, [node], { cut: false, delayMs: (index + 1) * STEP_MS });
+    const delayAll = () => Promise.all(followers.map(delay));
+    const range = `${duration(STEP_MS)} to ${duration(farthestMs)}`;
+    await stage.step("", "Delay the links", delayAll, () => ({
+      outcome: range,
+      caption: `The links from ${leader.name} to its followers are delayed by ${range}.`,
+    }));
+    const none = await timeWrites(stage, 0, "Asynchronous", "A");
+    const one = await timeWrites(stage, 1, "Semi-synchronous", "B");
+    const all = await timeWrites(stage, followers.length, "Synchronous", "C");
     const togetherMs = (farthestMs * (followers.length + 1)) / 2;
     const distances = [STEP_MS, farthestMs, togetherMs].map((ms) => Math.abs(all - ms));
     return {
@@ -57,14 +55,8 @@ export const costOfAWrite: Lesson = {
   },
 };
 
-interface Round {
-  readonly quorum: number;
-  readonly name: string;
-  readonly value: string;
-}
-
 /** Shows the fastest of several writes, which filters out noise, and returns its time in ms. */
-async function timeWrites(stage: Stage, { quorum, name, value }: Round): Promise<number> {
+async function timeWrites(stage: Stage, quorum: number, name: string, value: string) {
   const { leader } = stage;
   await stage.setQuorum(quorum);
   const first = await stage.mustWrite(leader, value);

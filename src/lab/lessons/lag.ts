@@ -1,5 +1,7 @@
 /** Replication lag: reading from a follower right after a write. */
+
 import { duration } from "../../base/words.ts";
+import { NO_FAULT } from "../faults/local-lab.ts";
 import { BOOK, type Lesson } from "./lesson.ts";
 
 export const lag: Lesson = {
@@ -14,28 +16,23 @@ export const lag: Lesson = {
   correctChoice: 1,
   async play(stage) {
     const { leader, followers, slowest } = stage;
-    await stage.begin("old price");
-    await stage.setQuorum(1);
-    await stage.cutOff(leader, [slowest]);
-    await stage.mustWrite(leader, "new price", { deed: 'Write "new price"' });
+    await stage.leaveSlowestBehind("old price", "new price");
     const read = await stage.read(slowest, {
       deed: "Read from this follower right away",
       intro: `The client reads from ${slowest.name} right away.`,
       anomaly: "Stale read",
       tone: ({ body }) => (body.value === "new price" ? "good" : "bad"),
     });
-    const { scene, ms } = await stage.observe(async () => {
-      await stage.restore(leader, [slowest]);
+    const restore = async () => {
+      await stage.setLinks(leader, [slowest], NO_FAULT);
       await stage.untilHas(slowest, "new price");
-    });
-    stage.report({
-      node: slowest.name,
-      deed: "Restore the link and read until the write arrives",
+    };
+    const deed = "Restore the link and read until the write arrives";
+    await stage.step(slowest.name, deed, restore, ({ ms }) => ({
       outcome: `"new price" after ${duration(ms)}`,
       tone: "good",
-      scene,
       caption: `The link is restored. ${slowest.name} has "new price" after ${duration(ms)}.`,
-    });
+    }));
     return {
       answer: !read.ok ? 2 : read.body.value === "new price" ? 0 : 1,
       explanation:

@@ -1,6 +1,6 @@
 /** A failover that loses an acknowledged write, and the quorum that prevents the loss. */
 import { duration, list } from "../../base/words.ts";
-import type { LabNode } from "../faults/local-lab.ts";
+import { type LabNode, NO_FAULT } from "../faults/local-lab.ts";
 import { BOOK, type Lesson } from "./lesson.ts";
 import { type Answer, LessonError } from "./requests.ts";
 import type { Stage } from "./stage.ts";
@@ -17,24 +17,17 @@ export const lostWrite: Lesson = {
   choices: ["The value that was written", "The old value, because the write is lost", "An error"],
   correctChoice: 1,
   async play(stage) {
-    const { leader, followers } = stage;
+    const { leader, followers, slowest: last } = stage;
     const [first = leader] = followers;
-    const last = followers.at(-1) ?? first;
     await stage.begin("no order");
     const lost = await failOver(stage, { from: leader, to: first, quorum: 0, value: "order 1" });
-    const { scene, ms } = await stage.observe(async () => {
-      await stage.act(leader, "start");
-      await stage.whole(first);
-    });
-    stage.report({
-      node: leader.name,
-      deed: "Restart it",
-      scene,
+    const restart = () => stage.act(leader, "start").then(() => stage.whole(first));
+    await stage.step(leader.name, "Restart it", restart, ({ ms }) => ({
       outcome: "it rejoins as a follower and catches up",
       caption:
         `${leader.name} restarts and has caught up as a follower after ${duration(ms)}. ` +
         "The experiment is now repeated with a quorum of 1.",
-    });
+    }));
     const kept = await failOver(stage, { from: first, to: last, quorum: 1, value: "order 2" });
     if (kept.body.value !== "order 2") throw new LessonError("An acknowledged write was lost.");
     return {
@@ -61,21 +54,22 @@ interface Failover {
  */
 async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Promise<Answer> {
   const others = [stage.leader, ...stage.followers].filter((node) => node !== from);
-  const reached = others
-    .filter((node) => node !== to)
-    .reverse()
-    .slice(0, quorum);
+  const nearest = others.filter((node) => node !== to).reverse();
+  const missed = others.filter((node) => !nearest.slice(0, quorum).includes(node));
   await stage.setQuorum(quorum, from);
-  await stage.cutOff(
-    from,
-    others.filter((node) => !reached.includes(node)),
-  );
+  await stage.cutOff(from, missed);
   const json = JSON.stringify(value);
   await stage.mustWrite(from, value, {
     deed: `Write ${json} with a quorum of ${quorum}`,
     intro: `The client writes ${json} with a quorum of ${quorum}.`,
   });
-  await kill(stage, from, others, json);
+  const kill = () => stage.act(from, "kill").then(() => stage.setLinks(from, others, NO_FAULT));
+  await stage.step(from.name, "Kill it", kill, ({ scene }) => {
+    const holders = scene.after.nodes.filter((one) => one.value === json).map(({ name }) => name);
+    const left = holders.length === 0 ? "No running node" : `Only ${list(holders)}`;
+    const caption = `${from.name} crashes. ${left} has the acknowledged write ${json}.`;
+    return { outcome: "data stored only on this node is lost", caption };
+  });
   const { ok, body } = await promote(stage, to, false);
   if (!ok && !(quorum === 0 && (await promote(stage, to, true)).ok)) {
     throw new LessonError(`${to.name} could not be promoted: ${body.message}`);
@@ -88,22 +82,6 @@ async function failOver(stage: Stage, { from, to, quorum, value }: Failover): Pr
   });
   stage.continueFrom(read.body.value);
   return read;
-}
-
-async function kill(stage: Stage, node: LabNode, others: readonly LabNode[], json: string) {
-  const { scene } = await stage.observe(async () => {
-    await stage.act(node, "kill");
-    await stage.restore(node, others);
-  });
-  const holders = scene.after.nodes.filter(({ value }) => value === json).map(({ name }) => name);
-  const left = holders.length === 0 ? "No running node" : `Only ${list(holders)}`;
-  stage.report({
-    node: node.name,
-    deed: "Kill it",
-    scene,
-    outcome: "data stored only on this node is lost",
-    caption: `${node.name} crashes. ${left} has the acknowledged write ${json}.`,
-  });
 }
 
 async function promote(stage: Stage, node: LabNode, force: boolean): Promise<Answer> {

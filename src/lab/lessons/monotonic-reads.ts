@@ -17,11 +17,7 @@ export const monotonicReads: Lesson = {
   async play(stage) {
     const { leader, slowest, followers } = stage;
     const [quick = leader] = followers;
-    await stage.begin("0:0");
-    await stage.setQuorum(1);
-    await stage.cutOff(leader, [slowest]);
-    const written = await stage.mustWrite(leader, "1:0", { deed: 'Write "1:0"' });
-    const version = String(written.body.version);
+    const version = await stage.leaveSlowestBehind("0:0", "1:0");
     const first = await stage.read(
       quick,
       { deed: "Load the page", intro: "You load the page." },

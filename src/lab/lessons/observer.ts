@@ -20,6 +20,8 @@ export interface Observation {
 
 export type ObservedAnswer = Answer & Observation;
 
+type Send = () => Promise<Answer>;
+
 interface Request {
   readonly label: string;
   /** For how long after the request a cut link kept the node from receiving anything. */
@@ -52,11 +54,7 @@ export class Observer {
   }
 
   /** Observes a request that is not a write. */
-  async request(
-    node: LabNode,
-    what: Request,
-    send: () => Promise<Answer>,
-  ): Promise<ObservedAnswer> {
+  async request(node: LabNode, what: Request, send: Send): Promise<ObservedAnswer> {
     const before = await this.#look();
     const startedAt = performance.now();
     const answer = await send();
@@ -74,7 +72,7 @@ export class Observer {
   }
 
   /** Observes a write of `value`, which is JSON. */
-  async write(node: LabNode, value: string, send: () => Promise<Answer>): Promise<ObservedAnswer> {
+  async write(node: LabNode, value: string, send: Send): Promise<ObservedAnswer> {
     const before = await this.#look();
     // Reading the trace makes the leader trace its next write.
     const previous = await this.#trace(node);

@@ -18,18 +18,15 @@ export const ownWrites: Lesson = {
   ],
   correctChoice: 1,
   async play(stage) {
-    const { leader, slowest } = stage;
-    await stage.begin("no comment");
-    await stage.setQuorum(1);
-    await stage.cutOff(leader, [slowest]);
-    const written = await stage.mustWrite(leader, "my comment", { deed: 'Write "my comment"' });
+    const { slowest } = stage;
+    const version = await stage.leaveSlowestBehind("no comment", "my comment");
     await stage.read(slowest, {
       deed: "Reload the page from a follower",
       intro: `The page reloads from ${slowest.name}.`,
       anomaly: "Own write missing",
       tone: ({ body }) => (body.value === "my comment" ? "good" : "bad"),
     });
-    const again = await stage.readAtLeast(slowest, String(written.body.version));
+    const again = await stage.readAtLeast(slowest, version);
     return {
       answer: again.body.value === "my comment" ? 1 : again.ok ? 0 : 2,
       explanation:

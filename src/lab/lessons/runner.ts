@@ -34,7 +34,6 @@ export class LessonRunner {
     await Promise.race([this.#changed.promise, sleep(WAIT_MS, undefined, { ref: false })]);
   }
 
-  /** Starts a lesson. Throws LessonError if another one is running. */
   start(lesson: Lesson): void {
     if (this.run?.state === "running" || this.run?.state === "tidying") {
       throw new LessonError("A lesson is already running. Wait for it or stop it.");
@@ -68,8 +67,7 @@ export class LessonRunner {
       };
       const stage = new Stage({ lab: this.#lab, before, lesson: lesson.id, signal, report });
       const finding = await lesson.play(stage);
-      if (finding.answer !== lesson.correctChoice)
-        throw new LessonError(surprise(lesson, finding.answer));
+      if (finding.answer !== lesson.correctChoice) throw surprise(lesson, finding.answer);
       this.#change(finding);
     } catch (error) {
       state = signal.aborted ? "stopped" : "failed";
@@ -101,10 +99,11 @@ export class LessonRunner {
   }
 }
 
-/** The message for a run that was disturbed, for example by a user who repaired the links. */
-function surprise({ choices }: Lesson, answer: number): string {
+/** The error for a run that was disturbed, for example by a user who repaired the links. */
+function surprise({ choices }: Lesson, answer: number): LessonError {
   const what = choices[answer] ?? "something else";
-  return `Unexpected result (${what}). Something else may have changed the cluster. Try again.`;
+  const advice = "Something else may have changed the cluster. Try again.";
+  return new LessonError(`Unexpected result (${what}). ${advice}`);
 }
 
 function sentenceOf(error: unknown): string {

@@ -1,7 +1,9 @@
 /** Split brain and fencing: the old leader is cut off but keeps running. */
+
 import { duration } from "../../base/words.ts";
+import { NO_FAULT } from "../faults/local-lab.ts";
 import { BOOK, type Lesson } from "./lesson.ts";
-import { type Answer, LessonError } from "./requests.ts";
+import { LessonError } from "./requests.ts";
 
 export const splitBrain: Lesson = {
   id: "split-brain",
@@ -30,21 +32,18 @@ export const splitBrain: Lesson = {
       deed: 'Bob writes "Bob\'s seat"',
       intro: "Bob books the same seat at the old leader.",
       anomaly: "Split brain",
-      tone: ({ ok }: Answer) => (ok ? "bad" : "good"),
+      tone: ({ ok }) => (ok ? "bad" : "good"),
     });
-    const { scene, ms } = await stage.observe(async () => {
-      await stage.restoreAll(leader);
+    const restore = async () => {
+      await stage.setLeaderLinks(NO_FAULT);
       await stage.untilHas(leader, "Ann's seat");
-    });
+    };
     const follows = `follows ${successor.name} and has "Ann's seat"`;
-    stage.report({
-      node: leader.name,
-      deed: "Restore the network",
+    await stage.step(leader.name, "Restore the network", restore, ({ ms }) => ({
       outcome: `it ${follows}`,
       caption: `The network is restored. After ${duration(ms)}, ${leader.name} ${follows}.`,
       tone: "good",
-      scene,
-    });
+    }));
     if (written.ok) throw new LessonError("Both leaders acknowledged a write.");
     return {
       answer: written.body.error === "not_leader" ? 2 : 1,

@@ -46,10 +46,15 @@ export interface StepReport {
   readonly anomaly?: string;
 }
 
+type Words = Pick<LessonStep, "outcome" | "caption">;
+type Describe = (seen: Observation) => Words & { readonly tone?: "good" };
+
 export class Stage {
   readonly #parts: StageParts;
   readonly leader: LabNode;
   readonly followers: readonly LabNode[];
+  /** The follower that lessons make lag. It is always the last one. */
+  readonly slowest: LabNode;
   readonly #path: string;
   readonly #observer: Observer;
 
@@ -57,23 +62,20 @@ export class Stage {
     this.#parts = parts;
     this.leader = parts.before.leader;
     this.followers = parts.before.followers;
+    this.slowest = this.followers.at(-1) ?? this.leader;
     const key = LESSON_KEYS + parts.lesson;
     this.#path = keyPath(key);
     this.#observer = new Observer(parts.lab, key, parts.signal);
-  }
-
-  /** The follower that lessons make lag. It is always the last one. */
-  get slowest(): LabNode {
-    return this.followers.at(-1) ?? this.leader;
   }
 
   report(step: Omit<LessonStep, "tone" | "anomaly"> & Partial<LessonStep>): void {
     this.#parts.report({ tone: "plain", anomaly: null, ...step });
   }
 
-  /** Runs an action that is not a client's request, and returns what it did to the nodes. */
-  observe(action: () => Promise<unknown>): Promise<Observation> {
-    return this.#observer.action(action);
+  /** Runs an action that is not a client's request, and reports what it did to the nodes. */
+  async step(node: string, deed: string, action: () => Promise<unknown>, describe: Describe) {
+    const seen = await this.#observer.action(action);
+    this.report({ node, deed, scene: seen.scene, ...describe(seen) });
   }
 
   /** Treats this value as the current one from now on, for example after a write was lost. */
@@ -111,7 +113,9 @@ export class Stage {
     const answer = await this.#observer.request(node, request, async () => {
       const startedAt = performance.now();
       const ask = () => this.#get(node, `?atleast=${version}`);
-      const restored = Bun.sleep(READ_WAITS_MS).then(() => this.restore(this.leader, [node]));
+      const restored = Bun.sleep(READ_WAITS_MS).then(() =>
+        this.setLinks(this.leader, [node], NO_FAULT),
+      );
       const [first] = await Promise.all([ask(), restored]);
       // If catching up takes too long, the node returns 503 and the read is retried.
       const seen = await this.until(`version ${version}`, async () => {
@@ -136,15 +140,15 @@ export class Stage {
     });
   }
 
-  async setQuorum(writeQuorum: number, leader = this.leader): Promise<void> {
-    await this.#configure(leader, { writeQuorum });
-    // A follower that is promoted before it learns the new quorum would use the old one.
-    await this.whole(leader);
+  async configure(node: LabNode, body: object): Promise<void> {
+    const answer = await this.#ask(node, { method: "PATCH", path: "/config", body });
+    if (!answer.ok) throw new LessonError(`${node.name} refused /config: ${answer.body.message}`);
   }
 
-  /** Turns off the leader's simulated delay, so that only the link delays count. */
-  async noDelay(): Promise<void> {
-    await this.#configure(this.leader, { minDelay: 0, maxDelay: 0 });
+  async setQuorum(writeQuorum: number, leader = this.leader): Promise<void> {
+    await this.configure(leader, { writeQuorum });
+    // A follower that is promoted before it learns the new quorum would use the old one.
+    await this.whole(leader);
   }
 
   /** Writes the initial value of the lesson's key to all nodes. */
@@ -163,22 +167,36 @@ export class Stage {
     });
   }
 
+  /** Writes `old` to all nodes, and then `value` to all but the slowest. Returns its version. */
+  async leaveSlowestBehind(old: string, value: string): Promise<string> {
+    await this.begin(old);
+    await this.setQuorum(1);
+    await this.cutOff(this.leader, [this.slowest]);
+    const deed = `Write ${JSON.stringify(value)}`;
+    return String((await this.mustWrite(this.leader, value, { deed })).body.version);
+  }
+
   /** Drops all messages from `from` to these nodes. */
   async cutOff(from: LabNode, to: readonly LabNode[]): Promise<void> {
-    const { scene } = await this.observe(() => this.#setLinks(from, to, CUT));
     const isAll = to.length === this.followers.length;
     const names = isAll ? "its followers" : list(to.map(({ name }) => name));
-    const outcome = `nothing reaches ${names}`;
-    const caption = `The network fails: nothing that ${from.name} sends reaches ${names}.`;
-    this.report({ node: from.name, deed: "Cut its links", outcome, caption, scene });
+    const cut = () => this.setLinks(from, to, CUT);
+    await this.step(from.name, "Cut its links", cut, () => ({
+      outcome: `nothing reaches ${names}`,
+      caption: `The network fails: nothing that ${from.name} sends reaches ${names}.`,
+    }));
   }
 
-  async restore(from: LabNode, to: readonly LabNode[]): Promise<void> {
-    await this.#setLinks(from, to, NO_FAULT);
+  async setLinks(from: LabNode, to: readonly LabNode[], fault: LinkFault): Promise<void> {
+    this.#parts.signal.throwIfAborted();
+    await Promise.all(to.map(({ name }) => this.#parts.lab.setLink(from.name, name, fault)));
   }
 
-  async slowDown(from: LabNode, to: LabNode, delayMs: number): Promise<void> {
-    await this.#setLinks(from, [to], { cut: false, delayMs });
+  /** Sets the links between the first leader and its followers, in both directions. */
+  async setLeaderLinks(fault: LinkFault): Promise<void> {
+    const { leader, followers } = this;
+    await this.setLinks(leader, followers, fault);
+    await Promise.all(followers.map((other) => this.setLinks(other, [leader], fault)));
   }
 
   async act(node: LabNode, deed: NodeAction): Promise<void> {
@@ -191,15 +209,10 @@ export class Stage {
     const { leader, followers } = this;
     const [successor = leader] = followers;
     await this.setQuorum(1);
-    const cut = await this.observe(() => this.#setAllLinks(leader, CUT));
     const links = `${leader.name} and its followers can't reach each other`;
-    this.report({
-      node: "",
-      deed: "Cut the network",
-      outcome: links,
-      scene: cut.scene,
-      caption: `The network fails: ${links}.`,
-    });
+    const words = { outcome: links, caption: `The network fails: ${links}.` };
+    const cut = () => this.setLeaderLinks(CUT);
+    await this.step("", "Cut the network", cut, () => words);
     const { ok, body, ms, scene } = await this.promote(successor);
     if (!ok) throw new LessonError(`${successor.name} could not be promoted: ${body.message}`);
     const isReady = async () => (await statusOf(successor)).ready;
@@ -215,11 +228,6 @@ export class Stage {
         "hear of it, so two nodes now believe that they are the leader.",
     });
     return successor;
-  }
-
-  /** Restores the node's links to the followers in both directions. */
-  async restoreAll(node: LabNode): Promise<void> {
-    await this.#setAllLinks(node, NO_FAULT);
   }
 
   /** Like `write`, but throws LessonError if the write is not acknowledged. */
@@ -244,9 +252,8 @@ export class Stage {
 
   /** Polls for a condition, with a timeout that is generous enough for a slow machine. */
   async until<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
-    const { signal } = this.#parts;
     const timeout = AbortSignal.timeout(COMES_WITHIN_MS);
-    return until(what, AbortSignal.any([signal, timeout]), look);
+    return until(what, AbortSignal.any([this.#parts.signal, timeout]), look);
   }
 
   async #ask(node: LabNode, request: NodeRequest): Promise<Answer> {
@@ -256,21 +263,6 @@ export class Stage {
     const answer = await askNode(node, request.method ? request : { ...request, signal });
     signal.throwIfAborted();
     return answer;
-  }
-
-  async #configure(node: LabNode, body: object): Promise<void> {
-    const answer = await this.#ask(node, { method: "PATCH", path: "/config", body });
-    if (!answer.ok) throw new LessonError(`${node.name} refused /config: ${answer.body.message}`);
-  }
-
-  async #setLinks(from: LabNode, to: readonly LabNode[], fault: LinkFault): Promise<void> {
-    this.#parts.signal.throwIfAborted();
-    await Promise.all(to.map(({ name }) => this.#parts.lab.setLink(from.name, name, fault)));
-  }
-
-  async #setAllLinks(node: LabNode, fault: LinkFault): Promise<void> {
-    await this.#setLinks(node, this.followers, fault);
-    await Promise.all(this.followers.map((other) => this.#setLinks(other, [node], fault)));
   }
 
   #get(node: LabNode, query: string): Promise<Answer> {
@@ -283,12 +275,7 @@ export class Stage {
     this.#reportCall(node, step, answer, { outcome: readOutcome(answer), caption });
   }
 
-  #reportCall(
-    node: LabNode,
-    step: StepReport,
-    answer: ObservedAnswer,
-    words: Pick<LessonStep, "outcome" | "caption">,
-  ): void {
+  #reportCall(node: LabNode, step: StepReport, answer: ObservedAnswer, words: Words): void {
     const tone = step.tone?.(answer) ?? "plain";
     const anomaly = tone === "bad" ? (step.anomaly ?? null) : null;
     this.report({ node: node.name, deed: step.deed, tone, anomaly, scene: answer.scene, ...words });

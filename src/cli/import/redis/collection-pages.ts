@@ -9,7 +9,7 @@ import {
 } from "../../../base/collection-types.ts";
 import { bytesToJson } from "../../../entries/collections/member-json.ts";
 import { formatId, nextId, parseId } from "../../../entries/collections/stream-entry.ts";
-import type { RedisCommand, RedisConnection } from "./connection.ts";
+import type { RedisCommand } from "./connection.ts";
 
 /** A page aims at this size, but Redis limits only the number of members. */
 const PAGE_UNITS = 1024 * 1024;
@@ -48,10 +48,6 @@ export function parsePage(type: CollectionType, reply: unknown, from: Position):
   const units = members.reduce((sum, { length }) => sum + length, 1);
   const fitting = Math.ceil((Math.max(1, members.length) * PAGE_UNITS) / units);
   return { members, next: { cursor, count: Math.min(fitting, 4 * from.count, COUNT.most) } };
-}
-
-export async function fetchPage(redis: RedisConnection, source: Source, from: Position) {
-  return parsePage(source.type, await redis.call(...pageCommand(source, from)), from);
 }
 
 function parse(type: CollectionType, reply: unknown, from: Position) {

@@ -43,7 +43,6 @@ export function parseRedisUrl(text: string, defaultPassword?: string): RedisUrl 
   }
 }
 
-/** `host:port`. */
 export function showAddress({ host, port }: RedisAddress): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }

@@ -79,7 +79,7 @@ export class EntrySink {
   }
 }
 
-export type ScannedCollection = Extract<ScannedKey, { readonly kind: "collection" }>;
+type ScannedCollection = Extract<ScannedKey, { readonly kind: "collection" }>;
 
 export type Copied = PreviewEntry | "gone" | "too-large";
 

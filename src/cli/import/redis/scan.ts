@@ -5,7 +5,6 @@ import { COLLECTION_TYPES, type CollectionType, hasIds } from "../../../base/col
 import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import {
-  fetchPage,
   type Page,
   type Position,
   pageCommand,
@@ -54,10 +53,8 @@ export async function* scanKeys(redis: RedisConnection): AsyncGenerator<ScannedK
   const isNew = duplicateFilter();
   let cursor = "0";
   do {
-    const [next, page] = (await redis.call("scan", cursor, "COUNT", SCAN_COUNT)) as [
-      Buffer,
-      Buffer[],
-    ];
+    const reply = await redis.call("scan", cursor, "COUNT", SCAN_COUNT);
+    const [next, page] = reply as [Buffer, Buffer[]];
     cursor = next.toString();
     yield* readPage(redis, page.filter(isNew));
   } while (cursor !== "0");
@@ -166,7 +163,7 @@ function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]
     key,
     type,
     first: parsePage(type, redis.expect(page), START),
-    fetch: (from) => fetchPage(redis, source, from),
+    fetch: async (from) => parsePage(type, await redis.call(...pageCommand(source, from)), from),
     lastId: field("last-generated-id"),
     hasConsumerGroups: Number(field("groups")) > 0,
     expiresAtMs: ttlMs === PTTL.persistent ? undefined : performance.now() + ttlMs,

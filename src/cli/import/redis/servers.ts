@@ -8,20 +8,10 @@ const CLUSTER_SLOTS = 16_384;
 /** A row of CLUSTER SLOTS, up to its primary. */
 type SlotRange = [first: number, last: number, primary: [host: Buffer | null, port: number]];
 
-export interface RedisServers {
-  /** Connections to servers whose keys do not overlap. */
-  readonly connections: readonly RedisConnection[];
-  /** How many keys they held at the start. */
-  readonly keyCount: number;
-  /** Sentences about keys that a scan of these servers does not see. */
-  readonly notes: readonly string[];
-  /** Throws if a cluster has moved slots since the start, because a scan may then miss keys. */
-  checkUnchanged(): Promise<void>;
-  close(): void;
-}
+export type RedisServers = Awaited<ReturnType<typeof openServers>>;
 
 /** Connects to all of them, so that an unreachable one is found before anything is written. */
-export async function openServers(target: RedisTarget): Promise<RedisServers> {
+export async function openServers(target: RedisTarget) {
   const first = await RedisConnection.open(target);
   const opened = [first];
   const close = () => {
@@ -37,9 +27,11 @@ export async function openServers(target: RedisTarget): Promise<RedisServers> {
     for (const address of cluster?.primaries ?? []) {
       opened.push(await RedisConnection.open({ ...target, ...address }));
     }
+    // Their keys do not overlap.
     const connections = cluster === undefined ? [first] : opened.slice(1);
     let keyCount = 0;
     for (const connection of connections) keyCount += Number(await connection.call("dbsize"));
+    // A scan may miss keys if a cluster moves slots meanwhile.
     const checkUnchanged = async () => {
       if (cluster === undefined) return;
       const now = await readCluster(connections.at(-1) ?? first, target);
@@ -91,6 +83,7 @@ async function readCluster(connection: RedisConnection, target: RedisTarget) {
   return { primaries: [...primaries.values()], layout: ranges.sort().join() };
 }
 
+/** Sentences about keys that a scan does not see. */
 function notesOf(info: string, { database }: RedisTarget): string[] {
   const others = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, index]) => index !== "0");
   const notes = (database === undefined ? others : []).map(

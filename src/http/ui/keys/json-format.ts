@@ -40,7 +40,6 @@ export function formatJson(json: string, most = Number.POSITIVE_INFINITY): strin
   return text;
 }
 
-/** Removes the white space between tokens. */
 export function compactJson(json: string): string {
   let text = "";
   for (const { token } of tokensOf(json)) text += token;

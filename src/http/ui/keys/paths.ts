@@ -20,7 +20,6 @@ export function levelQuery(prefix: string): string {
   return prefixQuery(prefix) + delimiters.join("");
 }
 
-/** Returns why a key is invalid, or undefined if it is valid. */
 export function problemOfKey(key: string): string | undefined {
   if (key === "") return "Enter a key.";
   if (!key.isWellFormed()) return "The key is not valid Unicode.";

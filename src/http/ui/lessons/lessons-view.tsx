@@ -60,7 +60,6 @@ interface LessonProps {
   readonly onAnswer: (attempt: Attempt) => void;
 }
 
-/** One lesson: its question, the experiment, and at the end the answer. */
 function Lesson({ lesson, all, onAnswer }: LessonProps) {
   const { id, title, chapter, scene, question, choices } = lesson;
   const attempt = all.attempts[id];

@@ -58,7 +58,6 @@ export function layoutStrip(partitions: number, width: number): StripLayout {
   return { partitions, columns, cell, width: columns * cell, height: rows * cell };
 }
 
-/** Returns the partition at a point of a strip, or undefined if the point is outside. */
 export function partitionAt(layout: StripLayout, x: number, y: number): number | undefined {
   const column = Math.floor(x / layout.cell);
   const row = Math.floor(y / layout.cell);

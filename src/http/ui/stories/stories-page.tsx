@@ -181,7 +181,6 @@ function Controls({ player }: { readonly player: Player }) {
   );
 }
 
-/** Renders nothing for a story without a bug. */
 function Versions({ player: { position, go } }: { readonly player: Player }) {
   if (position.story.withBug === undefined) return null;
   return (

@@ -1,6 +1,5 @@
 /** The data model of a story, as recorded by the simulator (test/simulation/stories). */
 
-/** A node's state at one step. */
 export interface NodeState {
   readonly role: "leader" | "follower" | "candidate" | "down" | "controller";
   readonly epoch: number;

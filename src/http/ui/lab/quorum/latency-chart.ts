@@ -28,7 +28,6 @@ export function addSample(samples: readonly Sample[], sample: Sample): readonly 
   return [...samples, sample].slice(-SAMPLES_MAX);
 }
 
-/** Splits the samples wherever the settings change. */
 export function toRuns(samples: readonly Sample[]): Run[] {
   const runs: Run[] = [];
   for (const [index, { required, network, ms, writes }] of samples.entries()) {
