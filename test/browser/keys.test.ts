@@ -259,6 +259,19 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     await untilTexts(names(page), ["w/b/"]);
   });
 
+  test("opens just one new stream after one has failed", async () => {
+    const page = await open({ prefix: "retry/" });
+    await page.clock.install();
+    let streams = 0;
+    await page.route("**/watch?*", (route) => (++streams === 1 ? route.abort() : route.continue()));
+    await page.reload();
+    await page.getByText("Writes appear here as they commit.").waitFor();
+    await page.clock.runFor(5_000);
+    await put("retry/a", 1);
+    await untilTexts(names(page), ["retry/a"]);
+    expect(streams).toBe(2);
+  });
+
   test("chooses a database, which is part of the link", async () => {
     await call("PUT", urlOf("in-three", "db=3"), { value: "three" });
     const page = await open({ prefix: "in-" });
