@@ -67,8 +67,8 @@ const POSITION = {
 /** How far an upgrade has come. */
 const LEVEL = {
   upgraded: optional(flag(true, "The level is this node's highest, so none can be downgraded.")),
-  featureLevel: optional(whole(1, "The feature level in use.")),
-  featureLevelMax: optional(whole(1, "The highest feature level that this node supports.")),
+  featureLevel: optional(whole(2, "The feature level in use.")),
+  featureLevelMax: optional(whole(2, "The highest feature level that this node supports.")),
 };
 export type LevelStatus = Fields<typeof LEVEL>;
 

@@ -17,7 +17,8 @@
  *
  * Startup migrates only as far as release 0.1 can read, so that a node can be downgraded.
  * Version 3 has the same tables as version 2, and marks a file with data that release 0.1
- * would misread (see src/storage/legacy/batch-format.ts). Version 4 comes with feature level 1.
+ * would misread (see src/storage/legacy/batch-format.ts). Version 4 comes with feature level 1,
+ * and version 5, which has the same tables, with level 2.
  * In a controller's file, version 2 marks a cluster with hash tags, and version 3 the level.
  */
 import type { Database } from "bun:sqlite";
@@ -77,10 +78,16 @@ const MIGRATIONS: readonly string[] = [
      body BLOB NOT NULL,
      PRIMARY KEY (side, key)
    ) STRICT;`,
+  "",
 ];
 
 /** The first version of a node's file whose log and table hold bodies (see src/entries/body.ts). */
 export const BODY_VERSION = 4;
+
+/** The version of a node's file from this feature level on, which older releases refuse to open. */
+export function fileVersionOf(featureLevel: number): number {
+  return featureLevel < 2 ? BODY_VERSION : 5;
+}
 
 /** The schema of a node's file. */
 export const NODE_SCHEMA: Schema = {

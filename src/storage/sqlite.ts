@@ -24,7 +24,7 @@ import { BATCH_VERSION, needsBatchFormat } from "./legacy/batch-format.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
-import { BODY_VERSION } from "./schema.ts";
+import { fileVersionOf } from "./schema.ts";
 import { Sides } from "./sides.ts";
 import { Tables } from "./tables.ts";
 import { Reconnecting, type Transactions } from "./transactions.ts";
@@ -147,8 +147,9 @@ class SqliteStorage implements Storage {
     try {
       const connected = this.#connected();
       const { tables, sides } = connected;
-      if (tables.version < BODY_VERSION && changes.some(({ group }) => group === LEVEL_GROUP)) {
-        this.#logged.migrate(BODY_VERSION);
+      for (const { group, record } of changes) {
+        const needed = group === LEVEL_GROUP ? fileVersionOf(record?.featureLevel ?? 1) : 0;
+        if (tables.version < needed) this.#logged.migrate(needed);
       }
       const raises = tables.version < BATCH_VERSION && needsBatchFormat(changes);
       const logged = raises ? undefined : toLogged(changes, sides);
