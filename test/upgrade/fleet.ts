@@ -51,7 +51,7 @@ export class Fleet {
   /** Resolves when every node knows that all others can store collections and scripts. */
   async untilUpgraded(): Promise<void> {
     for (const { id, url } of this.places) {
-      await waitUntil(() => isUpgraded(url), { what: `${id} to get the upgrade marker` });
+      await waitUntil(() => isUpgraded(url), { what: `${id} to complete the upgrade` });
     }
   }
 

@@ -36,10 +36,9 @@ export class RollingUpgrade {
 
   /** `whileMixed` is called when the first node has been upgraded. */
   async run(order: Order, whileMixed = async (_upgraded: Place) => {}): Promise<void> {
-    // Release 0.3 sets the upgrade marker itself. For the others, it makes the upgrade final.
-    const hasMarker = this.#release.version === "0.3";
+    const oldLevel = this.#release.version === "0.3" ? 1 : 0;
     await this.#fleet.startAll(this.#release.command);
-    if (hasMarker) await this.#fleet.untilUpgraded();
+    if (oldLevel > 0) await this.#fleet.untilUpgraded();
     const leader = await this.#fleet.leader();
     const others = this.#fleet.places.filter((place) => place !== leader);
     const places = order === "leader first" ? [leader, ...others] : [...others, leader];
@@ -51,8 +50,11 @@ export class RollingUpgrade {
       if (place === first) await this.#excuse(() => whileMixed(first));
       await this.#useEveryNode();
     }
-    for (const { url } of this.#upgraded) expect(await isUpgraded(url)).toBe(hasMarker);
-    await this.#tryNewCommands(hasMarker ? /^:\d/ : /^-ERR .*upgrade/);
+    for (const { url } of this.#upgraded) {
+      const { body } = await call("GET", `${url}/status`);
+      expect(body).toMatchObject({ featureLevel: oldLevel, upgraded: false });
+    }
+    await this.#tryNewCommands(oldLevel > 0 ? /^:\d/ : /^-ERR .*upgrade/);
     await this.#restart(first, "old");
     await this.#useEveryNode();
     await this.#restart(first, "new");
@@ -61,7 +63,7 @@ export class RollingUpgrade {
     await this.#useEveryNode();
     await this.#tryNewCommands(/^:\d/);
     for (const writer of this.#writers) await writer.stop();
-    if (!hasMarker) await this.#downgradeTooLate(others[0] as Place);
+    await this.#downgradeTooLate(others[0] as Place);
     await this.#checkEverything();
   }
 

@@ -111,7 +111,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "a file from a newer kvnode",
     (directory) => inSqlite(databaseIn(directory), "PRAGMA user_version = 99"),
     "was written by a newer kvnode (its format is version 99, " +
-      "and this kvnode supports up to 4); use",
+      "and this kvnode supports up to 5); use",
   ],
   [
     "a directory in place of the file",
@@ -325,7 +325,7 @@ describe("a file in an older format", () => {
     const directory = usedDirectory();
     const database = new Database(databaseIn(directory));
     migrate(database, withSteps(step));
-    expect(readPragma(database, "user_version")).toBe("5");
+    expect(readPragma(database, "user_version")).toBe(String(NODE_SCHEMA.migrations.length + 1));
     expect(database.query("SELECT count(colour) FROM groups").values()).toEqual([[0]]);
     expect(database.query("SELECT count(*) FROM sealed_entries").values()).toEqual([[500]]);
     migrate(database, withSteps(step));
