@@ -24,11 +24,12 @@ export function movedRecord(value: Moved): RecordChange {
 }
 
 /**
- * Releases 0.1 and 0.2 would ignore the level, so they must reject its file. Release 0.3 takes any
- * level for 1. That is safe, because the workers keep their own level and reject older peers.
+ * A release that lacks the level would admit workers that the others reject, so it must refuse the
+ * file. In etcd, a standby of release 0.3 takes any level for 1. That is safe, because the workers
+ * keep their own level.
  */
 export function levelRecord(featureLevel: number): RecordChange {
-  return { kind: "upgrade", id: "marker", value: featureLevel, since: 3 };
+  return { kind: "upgrade", id: "marker", value: featureLevel, since: featureLevel < 2 ? 3 : 4 };
 }
 
 /** The store's checksums have verified each record, so their shape is not validated again. */

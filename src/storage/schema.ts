@@ -19,7 +19,8 @@
  * Version 3 has the same tables as version 2, and marks a file with data that release 0.1
  * would misread (see src/storage/legacy/batch-format.ts). Version 4 comes with feature level 1,
  * and version 5, which has the same tables, with level 2.
- * In a controller's file, version 2 marks a cluster with hash tags, and version 3 the level.
+ * In a controller's file, version 2 marks a cluster with hash tags, version 3 feature level 1,
+ * and version 4 level 2.
  */
 import type { Database } from "bun:sqlite";
 import { RECOVERY_ADVICE } from "./disk-error.ts";
@@ -113,6 +114,7 @@ export const CONTROLLER_SCHEMA: Schema = {
        checksum INTEGER NOT NULL,
        PRIMARY KEY (kind, id)
      ) STRICT, WITHOUT ROWID;`,
+    "",
     "",
     "",
   ],
