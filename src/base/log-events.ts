@@ -52,6 +52,7 @@ const OF_NODES_AND_WORKERS = [
   "memory.differs",
   "replication.paused",
   "group.founded",
+  "group.duplicate",
   "quorum.changed",
   "takeover.waits",
   "takeover.defers",

@@ -15,6 +15,7 @@ import { type Builds, levelMaxOf } from "./builds.ts";
 import { dial, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
 import type { Link, Network } from "./network.ts";
+import { REFUSED } from "./network.ts";
 
 export const BACKOFF_FIRST_MS = 50;
 export const BACKOFF_MAX_MS = 2_000;
@@ -276,6 +277,8 @@ export class PeerConnection {
       const event = wasUp ? "follower.lost" : "follower.unreachable";
       this.#options.logger.warn(event, { address: this.address, reason });
     }
+    // A refusal costs little, and an empty node must hear of its group before it starts another.
+    if (reason === REFUSED) this.#failures = Math.min(this.#failures, 1);
     const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** this.#failures);
     this.#failures += 1;
     const jitter = 0.5 + this.#options.random.next() / 2;

@@ -3,7 +3,7 @@
  *
  * Commits are averaged over windows of one FAILOVER_TIMEOUT. The verdict changes only after several
  * windows in a row, so neither a single long commit nor a checkpoint changes it. A window starts
- * with a commit, which means that an idle disk keeps its last verdict.
+ * with a commit, so an idle disk that is slow gets an occasional one to show its recovery.
  */
 
 import { type CommitTimes, type DiskStatus, SLOW_COMMIT_MS } from "../api/disk.ts";
@@ -15,6 +15,10 @@ export const DISK_WINDOW_MS = 2_000;
 export const DISK_WINDOWS = 3;
 /** A slow disk has recovered below this average. The gap keeps the verdict from flapping. */
 const RECOVERED_MS = SLOW_COMMIT_MS / 2;
+
+/** A commit blocks the node, so an idle slow disk is left alone for this many of them. */
+const PROBE_AFTER_COMMITS = 10;
+const PROBE_AFTER_MS_MAX = 10_000;
 
 export interface DiskMonitorOptions {
   readonly windowMs: number;
@@ -65,11 +69,16 @@ export class DiskMonitor {
     this.tick(endedMs);
   }
 
-  /** Called periodically, to end a window after which no commit follows. */
-  tick(nowMs: number): void {
+  /**
+   * Called periodically, to end a window after which no commit follows. Returns true if the node
+   * should commit something, so that the disk is measured again.
+   */
+  tick(nowMs: number): boolean {
     if (this.#commits > 0 && nowMs - this.#startedMs >= this.#options.windowMs) {
       this.#endWindow();
     }
+    const idleMs = Math.min(PROBE_AFTER_COMMITS * this.status.commitMs, PROBE_AFTER_MS_MAX);
+    return this.status.slow && this.#commits === 0 && nowMs - this.#startedMs >= idleMs;
   }
 
   #endWindow(): void {

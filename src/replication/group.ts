@@ -341,6 +341,12 @@ export class Group implements Participant {
     this.#countMemory();
   }
 
+  /** Stores the group record although it has not changed, which measures the disk. */
+  storeRecord(): void {
+    this.#state.update({ ...this.record });
+    this.#state.schedule();
+  }
+
   tick(): void {
     this.#state.clock.sync();
     this.#countMemory();
@@ -438,13 +444,13 @@ export class Group implements Participant {
     this.#roles.checkForRollback(message);
   }
 
-  /** `lastHeardMs` is the time of the peer's last message; see ElectionTimer.lost. */
-  linkClosed(link: Link, lastHeardMs: number): void {
+  /** Returns true if that was the leader's link. For `lastHeardMs`, see ElectionTimer.lost. */
+  linkClosed(link: Link, lastHeardMs: number): boolean {
     this.#loader.linkClosed(link);
-    if (this.follower.leadership?.link === link) {
-      this.follower.unfollow();
-      this.#roles.leaderLost(lastHeardMs);
-    }
+    if (this.follower.leadership?.link !== link) return false;
+    this.follower.unfollow();
+    this.#roles.leaderLost(lastHeardMs);
+    return true;
   }
 
   takeChanges(): readonly GroupChange[] {

@@ -40,8 +40,10 @@ export type LinkAcceptors = {
 export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "network" | "random">> {
   /** A live view of this node's groups, by number. */
   readonly groups: ReadonlyMap<number, Group>;
-  /** Called when the link to the leader of one of this node's groups closes. */
-  leaderLost(leader: string, reason: string): void;
+  /** Called when the link to a group's leader closes, or without a reason if the leader leaves. */
+  leaderLost(leader: HelloMessage, reason: string | undefined): void;
+  /** Called with the address of each node that opens a link. */
+  dialed(address: string): void;
   readonly acceptors: LinkAcceptors;
 }
 
@@ -132,6 +134,7 @@ export class InboundLinks {
     inbound.link.send(own);
     inbound.link.protocol = protocolOf(hello);
     logger.info("peer.connected", { peer: hello.node, address: hello.address });
+    this.#options.dialed(hello.address);
     const { instance, address } = own;
     if (hello.instance !== instance && isSamePlace(hello.address, address)) {
       const reason =
@@ -179,7 +182,7 @@ export class InboundLinks {
       link.send(answerToProbe(message));
     } else if (message.type === "leave") {
       const { group } = message;
-      groups.get(group)?.linkClosed(link, LEFT);
+      if (groups.get(group)?.linkClosed(link, LEFT)) this.#options.leaderLost(hello, undefined);
       logger.debug("leader.left", { leader: hello.node, group });
     } else if (message.type !== "pong" && !isAnswer(message)) {
       groups.get(message.group)?.message(link, hello.address, message);
@@ -191,11 +194,10 @@ export class InboundLinks {
     const { link, hello, lastHeardMs } = inbound;
     let led = false;
     for (const group of this.#options.groups.values()) {
-      led ||= group.follower.leadership?.link === link;
-      group.linkClosed(link, lastHeardMs);
+      led = group.linkClosed(link, lastHeardMs) || led;
     }
     if (led && hello !== undefined) {
-      this.#options.leaderLost(hello.node, reason);
+      this.#options.leaderLost(hello, reason);
     }
   }
 }

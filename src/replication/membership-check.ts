@@ -4,11 +4,13 @@
  * `preVote` to the configured nodes, which changes nothing there. The result is reported.
  * The replies also show whether this node was rolled back or removed, or must announce that it has
  * moved. An empty node also asks the nodes that dial it or that a reply names, so that it does not
- * bootstrap a second group; see Sightings.
+ * bootstrap a second group; see Sightings. A group that was bootstrapped all the same finds out in
+ * the same way, and takes no more writes.
  */
 
 import type { StateMessage } from "../api/messages.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
+import { poll } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "../base/loopback.ts";
 import { memberAt } from "../entries/membership.ts";
@@ -27,6 +29,8 @@ const ASK_EVERY_MS = 500;
 const DIAL_AFTER_MS = 2_000;
 /** The longest delay before this node sees a member reconnect. */
 const LISTEN_MS = DIAL_AFTER_MS + 2 * ASK_EVERY_MS;
+/** The same on one machine, where the members were refused and therefore dial every 100 ms. */
+const LISTEN_LOCALLY_MS = 300;
 const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
 
 export interface MembershipCheckParts {
@@ -41,6 +45,7 @@ export interface MembershipCheckParts {
 interface Peer {
   readonly link: Link;
   greeted: boolean;
+  answered: boolean;
   /** When it was dialed or last sent a message. */
   heardAtMs: number;
   /** Why this node is not a member of the peer's group, according to the peer's last reply. */
@@ -65,6 +70,26 @@ export class MembershipCheck {
     this.#listenUntilMs = clock.nowMs() + LISTEN_MS;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
     this.#cancel = clock.every(ASK_EVERY_MS, () => this.#tick());
+    node.dialed = (address) => {
+      const { blank, roster } = node.group;
+      const mayBeSecond = blank ? node.settings.role === "leader" : roster.recorded === undefined;
+      if (mayBeSecond) this.#askStrangers([address]);
+    };
+  }
+
+  /**
+   * Resolves when the node may start. An empty node whose settings name no other would bootstrap a
+   * group at once, so it first gives the members of a group that has grown from it time to dial.
+   */
+  async listen(): Promise<void> {
+    const { clock, node } = this.#parts;
+    const { blank, follower, sightings } = node.group;
+    if (!blank || node.settings.role !== "leader" || node.settings.followers.length > 0) return;
+    const isFound = () => (follower.leadership ?? sightings.witness) !== undefined;
+    const timeoutMs = isLoopback(node.settings.address) ? LISTEN_LOCALLY_MS : LISTEN_MS;
+    await poll(clock, isFound, { timeoutMs });
+    const haveAnswered = () => this.#peers.values().every(({ answered }) => answered);
+    await poll(clock, () => isFound() || haveAnswered(), { timeoutMs: LISTEN_MS });
   }
 
   stop(): void {
@@ -82,7 +107,7 @@ export class MembershipCheck {
       return;
     }
     for (const { link, greeted } of this.#peers.values()) if (greeted) link.send(PRE_VOTE);
-    const isAsking = node.group.blank && this.#askDialers();
+    const isAsking = node.group.blank && this.#askStrangers(node.dialers);
     if (!isAsking && clock.nowMs() >= this.#listenUntilMs) sightings.listening = false;
     if (clock.nowMs() < this.#dialAtMs) return;
     this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
@@ -93,11 +118,11 @@ export class MembershipCheck {
     for (const address of namedNodes(node)) if (!this.#peers.has(address)) this.#dial(address);
   }
 
-  /** Returns true if a node has dialed this one that it knew nothing of. */
-  #askDialers(): boolean {
+  /** Returns true if this node knew nothing of one of these. */
+  #askStrangers(dialers: readonly string[]): boolean {
     const { node } = this.#parts;
     const known = [...namedNodes(node), ...ownAddresses(node)];
-    const strangers = node.dialers.filter(
+    const strangers = dialers.filter(
       (address) =>
         !known.some((one) => isSamePlace(one, address)) && node.group.sightings.follow(address),
     );
@@ -119,6 +144,8 @@ export class MembershipCheck {
         message: (message) => {
           peer.heardAtMs = clock.nowMs();
           if (message.type === "state") {
+            peer.answered = true;
+            this.#checkForOriginal(message);
             node.group.overheard(message);
             if (node.group.blank) node.group.sightings.saw(address, message.voteState);
             announceMove(link, message, node);
@@ -133,8 +160,34 @@ export class MembershipCheck {
         },
       },
     );
-    const peer: Peer = { link, greeted: false, heardAtMs: clock.nowMs(), verdict: undefined };
+    const peer: Peer = {
+      link,
+      greeted: false,
+      answered: false,
+      heardAtMs: clock.nowMs(),
+      verdict: undefined,
+    };
     this.#peers.set(address, peer);
+  }
+
+  /**
+   * A group that was created by the same node and counts this one as a member is the original.
+   * Any other group that dials this node is misconfigured, and must not be able to stop it.
+   */
+  #checkForOriginal(reply: StateMessage): void {
+    const { node, logger } = this.#parts;
+    const { record, blank } = node.group;
+    const [own, other] = [record.identity, reply.identity];
+    if (blank || reply.voteState.blank || node.secondGroup !== undefined) return;
+    if (own === undefined || other === undefined || own.groupId === other.groupId) return;
+    const members = addressesIn(reply);
+    const isMember = members.some((one) => isSamePlace(one, node.settings.address));
+    if (!isMember || !isSamePlace(own.members[0] ?? "", other.members[0] ?? "")) return;
+    node.secondGroup =
+      `This node is a member of the group of ${members.join(", ")}, but is in a second group, so ` +
+      "it takes no writes; export any keys that you need, and restart it with that list in " +
+      "MEMBERS and an empty DATA_DIR.";
+    logger.error("group.duplicate", { reason: node.secondGroup });
   }
 
   #hangUp(): void {

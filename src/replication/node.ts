@@ -31,6 +31,7 @@ import { Group } from "./group.ts";
 import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
 import { Journal, type Participant } from "./journal.ts";
 import { type Follower, Leaderless } from "./leaderless.ts";
+import { LostLeader } from "./lost-leader.ts";
 import { type Probed, probe } from "./membership/probe.ts";
 import { REMOVED } from "./membership/roster.ts";
 import { Memory } from "./memory.ts";
@@ -79,6 +80,11 @@ export class Node {
   readonly acceptors: LinkAcceptors = {};
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
   notMember: string | undefined;
+  /** Why this node's group must take no more writes, if it is a second one; set by the same. */
+  secondGroup: string | undefined;
+  /** Called with the address of each node that opens a link to this one. */
+  dialed: (address: string) => void = () => {};
+  readonly #lostLeader: LostLeader;
   readonly #leaderless = new Leaderless();
   #stopTicking: Cancel = () => {};
   #stopping = false;
@@ -125,8 +131,11 @@ export class Node {
       ...linkParts,
       groups: this.#groups,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
+      dialed: (dialer) => this.dialed(dialer),
       acceptors: this.acceptors,
     });
+    const hasLeader = () => (this.group.leader ?? this.group.follower.leadership) !== undefined;
+    this.#lostLeader = new LostLeader({ ...linkParts, hasLeader });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);
     if (role !== "worker") {
@@ -169,9 +178,10 @@ export class Node {
     return leader === undefined && follower.leadership === undefined && roster.removed;
   }
 
-  /** Why this follower's data may be stale, if it may be. */
+  /** Why this node's data may be stale, if it may be. */
   get warning(): string | undefined {
-    return this.removed ? REMOVED : (this.notMember ?? this.#leaderless.warning);
+    if (this.removed) return REMOVED;
+    return this.secondGroup ?? this.notMember ?? this.#leaderless.warning;
   }
 
   /**
@@ -310,6 +320,7 @@ export class Node {
       group.stop();
     }
     this.#pool.stop();
+    this.#lostLeader.stop();
     this.journal.stop();
     this.#inbound.stop();
   }
@@ -321,8 +332,10 @@ export class Node {
 
   readonly accept = (link: Link): LinkEvents => this.#inbound.accept(link);
 
-  #leaderLost(leader: string, reason: string): void {
-    if (!this.#stopping) {
+  #leaderLost({ node: leader, address }: HelloMessage, reason: string | undefined): void {
+    if (this.#stopping) return;
+    if (this.settings.role !== "worker") this.#lostLeader.dial(address);
+    if (reason !== undefined) {
       this.#parts.logger.warn("leader.lost", { leader, reason });
       this.#leaderless.logged();
     }
@@ -346,7 +359,7 @@ export class Node {
   }
 
   #tick(): void {
-    this.disk.tick(this.clock.nowMs());
+    if (this.disk.tick(this.clock.nowMs())) this.#groups.values().next().value?.storeRecord();
     for (const group of this.#groups.values()) {
       group.tick();
     }

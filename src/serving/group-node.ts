@@ -34,10 +34,12 @@ export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<
         here: anyKey.here,
         service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,
-        start: () => {
-          node.start();
+        prepare() {
           membership.start();
+          // No group knows a port that the system has just chosen.
+          return configured.port === 0 ? undefined : membership.listen();
         },
+        start: () => node.start(),
         end: async () => {
           membership.stop();
           await node.handOver(HAND_OVER_MS);

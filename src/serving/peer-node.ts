@@ -51,6 +51,8 @@ export interface Served {
   readonly service: KvService;
   /** The service for the Redis port. It forwards to the leader even if `service` would refuse. */
   readonly anyKey: KvService;
+  /** Resolves when the node may start. Links are accepted in the meantime, and requests wait. */
+  prepare?(): Promise<void> | undefined;
   start(): void;
   /** Shuts down gracefully, finishing the requests in progress. */
   end(): Promise<void>;
@@ -86,7 +88,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       // A loading node accepts no links, so the others consider it down.
       upgrade: (request, server) => served !== undefined && sockets.upgrade(request, server),
     },
-    whileStarting: (request) => answerWhileLoading(request, { node: nodeId, role, progress }),
+    whileStarting: (request) =>
+      served ? undefined : answerWhileLoading(request, { node: nodeId, role, progress }),
     async start({ port, connections, security, stalls, stopping: signal, closeLast }) {
       const loading = { ...configured, directory, logger, garbage, signal, report };
       const storage = await loadStorage(loading).catch(failStartup);
@@ -126,6 +129,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
           durable: directory !== undefined,
           received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
+      await served.prepare?.();
       const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
       if (redis !== undefined) {
         closeLast(redis);

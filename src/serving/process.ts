@@ -57,8 +57,8 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
   readonly requestMsMax: number;
   /** Undefined if the process accepts no links. */
   readonly peers?: PeerSockets<Link>;
-  /** Answers requests until `start` has resolved. Needed only if `start` is asynchronous. */
-  readonly whileStarting?: Application["fetch"];
+  /** Answers requests until `start` has resolved. A request without an answer waits for that. */
+  readonly whileStarting?: (request: Request) => Response | undefined;
   /** Called once the port is bound. */
   start(parts: {
     readonly port: number;
@@ -77,7 +77,9 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const { configured, described, logger, owner, start, whileStarting, ...others } = options;
   const { host, port, idleTimeoutMs, maxConnections } = configured;
   const connections = new Connections({ connectionsMax: maxConnections, logger });
-  let answer = whileStarting as Application["fetch"];
+  const started = Promise.withResolvers<void>();
+  let answer: Application["fetch"] = (request) =>
+    whileStarting?.(request) ?? started.promise.then(() => answer(request));
   const fetch = (request: Request) => answer(request);
   using security = startupStep(() => startSecurity(configured, logger, (): number => server.port));
   const { certificates, access } = security;
@@ -99,6 +101,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       closeLast: (store) => stores.push(store),
     });
     answer = (request) => application.fetch(request);
+    started.resolve();
     stalls.start();
     logger.info("node.started", { version, url: server.newest.url.href, ...described });
     security.warn();

@@ -10,6 +10,7 @@ import { FrameError } from "../base/codec.ts";
 import { DialError, dialDirectly, whyClosed } from "../base/dial.ts";
 import { seenFrom } from "../base/loopback.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../links/network.ts";
+import { REFUSED } from "../links/network.ts";
 import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 import type { LinkFaults } from "./link-faults.ts";
@@ -229,6 +230,7 @@ function searching(search: AbortController): Socket {
 
 /** The log must tell the operator whether to start a node or to fix FOLLOWERS. */
 function whyNoLink(error: NodeJS.ErrnoException): string {
+  if (error.code === "ECONNREFUSED") return REFUSED;
   if (error.code === "ENOTFOUND") return "unknown host name; check the address";
   return error instanceof DialError ? error.message : "no response";
 }

@@ -23,6 +23,7 @@ const GROUP_BUGS = {
   "by-address": "a node that moves to a new address counts as two nodes",
   "read-unconfirmed": "a linearizable read does not confirm that the node is still the leader",
   "stands-unasked": "a node starts an election although other nodes still have a leader",
+  "timer-outlives-term": "a leader counts its time without a quorum from an earlier term",
   "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
 } as const;
 

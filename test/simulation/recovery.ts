@@ -19,6 +19,8 @@ const PROGRESS_MS = 60_000;
 /** All replicas must be equal within this time after that write. */
 const EQUAL_MS = 60_000;
 
+const SETTLED_MS = 2_000;
+
 export class Recovery {
   readonly #world: World;
   readonly #clients: Clients;
@@ -96,6 +98,22 @@ export class Recovery {
         this.#differences().join("; ") ||
         "the values match, but the nodes' statuses or digests do not";
       this.#world.broken("equal", `the replicas did not converge within ${EQUAL_MS} ms: ${why}`);
+    }
+  }
+
+  /** Checks that no node is elected any more, for longer than any timer of an election. */
+  staysSettled(): void {
+    const world = this.#world;
+    const { failoverMs } = world.parameters;
+    if (failoverMs === undefined) return;
+    // An election that began during the faults may still be decided.
+    const epochs = new Set([world.leader?.node.group.leader?.epoch]);
+    const isElectedTwice = () => {
+      const epoch = world.leader?.node.group.leader?.epoch;
+      return epoch !== undefined && epochs.add(epoch).size > 2;
+    };
+    if (world.pollUntil(isElectedTwice, 3 * failoverMs + SETTLED_MS)) {
+      world.broken("settled", "two more leaders were elected after the group had recovered");
     }
   }
 

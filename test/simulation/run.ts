@@ -119,6 +119,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   recovery.untilWritable();
   concludeChanges(world, { recovery, operators: faults.memberOperators });
   recovery.untilEqual();
+  recovery.staysSettled();
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
   fullMemory.conclude();

@@ -62,6 +62,11 @@ export class Member {
 
   /** Starts a node in this slot, with whatever its storage has kept. */
   start(change: Partial<NodeSettings> = {}): void {
+    this.create(change).start();
+  }
+
+  /** Creates the node, which accepts links but does nothing by itself until it is started. */
+  create(change: Partial<NodeSettings> = {}): Node {
     const { clock, network, nextRandom, createStorage, createFile, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const node = new Node({
@@ -76,7 +81,7 @@ export class Member {
     });
     const stopListening = network.listen(settings.address, node.accept);
     this.#running = { node, service: groupServiceOf(node), stopListening };
-    node.start();
+    return node;
   }
 
   /** Stops the node, discarding its in-memory state. */

@@ -7,6 +7,7 @@ import type { PeerMessage } from "../../src/api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../../src/api/protocol.ts";
 import type { Clock } from "../../src/base/clock.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../../src/links/network.ts";
+import { REFUSED } from "../../src/links/network.ts";
 import { decodeFrame, FrameEncoder } from "../../src/transport/frames.ts";
 
 export interface MemoryNetwork extends Network {
@@ -82,7 +83,7 @@ export function createMemoryNetwork(clock: Clock): MemoryNetwork {
         }
         const accept = listeners.get(address);
         if (accept === undefined) {
-          near.gone("no node is listening at this address");
+          near.gone(REFUSED);
           return;
         }
         const far = new MemoryLink(clock);

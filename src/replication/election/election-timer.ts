@@ -1,7 +1,6 @@
 /**
- * The timers of automatic failover. A follower campaigns after FAILOVER_TIMEOUT without a leader,
- * and a leader steps down after the same time without a write quorum. This file only measures time;
- * the safety of an election does not depend on it.
+ * The timer of automatic failover: a follower campaigns after FAILOVER_TIMEOUT without a leader.
+ * This file only measures time; the safety of an election does not depend on it.
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -19,8 +18,6 @@ export class ElectionTimer {
   #dueAtMs = 0;
   #cancel: Cancel = () => {};
   #stopped = false;
-  /** When the leader lost its quorum; undefined while it has one. */
-  #shortSinceMs: number | undefined;
 
   constructor(timeoutMs: number, parts: { readonly clock: Clock; readonly random: Random }) {
     this.#timeoutMs = timeoutMs;
@@ -63,12 +60,5 @@ export class ElectionTimer {
   stop(): void {
     this.#stopped = true;
     this.#cancel();
-  }
-
-  /** Called periodically by a leader. Returns true after a full timeout without a quorum. */
-  shouldStepDown(hasQuorum: boolean): boolean {
-    const nowMs = this.#clock.nowMs();
-    this.#shortSinceMs = hasQuorum ? undefined : (this.#shortSinceMs ?? nowMs);
-    return this.#shortSinceMs !== undefined && nowMs - this.#shortSinceMs >= this.#timeoutMs;
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Assignment } from "../../api/assignment.ts";
 import type { GroupIdentity } from "../../api/group-record.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { hasNeverVoted } from "../../entries/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
@@ -9,7 +10,6 @@ import type { PeerLinks } from "../../links/peer-links.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
 import { see } from "../votes.ts";
-import type { ElectionTimer } from "./election-timer.ts";
 import type { LeaderRoleHost } from "./hosts.ts";
 import { SlowLeader } from "./slow-leader.ts";
 import type { Inherited } from "./state-merge.ts";
@@ -35,11 +35,7 @@ export interface RoleParts {
   backOff(): void;
 }
 
-export interface LeaderRoleParts extends RoleParts {
-  readonly state: LeaderRoleHost;
-  /** Undefined if automatic failover is off. */
-  readonly electionTimer: ElectionTimer | undefined;
-}
+type LeaderRoleParts = RoleParts & { readonly state: LeaderRoleHost };
 
 export class LeaderRole {
   /** See NodeCounters. */
@@ -54,6 +50,8 @@ export class LeaderRole {
   readonly #slowLeader: SlowLeader | undefined;
   /** Set from a manual election until the leader first has a quorum. It does not give up before. */
   #manual = false;
+  /** Since when this term has had no quorum; undefined while it has one. */
+  #shortSinceMs: number | undefined;
   #stopped = false;
 
   constructor(parts: LeaderRoleParts) {
@@ -70,6 +68,7 @@ export class LeaderRole {
     const { options, quorum } = state;
     const { slot, incarnation, forcedEpoch } = state.record;
     this.#manual = manual;
+    if (INJECTED_BUG !== "timer-outlives-term") this.#shortSinceMs = undefined;
     const assignment = state.assigned?.assignment;
     const members =
       assignment?.members ?? state.roster.members.filter((one) => !hasNeverVoted(one));
@@ -128,14 +127,15 @@ export class LeaderRole {
    * has failed. Otherwise the few followers that still reach it would block an election.
    */
   checkQuorum(): void {
-    const { electionTimer } = this.#parts;
     const { leader, storageFailure, options } = this.#state;
-    if (leader === undefined || electionTimer === undefined) {
+    if (leader === undefined || options.failoverMs === undefined) {
       return;
     }
     const works = leader.reachesQuorum && storageFailure === undefined;
     this.#manual &&= !works;
-    if (electionTimer.shouldStepDown(works || this.#manual)) {
+    const nowMs = options.clock.nowMs();
+    this.#shortSinceMs = works || this.#manual ? undefined : (this.#shortSinceMs ?? nowMs);
+    if (nowMs - (this.#shortSinceMs ?? nowMs) >= options.failoverMs) {
       options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });
       this.stepDown();
     }

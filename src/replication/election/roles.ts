@@ -50,7 +50,7 @@ export class Roles {
       linksTo: (members: readonly Member[], slot: number) => this.#linksTo(members, slot),
       backOff: () => this.#backOff(),
     };
-    this.#leaderRole = new LeaderRole({ ...parts, electionTimer: this.#electionTimer });
+    this.#leaderRole = new LeaderRole(parts);
     this.#candidateRole = new CandidateRole({
       ...parts,
       settingsCheck: this.#settingsCheck,

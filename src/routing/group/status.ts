@@ -70,6 +70,7 @@ export function readinessOf(node: Node): Readiness {
   if (journal.failure !== undefined) {
     return notReady(journal.failure.message, "storage_failed");
   }
+  if (node.secondGroup !== undefined) return notReady(node.secondGroup);
   if (group.roster.removed) return notReady(REMOVED);
   if (group.rolledBack) {
     return notReady(node.notMember ?? ROLLED_BACK);

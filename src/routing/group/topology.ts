@@ -71,7 +71,9 @@ export class GroupTopology implements Topology {
   }
 
   admitWrite(): undefined {
+    const { secondGroup } = this.#node;
     if (this.#node.stopping) throw stopping();
+    if (secondGroup !== undefined) throw refusal("recovering", secondGroup);
   }
 
   /** This node's leadership. Throws if it does not lead. */

@@ -36,6 +36,7 @@ export const RULES = {
   progress: "writes succeed after the faults heal",
   members: "every change of members completes, all members agree, and removed nodes know it",
   calm: "a node that reconnects does not depose a leader that has its quorum",
+  settled: "elections stop once the faults do, and a leader gives up only after FAILOVER_TIMEOUT",
   prefers: "an election prefers an up-to-date node to one that lags far behind",
   slow: "leadership leaves a slow disk for a much faster one, and otherwise stays",
   generation: "no generation is assigned twice or announced before it is stored",

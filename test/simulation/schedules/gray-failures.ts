@@ -69,6 +69,32 @@ export function slowFollower(stage: Stage): void {
   expectFastAndStable(stage);
 }
 
+/** A follower's disk recovers while nothing is written. The follower must become ready again. */
+export function idleDiskRecovers(stage: Stage): void {
+  const isReady = () => stage.at(1).process?.service.readiness().ready === true;
+  const heal = stage.slowDisk(1, SLOW_MS);
+  writeFor(stage, DETECTION_MS);
+  stage.until("node1 reports its slow disk", () => !isReady());
+  stage.pass(10_000);
+  heal();
+  if (!stage.world.runUntil(isReady, 30_000)) {
+    stage.world.broken("slow", "node1 stays unready although its disk has recovered");
+  }
+}
+
+/** A leader that gave up is elected again, and loses its only follower right away. */
+export function electedAgain(stage: Stage): void {
+  stage.kill(2);
+  const heal = stage.cut([0], [1]);
+  stage.pass(5_000);
+  stage.kill(1);
+  heal();
+  stage.pass(5_000);
+  stage.onceSent("lead", 0, 1, () => stage.cut([0], [1]));
+  stage.start(1);
+  stage.pass(5_000);
+}
+
 /** All disks become slow and recover together, which is no reason to move leadership. */
 export function allDisksSlow(stage: Stage): void {
   const epoch = stage.epochOf(0);

@@ -116,6 +116,7 @@ export const SCHEDULES = {
     play: elections.allAtOnce,
   },
   "laggard-first": { finds: "laggard-leads", needs: FIVE_AUTOMATIC, play: gray.laggardFirst },
+  "elected-again": { finds: "timer-outlives-term", needs: AUTOMATIC, play: gray.electedAgain },
   "slow-leader": { finds: undefined, needs: AUTOMATIC, play: gray.slowLeader },
   "slow-stays-follower": {
     finds: undefined,
@@ -123,6 +124,7 @@ export const SCHEDULES = {
     play: gray.slowNodeStaysFollower,
   },
   "slow-follower": { finds: undefined, needs: AUTOMATIC, play: gray.slowFollower },
+  "idle-disk-recovers": { finds: undefined, needs: AUTOMATIC, play: gray.idleDiskRecovers },
   "all-disks-slow": { finds: undefined, needs: AUTOMATIC, play: gray.allDisksSlow },
   "stale-follower": { finds: "stale-caught-up", needs: NO_TOMBSTONES, play: stale.staleFollower },
   "stale-and-full": {

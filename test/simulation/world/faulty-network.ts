@@ -15,6 +15,7 @@
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../../../src/links/network.ts";
+import { REFUSED } from "../../../src/links/network.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 import { chance, logUniform } from "../draw.ts";
 import type { NetworkParameters } from "../parameters.ts";
@@ -210,7 +211,7 @@ export class FaultyNetwork implements Carrier {
     if (!host.gate.alive) {
       // The machine refuses the connection.
       this.#options.clock.after(this.delayMs(host.slot, near.host.slot), () => {
-        near.host.gate.run(() => near.gone("connection refused"));
+        near.host.gate.run(() => near.gone(REFUSED));
       });
       return;
     }

@@ -32,6 +32,7 @@ export interface Surroundings extends MachineWorld {
   stepped(process: SimulatedProcess): void;
   died(member: Member): void;
   logged(event: string): void;
+  broken(rule: "settled", message: string): void;
 }
 
 export class Member extends NodeMachine<SimulatedProcess> {
@@ -65,7 +66,15 @@ export class Member extends NodeMachine<SimulatedProcess> {
     const process = this.createProcess((stepped) => world.stepped(stepped));
     const { name, gate, clock, random } = process;
     const network = world.network.endpoint(process);
-    const logger = createTraceLogger(world.trace, name, (event) => world.logged(event));
+    let ledAtMs = 0;
+    const logger = createTraceLogger(world.trace, name, (event) => {
+      const ledMs = clock.nowMs() - ledAtMs;
+      if (event === "leader.leads") ledAtMs = clock.nowMs();
+      if (event === "leader.gave_up" && ledMs < (world.parameters.failoverMs ?? 0)) {
+        world.broken("settled", `${name} gave up ${Math.round(ledMs)} ms after its election`);
+      }
+      world.logged(event);
+    });
     const node = new Node({
       createEngine(leader) {
         world.proposals.observe(leader);

@@ -102,7 +102,10 @@ describe("a node is not added again", () => {
     // It does not notice yet that the leader closes the link.
     const closed = replica.linkClosed.bind(replica);
     const held: Parameters<typeof closed>[] = [];
-    replica.linkClosed = (...event) => void held.push(event);
+    replica.linkClosed = (...event) => {
+      held.push(event);
+      return false;
+    };
     await group.remove("added");
     isCanceled = true;
     const refused = await kvErrorOf(() => group.outcome(members.add("http://added", VOTER)));

@@ -77,6 +77,76 @@ describe("an empty founder whose settings name only former members", () => {
   });
 });
 
+describe("the empty first node of a group that has grown from it", () => {
+  const ADDRESS = "http://127.0.0.1:5000";
+
+  async function grown(failoverMs: number | undefined) {
+    const group = await Changing.start(1, { address: ADDRESS, failoverMs });
+    await group.outcome(group.write("key", "1"));
+    const others = [await group.add("n2"), await group.add("n3")];
+    /** Starts it as its process does. */
+    const restart = async () => {
+      const node = group.leader.create();
+      const { network, clock } = group;
+      const check = new MembershipCheck({ node, network, clock, logger: silentLogger });
+      check.start();
+      await group.outcome(check.listen());
+      node.start();
+      await clock.advance(10);
+    };
+    return { group, others, restart };
+  }
+
+  test.each([0, 150, 20_000])("rejoins it after %d ms", async (downMs) => {
+    const { group, restart } = await grown(1_000);
+    group.leader.stop();
+    await group.clock.advance(downMs);
+    await restart();
+    await group.clock.advance(10_000);
+    expect(group.leader.service.readLocal("key")?.value).toBe("1");
+  });
+
+  test.each([150, 20_000])("starts no group after %d ms without automatic failover", async (ms) => {
+    const { group, restart } = await grown(undefined);
+    group.leader.stop();
+    await group.clock.advance(ms);
+    await restart();
+    await group.clock.advance(10_000);
+    expect(group.leader.node.group.waitsFor?.message).toMatch(/holds the data of an existing/);
+  });
+
+  test("stops taking writes when the members reach it late", async () => {
+    const { group, restart } = await grown(1_000);
+    group.leader.stop();
+    group.network.stall(ADDRESS);
+    await group.clock.advance(10_000);
+    await restart();
+    await group.outcome(group.write("lost", "1"));
+    group.network.resume(ADDRESS);
+    await group.clock.advance(6_000);
+    const reason = expect.stringContaining("is in a second group");
+    expect(group.leader.service.readiness()).toMatchObject({ ready: false, reason });
+    expect(() => group.write("key", "2")).toThrow("is in a second group");
+    expect(group.leader.service.readLocal("lost")?.value).toBe("1");
+  });
+
+  test("is not stopped by an unrelated group that lists it by mistake", async () => {
+    const { group, restart } = await grown(undefined);
+    for (const member of group.all) member.stop();
+    await restart();
+    const other = group.startNew("other");
+    const followers = ["http://spare", ADDRESS];
+    group.startNew("spare");
+    group.network.stall(ADDRESS);
+    startEmpty(group, other, { role: "leader", followers, writeQuorum: 1 });
+    await group.untilHolds(() => other.service.readiness().ready);
+    group.network.resume(ADDRESS);
+    await group.clock.advance(10_000);
+    await group.outcome(group.write("key", "2"));
+    expect(group.leader.node.secondGroup).toBeUndefined();
+  });
+});
+
 describe("a new group", () => {
   test.each([
     ["at once if all nodes answer", 2, 10],
