@@ -1,5 +1,8 @@
 /** The statistics that all kinds of torture run share. */
+
 import type { Operation } from "../../../src/lab/linearizability/history.ts";
+import type { TortureOptions } from "./options.ts";
+import { OverloadCounts } from "./overload/overload.ts";
 
 export class Counts {
   rounds = 0;
@@ -20,6 +23,7 @@ export class Counts {
   increments = 0;
   /** Increments whose outcome had to be looked up with POST /settle. */
   settled = 0;
+  readonly overload = new OverloadCounts();
 
   /** Counts a completed operation. */
   count({ kind, outcome }: Operation): void {
@@ -31,15 +35,16 @@ export class Counts {
     else this.indeterminate += 1;
   }
 
-  /** Returns the lines of the summary. `network` says which kind of faults the run had. */
-  describe(network: boolean): readonly string[] {
+  /** Returns the lines of the summary. */
+  describe({ network, overload }: TortureOptions): readonly string[] {
+    const faults = network ? this.describeNetworkFaults() : this.describeFaults();
     return [
       `writes and deletes: ${this.acknowledged} acknowledged, ${this.refused} refused, ` +
         `${this.indeterminate} indeterminate`,
       `linearizable reads: ${this.reads} succeeded, ${this.unansweredReads} failed`,
       `locks: held ${this.held} times; increments: ${this.increments} applied, ` +
         `${this.settled} resolved with /settle`,
-      ...(network ? this.describeNetworkFaults() : this.describeFaults()),
+      ...(overload ? [this.overload.describe()] : faults),
     ];
   }
 

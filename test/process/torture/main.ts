@@ -5,6 +5,7 @@ import { endProcesses } from "../../support/kvnode-process.ts";
 import { isIsolated, runIsolated, whyNoNamespaces } from "./network/namespaces.ts";
 import { tortureNetwork } from "./network/torture.ts";
 import { readOptions, type TortureOptions, UsageError } from "./options.ts";
+import { tortureClusterOverload, tortureOverload } from "./overload/torture.ts";
 import { tortureClusterNetwork } from "./partitioned/network/torture.ts";
 import { torturePartitioned } from "./partitioned/torture.ts";
 import type { Verdict } from "./run.ts";
@@ -46,12 +47,14 @@ async function main(): Promise<number> {
   return verdict.tally.rounds < options.rounds ? EXIT_INTERRUPTED : 0;
 }
 
-function tortureFor({ network, partitioned }: TortureOptions): typeof torture {
+function tortureFor({ network, partitioned, overload }: TortureOptions): typeof torture {
+  if (overload) return partitioned ? tortureClusterOverload : tortureOverload;
   if (partitioned) return network ? tortureClusterNetwork : torturePartitioned;
   return network ? tortureNetwork : torture;
 }
 
-function describeTarget({ network, partitioned, mode }: TortureOptions): string {
+function describeTarget({ network, partitioned, overload, mode }: TortureOptions): string {
+  if (overload) return partitioned ? "partitioned, overload" : "overload";
   if (network) return partitioned ? "partitioned, network" : "network";
   return partitioned ? "partitioned" : `mode ${mode}`;
 }
@@ -87,7 +90,7 @@ function describe(verdict: Verdict, options: TortureOptions, seconds: number): s
     `${tally.rounds} of ${options.rounds} rounds in ${seconds.toFixed(0)} s: ${tally.lost} ` +
     `acknowledged writes lost, ${tally.visibleRefused} refused writes visible, ` +
     `${violations.length} violations (--seed ${options.seed})`;
-  return [...tally.describe(options.network), ...found, last].join("\n");
+  return [...tally.describe(options), ...found, last].join("\n");
 }
 
 function print(text: string): void {

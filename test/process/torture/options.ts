@@ -12,6 +12,8 @@ export interface TortureOptions {
   readonly partitioned: boolean;
   /** Injects network faults instead of killing nodes. */
   readonly network: boolean;
+  /** Sends expensive requests instead of injecting faults. */
+  readonly overload?: boolean;
   /** With `partitioned` and `network`, runs two controllers on etcd. */
   readonly etcd?: boolean;
   /** With `network`, uses automatic failover instead of manual promotion. */
@@ -59,6 +61,13 @@ export function readOptions(args: readonly string[]): TortureOptions | undefined
       new Option("--network", "inject network faults, with each node in its own network namespace")
         .default(false)
         .conflicts("mode"),
+    )
+    .addOption(
+      new Option(
+        "--overload",
+        "inject no faults, but send the most expensive requests with starved CPUs, and check " +
+          "that no leader is replaced and memory stays bounded (about 20 s a round)",
+      ).conflicts(["mode", "network"]),
     )
     .option("--etcd", "with --partitioned --network, run two controllers on etcd", false)
     .addOption(

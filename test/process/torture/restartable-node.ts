@@ -23,6 +23,8 @@ export interface RestartableNodeOptions {
 export class RestartableNode {
   readonly id: string;
   readonly url: string;
+  /** NaN unless the node has a Redis port. */
+  readonly redisPort: number;
   /** The data directory; undefined in memory mode. */
   readonly directory: string | undefined;
   readonly #options: RestartableNodeOptions;
@@ -34,8 +36,13 @@ export class RestartableNode {
     const { env } = options;
     this.id = env.NODE_ID ?? "";
     this.url = env.ADDRESS ?? `http://127.0.0.1:${env.PORT}`;
+    this.redisPort = Number(env.REDIS_PORT);
     this.directory = env.DATA_DIR;
     this.#options = options;
+  }
+
+  get pid(): number | undefined {
+    return this.#process?.pid;
   }
 
   get running(): boolean {
