@@ -72,15 +72,13 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   sharpenSleeps();
   let served: Served | undefined;
   let progress = "";
-  const report = (phrase: string) => (progress = phrase);
   const metrics = new Metrics({ ...configured, events: logger.counts });
   const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
   const garbage = createGarbage(configured.maxMemoryBytes);
   const meter = collecting(garbage, metrics.links);
   const faults = injectFaults(options.onLinkRules);
   const sockets = createPeerSockets((link) => (served as Served).node.accept(link), meter, faults);
-  const { nodeId, redisPort, dataDirectory: directory } = configured;
-  const role = configured.role === "worker" ? "worker" : "follower";
+  const { redisPort, dataDirectory: directory } = configured;
   return serveProcess({
     ...options,
     peers: {
@@ -88,9 +86,9 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       // A loading node accepts no links, so the others consider it down.
       upgrade: (request, server) => served !== undefined && sockets.upgrade(request, server),
     },
-    whileStarting: (request) =>
-      served ? undefined : answerWhileLoading(request, { node: nodeId, role, progress }),
+    whileStarting: (request) => (served ? undefined : answerLoading(request, configured, progress)),
     async start({ port, connections, security, stalls, stopping: signal, closeLast }) {
+      const report = (phrase: string) => (progress = phrase);
       const loading = { ...configured, directory, logger, garbage, signal, report };
       const storage = await loadStorage(loading).catch(failStartup);
       closeLast(storage);
@@ -147,6 +145,15 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       };
     },
   });
+}
+
+function answerLoading(
+  request: Request,
+  { nodeId, role }: GroupNodeSettings | WorkerSettings,
+  progress: string,
+) {
+  const shown = role === "worker" ? "worker" : "follower";
+  return answerWhileLoading(request, { node: nodeId, role: shown, progress });
 }
 
 function createGarbage(limitBytes: number): YoungGarbage {
