@@ -51,7 +51,7 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
     if (/^slowlog (get|len|reset)/.test(line)) return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
     if (/^(getrange|substr|touch|memory usage|p?expiretime) /.test(line)) return true;
-    if (/^(flush|script)/.test(line)) return false;
+    if (/^(flush|script)/.test(line)) return line.startsWith("script flush");
     return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
   });
   expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
@@ -70,6 +70,15 @@ test("a token with a prefix sees and changes only its own keys", async () => {
   const picks = await wire.pipelined(times(20, () => "RANDOMKEY"));
   expect(new Set(picks)).toEqual(new Set([bulk("app/a")]));
   expect(await wire.ask("INFO")).not.toContain("keys=");
+});
+
+test("a token with a prefix can't continue the scan of another", async () => {
+  using admin = await dialAs("admin");
+  using wire = await dialAs("app");
+  await admin.ask("MSET other1 1 other2 1");
+  const cursor = (await admin.ask("SCAN 0 COUNT 1")).split("\r\n")[2];
+  expect(await wire.ask(`SCAN ${cursor}`)).toContain("invalid cursor");
+  expect(await admin.ask(`SCAN ${cursor}`)).toStartWith("*2");
 });
 
 test("a token's prefix applies to channels", async () => {

@@ -55,12 +55,13 @@ async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply>
   const cursor = toCursor(args[1]);
   const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
   const { cursors } = client.server;
-  const after = cursors.keyOf(cursor);
+  const after = cursors.keyOf(cursor, client.token?.prefix);
   const found = new KeyArray();
   const next = await walk(client, { pattern, after, limit, rewind, type }, (page) =>
     found.add(page),
   );
-  return found.reply(`*2\r\n${bulk(String(next === null ? 0 : cursors.after(next)))}`);
+  const onward = next === null ? 0 : cursors.after(next, client.token?.prefix);
+  return found.reply(`*2\r\n${bulk(String(onward))}`);
 }
 
 async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Promise<Reply> {

@@ -1,11 +1,13 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
 import type { CalledScript } from "../../api/operations.ts";
+import { beyondPrefix } from "../../security/scope.ts";
 import { toInteger, toKey } from "../arguments.ts";
 import type { Client, Commands, Plan, Session } from "../client.ts";
 import type { Found } from "../keyspace.ts";
 import type { Script } from "../lua/run.ts";
 import { shebangOf } from "../lua/shebang.ts";
 import type { Args } from "../parser.ts";
+import { prefixOf } from "../pubsub/channels.ts";
 import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import { atNode } from "./shapes.ts";
@@ -33,10 +35,10 @@ function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
   const plan = scriptPlan({ ...script, sendsSource: isNew }, args, session, mayWrite);
   if (!isNew) return plan;
   // An EVALSHA in the same pipeline or MULTI is planned before this one has run.
-  cache.add(script, "eval");
+  cache.add(script, "eval", prefixOf(session.token));
   function reply(results: readonly Found[], session: Session): Reply {
     if (isCompileError(results[0]?.value ?? "")) cache.forget(script.sha);
-    else cache.announce(script);
+    else cache.announce(script, prefixOf(session.token));
     return plan.reply(results, session);
   }
   return { operations: plan.operations, reply };
@@ -109,12 +111,13 @@ function publishAndReply([found = {}]: readonly Found[], { server }: Session): R
   return fromBytes(value);
 }
 
-async function load([, , source = ""]: Args, { server: { scripts } }: Client): Promise<Reply> {
+async function load([, , source = ""]: Args, { server, token }: Client): Promise<Reply> {
+  const { scripts } = server;
   const script = scriptOf(source);
   await scripts.pacer.turn();
   const error = scripts.compile(script);
   if (error !== undefined) return fromBytes(error);
-  await scripts.cache.load(script);
+  await scripts.cache.load(script, prefixOf(token));
   return bulk(script.sha);
 }
 
@@ -132,7 +135,9 @@ async function exists(args: Args, client: Client): Promise<Reply> {
   return array(replies);
 }
 
-async function flush([, , ...options]: Args, { server }: Client): Promise<Reply> {
+async function flush([, , ...options]: Args, { server, token }: Client): Promise<Reply> {
+  // All tokens share the scripts.
+  if (token?.prefix) throw beyondPrefix(token);
   if (!/^(a?sync)?$/i.test(options.join(" "))) {
     throw new ReplyError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   }

@@ -1,10 +1,12 @@
 /** Runs the commands that the engine hands over at a leader: scripts, and those with `evaluate`. */
+
 import type { CalledScript, RedisCall } from "../../api/operations.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
+import { prefixOf } from "../pubsub/channels.ts";
 import { isNil, type Reply, toBytes } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";
@@ -52,7 +54,9 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
     const { protocol } = call;
     const reply = scripts.lua.run({ script, keys, args, protocol, deadlineMs, host });
     host.checkBudget();
-    if (call.script?.sendsSource && !isCompileError(reply)) scripts.cache.add(script, "eval");
+    if (call.script?.sendsSource && !isCompileError(reply)) {
+      scripts.cache.add(script, "eval", prefixOf(call.grant));
+    }
     return { reply, messages: host.messages };
   } catch (error) {
     throw error instanceof BudgetExceeded ? scripts.stopped(script, error.budget) : error;

@@ -52,13 +52,14 @@ function publish([, channel = "", message = ""]: Args, script: InScript): Reply 
 const cursors = new Cursors();
 
 function scan(args: Args, script: InScript): Reply {
-  const cursor = toCursor(args[1]);
+  const [cursor, prefix] = [toCursor(args[1]), script.token?.prefix];
   const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
-  const { keys, next } = walk(script, { pattern, limit, after: cursors.keyOf(cursor) });
+  const { keys, next } = walk(script, { pattern, limit, after: cursors.keyOf(cursor, prefix) });
   const typeOf = (key: string) =>
     typeNameOf(script.view.outline(storedKey(script.database, key)) ?? {});
   const found = type === undefined ? keys : keys.filter((key) => typeOf(key) === type);
-  return array([bulk(String(next === null ? 0 : cursors.after(next))), array(found.map(bulk))]);
+  const onward = next === null ? 0 : cursors.after(next, prefix);
+  return array([bulk(String(onward)), array(found.map(bulk))]);
 }
 
 interface Range {

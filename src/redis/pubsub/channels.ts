@@ -25,6 +25,8 @@ export interface Recipient {
   readonly client: { readonly protocol: Protocol; readonly quits: boolean };
   /** It receives only the channels that start with these bytes. */
   readonly prefix: string;
+  /** What its subscriptions count toward the node's limits. */
+  readonly held: { bytes: number; weight: number };
 }
 
 export interface ChannelsOptions {
@@ -89,18 +91,25 @@ export class Channels {
     return this.#visit(channel, undefined);
   }
 
-  /** Throws if the node has no room for this new subscription. */
-  checkRoom(kind: Kind, name: string): void {
-    const bytes = this.#subscriptionBytes + SUBSCRIPTION_BYTES + name.length;
-    const isNewPattern = kind === "pattern" && !this.local.pattern.has(name);
-    if (bytes > this.#options.pendingBytes) {
+  /**
+   * Throws if the node has no room for this new subscription. A connection must leave as much free
+   * as it holds, so that none can use up a limit.
+   */
+  checkRoom(kind: Kind, name: string, { held }: Recipient): void {
+    const bytes = SUBSCRIPTION_BYTES + name.length;
+    if (this.#subscriptionBytes + held.bytes + 2 * bytes > this.#options.pendingBytes) {
       throw new ReplyError(
-        "ERR This node has too many subscriptions; use another node, or raise PENDING_BYTES.",
+        "ERR This connection or node has too many subscriptions; use another node, or raise " +
+          "PENDING_BYTES.",
       );
     }
-    if (isNewPattern && this.#patterns.weight + weightOf(name) > PATTERN_WEIGHT_MAX) {
+    const weight = kind === "pattern" ? weightOf(name) : 0;
+    // A pattern that is in use adds nothing now, but counts once its other subscribers have left.
+    const total = this.local.pattern.has(name) ? held.weight : this.#patterns.weight;
+    if (weight > 0 && total + held.weight + 2 * weight > PATTERN_WEIGHT_MAX) {
       throw new ReplyError(
-        "ERR This node has too many complex patterns; use channels, or patterns such as news.*.",
+        "ERR This connection or node has too many complex patterns; use channels, or patterns " +
+          "such as news.*.",
       );
     }
   }
@@ -108,7 +117,7 @@ export class Channels {
   /** The recipient must not have this subscription yet. */
   add(kind: Kind, name: string, recipient: Recipient): void {
     const recipients = this.local[kind].get(name);
-    this.#subscriptionBytes += SUBSCRIPTION_BYTES + name.length;
+    this.#count(kind, name, recipient, 1);
     if (recipients !== undefined) {
       recipients.add(recipient);
       return;
@@ -119,10 +128,17 @@ export class Channels {
 
   delete(kind: Kind, name: string, recipient: Recipient): void {
     const recipients = this.local[kind].get(name);
-    if (recipients?.delete(recipient)) this.#subscriptionBytes -= SUBSCRIPTION_BYTES + name.length;
+    if (recipients?.delete(recipient)) this.#count(kind, name, recipient, -1);
     if (recipients?.size !== 0) return;
     this.local[kind].delete(name);
     if (kind === "pattern") this.#patterns.delete(name);
+  }
+
+  #count(kind: Kind, name: string, { held }: Recipient, sign: 1 | -1): void {
+    const bytes = sign * (SUBSCRIPTION_BYTES + name.length);
+    this.#subscriptionBytes += bytes;
+    held.bytes += bytes;
+    if (kind === "pattern") held.weight += sign * weightOf(name);
   }
 
   #deliver(channel: string, message: string): number {
@@ -150,6 +166,6 @@ export class Channels {
 }
 
 /** A token's prefix, with one character per byte. */
-export function prefixOf(token: Token | undefined): string {
+export function prefixOf(token: Pick<Token, "prefix"> | undefined): string {
   return token?.prefix ? Buffer.from(token.prefix).toString("latin1") : "";
 }

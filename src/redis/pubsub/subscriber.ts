@@ -17,6 +17,7 @@ export class Subscriber implements Recipient {
   readonly client: Owner;
   readonly mailbox: Mailbox;
   readonly names = { channel: new Set<string>(), pattern: new Set<string>() } as const;
+  readonly held = { bytes: 0, weight: 0 };
   prefix = "";
   readonly #channels: Channels;
   #token: Token | undefined;
@@ -44,7 +45,7 @@ export class Subscriber implements Recipient {
             `ERR A connection has at most ${SUBSCRIPTIONS_MAX} subscriptions; open another one.`,
           );
         }
-        this.#channels.checkRoom(kind, name);
+        this.#channels.checkRoom(kind, name, this);
         // An argument is a view of the input around it, which would stay in memory with it.
         const copy = Buffer.from(name, "latin1").toString("latin1");
         own.add(copy);

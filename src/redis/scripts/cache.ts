@@ -50,12 +50,12 @@ export class ScriptCache {
     return this.#shelves.load.get(sha) ?? this.#shelves.eval.get(sha);
   }
 
-  /** Keeps the script on this node only. */
-  add(script: Script, origin: Origin): void {
+  /** Keeps the script on this node only. `owner` is the prefix of the client's token. */
+  add(script: Script, origin: Origin, owner = ""): void {
     const { load, eval: evaluated } = this.#shelves;
     if (load.get(script.sha) !== undefined) return;
     if (origin === "load") evaluated.delete(script.sha);
-    this.#shelves[origin].add(script);
+    this.#shelves[origin].add(script, owner);
   }
 
   /** Drops a script from `EVAL` that did not compile. */
@@ -64,14 +64,14 @@ export class ScriptCache {
   }
 
   /** Resolves when every reachable node has the script. */
-  async load(script: Script): Promise<void> {
-    this.add(script, "load");
-    await this.#peers.ask("script.load", ["load", script.source]);
+  async load(script: Script, owner = ""): Promise<void> {
+    this.add(script, "load", owner);
+    await this.#peers.ask("script.load", ["load", script.source, owner]);
   }
 
   /** Tells the other nodes about a script from `EVAL`, without waiting for them. */
-  announce({ source }: Script): void {
-    this.#peers.broadcast("script.load", ["eval", source]);
+  announce({ source }: Script, owner = ""): void {
+    this.#peers.broadcast("script.load", ["eval", source, owner]);
   }
 
   /** Asks the other nodes for a script, and keeps it if one of them has it. */
@@ -90,8 +90,9 @@ export class ScriptCache {
     return [this.#shelves.load.get(sha) ? "load" : "eval", script.source];
   }
 
-  #receive([origin, source]: readonly string[]): void {
-    if (source !== undefined) this.add(scriptOf(source), origin === "load" ? "load" : "eval");
+  #receive([origin, source, owner]: readonly string[]): void {
+    if (source === undefined) return;
+    this.add(scriptOf(source), origin === "load" ? "load" : "eval", owner);
   }
 
   #clear(): void {

@@ -1,9 +1,13 @@
-/** A bounded set of scripts. When it is full, it evicts those that were not used recently. */
+/**
+ * A bounded set of scripts. When it is full, it evicts those that were not used recently, from the
+ * owner that takes the most room. An owner is the prefix of the token that added the script.
+ */
 import type { Script } from "../lua/run.ts";
 
 interface Kept extends Script {
   /** Set by a lookup. It saves the script from one round of eviction (the clock algorithm). */
   used: boolean;
+  readonly owner: string;
 }
 
 export interface ShelfLimits {
@@ -15,6 +19,8 @@ export class ScriptShelf {
   readonly #limits: ShelfLimits;
   /** In the order of eviction. */
   readonly #scripts = new Map<string, Kept>();
+  /** By owner, the fractions of both limits that it uses, added up. */
+  readonly #shares = new Map<string, number>();
   #bytes = 0;
 
   constructor(limits: ShelfLimits) {
@@ -35,35 +41,44 @@ export class ScriptShelf {
     return kept;
   }
 
-  add({ sha, source }: Script): void {
+  add({ sha, source }: Script, owner = ""): void {
     if (this.#scripts.has(sha)) return;
-    this.#makeRoom(source.length);
+    const { scripts, bytes } = this.#limits;
+    const isFull = () => this.size >= scripts || this.#bytes + source.length > bytes;
+    while (this.size > 0 && isFull()) this.#evict();
     // A substring would keep the connection's whole input chunk alive.
     const copy = Buffer.from(source, "latin1").toString("latin1");
-    this.#scripts.set(sha, { sha, source: copy, used: false });
-    this.#bytes += source.length;
+    const kept = { sha, source: copy, used: false, owner };
+    this.#scripts.set(sha, kept);
+    this.#count(kept, 1);
   }
 
   delete(sha: string): void {
-    this.#bytes -= this.#scripts.get(sha)?.source.length ?? 0;
+    const kept = this.#scripts.get(sha);
+    if (kept !== undefined) this.#count(kept, -1);
     this.#scripts.delete(sha);
   }
 
   clear(): void {
-    this.#scripts.clear();
-    this.#bytes = 0;
+    for (const sha of this.#scripts.keys()) this.delete(sha);
   }
 
-  #makeRoom(bytes: number): void {
-    const limits = this.#limits;
+  #count({ source, owner }: Kept, sign: 1 | -1): void {
+    const share = source.length / this.#limits.bytes + 1 / this.#limits.scripts;
+    this.#shares.set(owner, (this.#shares.get(owner) ?? 0) + sign * share);
+    this.#bytes += sign * source.length;
+  }
+
+  #evict(): void {
+    const [largest] = [...this.#shares].reduce((one, other) => (other[1] > one[1] ? other : one));
     // The loop also visits the scripts that it moves to the end.
     for (const kept of this.#scripts.values()) {
-      if (this.size < limits.scripts && this.#bytes + bytes <= limits.bytes) return;
+      if (kept.owner !== largest) continue;
       this.delete(kept.sha);
-      if (!kept.used) continue;
+      if (!kept.used) return;
       kept.used = false;
       this.#scripts.set(kept.sha, kept);
-      this.#bytes += kept.source.length;
+      this.#count(kept, 1);
     }
   }
 }

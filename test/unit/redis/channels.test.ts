@@ -109,7 +109,7 @@ test("slow subscribers share a message's memory, and the worst go when it runs o
 });
 
 test("a connection's subscriptions are limited, and so are a node's", () => {
-  const { channels, connect } = alone(30 * MIB);
+  const { channels, connect } = alone();
   const patterns = times(SUBSCRIPTIONS_MAX, (at) => `user${at}:*`);
   const { subscriber } = connect("pattern", patterns);
   expect(channels.countSubscribers("user77:inbox")).toBe(1);
@@ -117,6 +117,15 @@ test("a connection's subscriptions are limited, and so are a node's", () => {
   expect(() => connect("channel", patterns)).toThrow("raise PENDING_BYTES");
   subscriber.close();
   expect(connect("channel", ["c"]).subscriber.count).toBe(1);
+});
+
+test("one connection can't use up a node's subscriptions or complex patterns", () => {
+  for (const end of ["", "?"]) {
+    const { connect } = alone(4 * MIB);
+    const names = (owner: string, count: number) => times(count, (at) => `${owner}${at}${end}`);
+    expect(() => connect("pattern", names("greedy", 20_000))).toThrow("too many");
+    expect(connect("pattern", names("modest", 2_000)).subscriber.count).toBe(2_000);
+  }
 });
 
 test("patterns that are costly to match are limited", () => {
