@@ -11,7 +11,6 @@ services:
       ADDRESS: http://db2:5000
       DATA_DIR: /data
       MEMBERS: db1:5000,db2:5000,db3:5000
-      WRITE_QUORUM: 1
       FAILOVER_TIMEOUT: 2s
     volumes: ["kvnode_data:/data"]
 

@@ -69,7 +69,6 @@ spec:
             - name: MEMBERS
               value: kvnode-0.kvnode-nodes:5000,kvnode-1.kvnode-nodes:5000,kvnode-2.kvnode-nodes:5000
             - { name: DATA_DIR, value: /data }
-            - { name: WRITE_QUORUM, value: "1" }
             - { name: FAILOVER_TIMEOUT, value: 2s }
           # Every node holds all data in memory: raise the request as the data grows. If you add a
           # memory limit, a node refuses new data at 70% of it (MAX_MEMORY).

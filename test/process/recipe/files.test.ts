@@ -79,7 +79,8 @@ describe("the files in deploy", () => {
     for (const environment of environments) {
       const unknown = Object.keys(environment).filter((name) => !(name in SETTINGS));
       expect(unknown.filter((name) => !RUNTIME.includes(name))).toEqual([]);
-      expect(String(environment.WRITE_QUORUM)).toBe("1");
+      // An explicit quorum would stay the same when the group grows.
+      expect(environment.WRITE_QUORUM).toBeUndefined();
       expect(environment.FAILOVER_TIMEOUT).toBe("2s");
       expect(String(environment.MEMBERS).split(",")).toHaveLength(3);
     }
