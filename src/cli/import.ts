@@ -23,7 +23,7 @@ export function addImport(program: Command): void {
         "interrupted import is safe to rerun.",
     )
     .argument("[file]", "the file, compressed or not, or - for standard input")
-    .option("--dry-run", "show the first entries as they would be stored, and write nothing")
+    .option("--dry-run", "show the first entries, let --node check all, and write nothing")
     .option("--skip-unsupported", "accept that some Redis, etcd or Consul keys are left out");
   for (const option of fileOptions()) command.addOption(option.conflicts("from"));
   command
@@ -31,7 +31,9 @@ export function addImport(program: Command): void {
     .option("--from-ca <file>", "the CA certificate of a rediss:// server")
     .option("--from-cert <file>", "a client certificate for a rediss:// server")
     .option("--from-key <file>", "the private key of --from-cert")
-    .action(runImport);
+    .action((file: string | undefined, options: ImportOptions) =>
+      runImport(file, { ...options, hasNode: command.getOptionValueSource("node") !== "default" }),
+    );
   addKeyOptions(command, [
     "kvnode import users.csv --dry-run",
     "kvnode import users.csv --key-column id --value-column email",

@@ -111,7 +111,7 @@ describe.if(has("redis-server"))("an import from Redis", () => {
       { key: "a/session", value: "x", ttl: expect.stringMatching(/^5\d\d(\d{3}ms|(\.\d)?s)$/) },
       { key: "a/ü", value: "007" },
     ]);
-    expect((await run(urlOf(port))).stderr).toContain("Database 1 has 2504 keys");
+    expect((await run(urlOf(port, "0"))).stderr).toContain("Database 1 has 2504 keys");
   });
 
   test("lists every kind of unsupported key, and fails without --skip-unsupported", async () => {
@@ -120,6 +120,8 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     await redis.mset(Buffer.from([255]), "1", "b".repeat(1_025), "1");
     await redis.set("b/far", "1", "EX", 20 * 365 * 86_400);
     await redis.hset("b/hash", "field", "x".repeat(MAX_VALUE_BYTES));
+    expect((await run(urlOf(port, "2"), ["--dry-run"])).stderr).toContain("6 keys cannot be");
+    expect(await stored("b/")).toEqual([]);
     const { code, stderr } = await run(urlOf(port, "2"));
     expect(code).toBe(1);
     expect(stderr).toContain('Skipped 1 key (a member is larger than MAX_VALUE_BYTES): "b/hash"');

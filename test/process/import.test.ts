@@ -54,6 +54,20 @@ test("an oversized value is reported by key, and nothing is written", async () =
   expect(await stored("size/")).toEqual([]);
 });
 
+test("a dry run applies the node's limits, and writes nothing", async () => {
+  const rows = Array.from({ length: 2_500 }, (_, index) => `dry/${index},1\n`).join("");
+  const large = `dry/large,${"x".repeat(MAX_VALUE_BYTES)}\n`;
+  const [fits, exceeds, unchecked] = await Promise.all([
+    importText(`key,value\n${rows}`, "--dry-run"),
+    importText(`key,value\n${large}`, "--dry-run"),
+    importText(`key,value\n${large}`, "--dry-run", "--node", `127.0.0.1:${freePort()}`),
+  ]);
+  expect([fits.code, exceeds.code, unchecked.code]).toEqual([0, 1, 0]);
+  expect(exceeds.stderr).toContain('the value of "dry/large"');
+  expect(unchecked.stderr).toContain("limits were not checked");
+  expect(await stored("dry/")).toEqual([]);
+});
+
 test.if(has("etcd") && has("etcdctl"))("etcdctl get -w json", async () => {
   const [url, peer] = [`http://127.0.0.1:${freePort()}`, `http://127.0.0.1:${freePort()}`];
   const etcd = Bun.spawn(

@@ -1,9 +1,8 @@
 /** Imports a file: checks all of it, then writes it. */
 import { CommandError, UsageError } from "../../base/exit-code.ts";
-import { type ClientOptions, clientOf } from "../client-options.ts";
 import { nameOfInput, readInput } from "../input.ts";
 import { Progress, printNote } from "../output.ts";
-import { type BulkOperation, BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
+import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
 import { type FileFormat, formatOfName } from "../transfer/formats.ts";
 import { largestMemberOf, loadOperation, loadOperations, putText } from "../transfer/operations.ts";
 import { checkEntries } from "./check-entries.ts";
@@ -20,17 +19,16 @@ import { isJsonLines, readJson, readJsonLines } from "./read-json.ts";
 import { readTable } from "./read-table.ts";
 import { printImported, printIncomplete, printPreview } from "./report.ts";
 import { unpack } from "./unpack.ts";
+import { type WriterOptions, writerFor } from "./writer.ts";
 
-export interface FileImportOptions extends ClientOptions, ReadOptions {
-  readonly dryRun?: boolean;
-}
+export type FileImportOptions = WriterOptions & ReadOptions;
 
 export async function importFile(path: string, options: FileImportOptions): Promise<void> {
   const { entries, notes, skipped } = await readEntries(path, options);
   for (const note of notes) printNote(note);
   const outcome = { entries: entries.length, skipped, json: options.json };
-  if (options.dryRun) return printPreview(entries, outcome);
-  const writer = await BulkWriter.at(clientOf(options), { distinct: true });
+  const writer = await writerFor(options);
+  if (writer === undefined) return printPreview(entries, outcome);
   const progress = new Progress(entries.length);
   // Only the node knows its size limit. The largest value goes first, so that it is rejected
   // before anything is written.
@@ -45,7 +43,7 @@ export async function importFile(path: string, options: FileImportOptions): Prom
   } catch (error) {
     await writer.drain();
     progress.end(writer.written);
-    printIncomplete(writer.written, entries.length);
+    if (!options.dryRun) printIncomplete(writer.written, entries.length);
     if (!(error instanceof TooLargeError) || largest === undefined) throw error;
     const { entry, bytes } = largest;
     const problem =
@@ -56,7 +54,9 @@ export async function importFile(path: string, options: FileImportOptions): Prom
       error.exitCode,
     );
   }
-  printImported({ file: path }, progress.end(writer.written), outcome);
+  const rate = progress.end(writer.written);
+  if (options.dryRun) printPreview(entries, outcome);
+  else printImported({ file: path }, rate, outcome);
 }
 
 type Largest = ReturnType<typeof largestMemberOf> & { readonly entry: FileEntry };

@@ -77,7 +77,8 @@ function etcdDocument(object: JsonObject): JsonDocument | undefined {
 
 function ambiguousDocument(object: JsonObject): JsonDocument | undefined {
   const fields = "members" in object ? ["type", "members", "lastId"] : ["value", "base64"];
-  if (isRecord(object) && hasOnly(object, ["key", "ttl", "version", ...fields])) {
+  const isEntry = isCollection(object) || hasOnly(object, ["key", "ttl", "version", ...fields]);
+  if (isRecord(object) && isEntry) {
     return refused(`this may be one entry or several keys; put [ ] around one entry, ${OR_PLAIN}`);
   }
   const field = LIST_FIELDS.find((name) => {
@@ -93,9 +94,13 @@ export function isRecord(value: unknown): boolean {
 }
 
 function hasContents(object: JsonObject): boolean {
-  const isCollection = COLLECTION_TYPES.some((type) => type === object.type);
-  if (isCollection && ("members" in object || "size" in object)) return true;
-  return "value" in object || "base64" in object;
+  return "value" in object || "base64" in object || isCollection(object);
+}
+
+/** Its members may be under the wrong name, or left out of a listing. */
+function isCollection(object: JsonObject): boolean {
+  const hasList = Object.values(object).some((value) => typeof value === "object");
+  return COLLECTION_TYPES.some((type) => type === object.type) && (hasList || "size" in object);
 }
 
 /** An item of a listing with `values=false`. */

@@ -90,6 +90,9 @@ function entryOf({ cells, line }: Row, columns: Columns): FileEntry {
     case "base64":
       return { key, value: JSON.stringify(unguardText(cell).trim()), raw: true, ...expiry, line };
     default:
-      throw new WrongFile(`the type ${quote(type)} is not text, json or base64.`, line);
+      throw new WrongFile(
+        `the type ${quote(type)} is not text, json or base64; a collection needs JSON with "members".`,
+        line,
+      );
   }
 }

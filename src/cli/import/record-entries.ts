@@ -75,14 +75,23 @@ export class RecordEntries {
     const { fields, line } = record;
     const fail = (problem: string) => new WrongFile(problem, line);
     const isDelete = fields.size === (fields.has("db") ? 3 : 2) && fields.get("deleted") === "true";
-    const isCollection = fields.has("type") && !fields.has("value") && !fields.has("base64");
+    const hasValue = fields.has("value") || fields.has("base64");
+    const type = COLLECTION_TYPES.find((name) => name === fieldOf(record, "type"));
+    if (type !== undefined && (hasValue || !(fields.has("members") || fields.has("size")))) {
+      throw fail(
+        `a ${type} needs "members":[${DESCRIPTORS[type].example}, …] and no "value"; to store a ` +
+          'plain value, remove "type".',
+      );
+    }
+    const isCollection = (fields.has("type") || fields.has("members")) && !hasValue;
     for (const name of fields.keys()) {
       if (isCollection && COLLECTION_FIELDS.includes(name)) continue;
       if (isDelete && name === "deleted") continue;
       if (OWN_FIELDS.includes(name)) continue;
       throw fail(
-        `the field ${quote(name)} is unknown; an entry has key, value and optionally ttl. To ` +
-          "choose fields and ignore the others, use --key-column and --value-column.",
+        `the field ${quote(name)} is unknown here; an entry has key, optionally ttl, and ` +
+          "either value, or type and members for a collection. To choose fields and ignore the " +
+          "others, use --key-column and --value-column.",
       );
     }
     const key = fieldOf(record, "key");

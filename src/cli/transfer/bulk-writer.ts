@@ -59,31 +59,37 @@ export class TooLargeError extends CommandError {
 
 type Cluster = WorkerStatus["cluster"] | undefined;
 
+interface WriterOptions {
+  /** No key repeats, so batches may be applied in any order. */
+  readonly distinct: boolean;
+  /** Each batch has preconditions that can't hold, so the node checks it but writes nothing. */
+  readonly dryRun?: boolean | undefined;
+}
+
 export class BulkWriter {
   readonly #client: NodeClient;
   readonly #cluster: Cluster;
   readonly #lanes = new Map<string, Lane>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
+  readonly #dryRun: boolean;
   #failure: unknown;
   /** The number of keys whose first operation is confirmed. */
   written = 0;
 
-  private constructor(client: NodeClient, cluster: Cluster, laneLimit: number) {
+  private constructor(client: NodeClient, cluster: Cluster, options: WriterOptions) {
     this.#client = client;
     this.#cluster = cluster;
-    this.#laneLimit = laneLimit;
+    this.#laneLimit = options.distinct ? LANE_IN_FLIGHT_MAX : 1;
+    this.#dryRun = options.dryRun ?? false;
   }
 
-  /**
-   * Fetches the node's partitioning, because a batch must stay within one partition. If all keys
-   * are `distinct`, batches may be applied in any order.
-   */
-  static async at(client: NodeClient, { distinct }: { distinct: boolean }): Promise<BulkWriter> {
+  /** Fetches the node's partitioning, because a batch must stay within one partition. */
+  static async at(client: NodeClient, options: WriterOptions): Promise<BulkWriter> {
     const status = await client.status<WorkerStatus>().catch((error: unknown) => {
       if (!(error instanceof ForbiddenError)) throw error;
     });
-    return new BulkWriter(client, status?.cluster, distinct ? LANE_IN_FLIGHT_MAX : 1);
+    return new BulkWriter(client, status?.cluster, options);
   }
 
   /** Resolves when there is room for the next operation. */
@@ -152,8 +158,10 @@ export class BulkWriter {
   }
 
   async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
-    const headers = { "idempotency-key": randomUUID() };
-    const body = `{"do":[${operations.map(({ text }) => text).join(",")}]}`;
+    const headers = this.#dryRun ? {} : { "idempotency-key": randomUUID() };
+    const never = [true, false].map((exists) => ({ key: operations[0]?.key, exists }));
+    const conditions = this.#dryRun ? `"if":${JSON.stringify(never)},` : "";
+    const body = `{${conditions}"do":[${operations.map(({ text }) => text).join(",")}]}`;
     const request = { method: "POST", path: "/batch", db, body, headers } as const;
     const reply = await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
       pauseMs: RETRY.everyMs,
@@ -178,6 +186,7 @@ export class BulkWriter {
   async #attempt(request: CommandRequest): Promise<Reply> {
     const reply = await requestAtLeader(this.#client, request);
     if (reply.ok || reply.body.error === "many_partitions") return reply;
+    if (this.#dryRun && reply.status === 412) return reply;
     const refusal = errorOfReply(reply);
     if (reply.status === 413) throw new TooLargeError(refusal, reply.body.maxValueBytes);
     const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);

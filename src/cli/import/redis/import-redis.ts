@@ -1,9 +1,8 @@
 /** Imports the keys of a running Redis, writing while it scans. */
 import { CommandError, UsageError } from "../../../base/exit-code.ts";
-import { type ClientOptions, clientOf } from "../../client-options.ts";
 import { readBytes } from "../../input.ts";
 import { count, Progress, printNote } from "../../output.ts";
-import { BulkWriter } from "../../transfer/bulk-writer.ts";
+import type { BulkWriter } from "../../transfer/bulk-writer.ts";
 import { SkippedKeys } from "../input-file.ts";
 import {
   PREVIEW_ENTRIES,
@@ -12,13 +11,13 @@ import {
   printIncomplete,
   printPreview,
 } from "../report.ts";
+import { type WriterOptions, writerFor } from "../writer.ts";
 import { parseRedisUrl, type RedisTarget, showAddress } from "./connection.ts";
 import { type Copied, copyCollection, copyString, EntrySink } from "./entry-sink.ts";
 import { type ScannedKey, scanKeys, VALUE_TOO_LARGE } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
 
-export interface RedisImportOptions extends ClientOptions {
-  readonly dryRun?: boolean;
+export interface RedisImportOptions extends WriterOptions {
   readonly skipUnsupported?: boolean;
   readonly fromCa?: string;
   readonly fromCert?: string;
@@ -48,13 +47,13 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
   let writer: BulkWriter | undefined;
   try {
     for (const note of servers.notes) printNote(note);
-    if (!options.dryRun) writer = await BulkWriter.at(clientOf(options), { distinct: true });
+    writer = await writerFor(options);
     await copy(servers, { sink: writer && new EntrySink(writer), tally, progress });
     await writer?.end();
   } catch (error) {
     await writer?.drain();
     progress.end(0);
-    printIncomplete(writer?.written ?? 0, servers.keyCount);
+    if (!options.dryRun) printIncomplete(writer?.written ?? 0, servers.keyCount);
     throw error;
   } finally {
     servers.close();

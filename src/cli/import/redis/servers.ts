@@ -84,13 +84,15 @@ async function readCluster(connection: RedisConnection, target: RedisTarget) {
 }
 
 /** Sentences about keys that a scan does not see. */
-function notesOf(info: string, { database }: RedisTarget): string[] {
-  const others = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)].filter(([, index]) => index !== "0");
-  const notes = (database === undefined ? others : []).map(
-    ([, db, keys]) =>
-      `Database ${db} has ${count(Number(keys), "key")}; to import it, add /${db} to the URL, ` +
-      "and choose where it goes with --db.",
-  );
+function notesOf(info: string, { database = 0 }: RedisTarget): string[] {
+  const all = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
+  const notes = all
+    .filter(([, db]) => Number(db) !== database)
+    .map(
+      ([, db, keys]) =>
+        `Database ${db} has ${count(Number(keys), "key")}; to import it, end the URL with /${db}, ` +
+        "and choose where it goes with --db.",
+    );
   if (/^master_link_status:down/m.test(info)) {
     notes.push("This Redis is a replica that is cut off from its primary; its data may be stale.");
   }

@@ -49,7 +49,10 @@ describe("a collection", () => {
 
   test.each([
     ['"type":"tree","members":[]', "expected one of hash, set"],
-    ['"type":"set"', "expected an array"],
+    ['"type":"set"', 'a set needs "members"'],
+    ['"type":"hash","value":{"name":"Ada"}', 'a hash needs "members"'],
+    ['"type":"list","items":["a"]', 'a list needs "members"'],
+    ['"type":"set","members":1', "expected an array"],
     ['"type":"set","members":[]', "a set can't be empty"],
     ['"type":"set","size":2', "this set lacks members"],
     ['"type":"set","members":[{"member":"x"}],"next":"0.00"', "this set lacks members"],

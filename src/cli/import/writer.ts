@@ -1,0 +1,20 @@
+/** Where an import sends its entries. */
+import { type ClientOptions, clientOf } from "../client-options.ts";
+import { printNote } from "../output.ts";
+import { BulkWriter } from "../transfer/bulk-writer.ts";
+
+export interface WriterOptions extends ClientOptions {
+  readonly dryRun?: boolean;
+  /** Whether --node or KVNODE_URL is set. */
+  readonly hasNode?: boolean;
+}
+
+/** Undefined for a dry run that has no node to check the entries. */
+export async function writerFor(options: WriterOptions): Promise<BulkWriter | undefined> {
+  const { dryRun, hasNode } = options;
+  if (dryRun && !hasNode) return undefined;
+  return BulkWriter.at(clientOf(options), { distinct: true, dryRun }).catch((error: Error) => {
+    if (!dryRun) throw error;
+    return void printNote(`The node's limits were not checked. ${error.message}`);
+  });
+}
