@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "../base/duration.ts";
 import { EXIT_HELP, UsageError } from "../base/exit-code.ts";
-import { whyNoAddress } from "../config/address.ts";
+import { refuseCredentials, whyNoAddress } from "../config/address.ts";
 import { cleanValue, suspiciousCharacterHint } from "../config/clean-value.ts";
 import { NotAllowed, parseTimeout, parseWhole, quoteGiven } from "../config/setting.ts";
 import type { TlsFlags } from "../diagnosis/note.ts";
@@ -21,6 +21,7 @@ export interface ClientOptions extends TlsFlags {
 }
 
 export const DEFAULT_NODE = "http://127.0.0.1:5000";
+const EXPECTED_NODE = `expected a node's URL, such as ${DEFAULT_NODE}`;
 const WAIT_MS_MAX = 3_600_000;
 
 /** Adds --node, --timeout, --json and the TLS options, plus examples and exit codes in the help. */
@@ -132,16 +133,19 @@ export function parseNode(typed: string): string {
   const [, scheme = "http", authority = "", path = "", rest = ""] =
     /^(?:([a-z][a-z0-9+.-]*):\/\/)?([^/?#]*)([^?#]*)(.*)$/is.exec(text) ?? [];
   const protocol = scheme.toLowerCase().replace("https", "http");
+  refuseCredentials(authority, EXPECTED_NODE);
   const reason = whyNoAddress(protocol, authority, rest);
   const url = /\s/.test(text) ? null : URL.parse(`${scheme}://${authority}${path}`);
   if (reason !== "" || url === null) {
-    throw new NotAllowed(`expected a node's URL, such as ${DEFAULT_NODE}${reason}`);
+    throw new NotAllowed(EXPECTED_NODE + reason);
   }
   return (url.origin + url.pathname).replace(/\/+$/, "");
 }
 
 /** Parses a comma-separated list of what `parseNode` accepts. */
 export function parseNodes(typed: string): readonly string[] {
+  // After a port and a slash, an @ belongs to the path of a proxy.
+  if (/:(?!\/\/|\d+[/,]).*(@|%40)/s.test(typed)) refuseCredentials(typed, EXPECTED_NODE);
   const parts = typed.split(",").map((part) => part.trim());
   const given = parts.filter((part) => part !== "");
   if (given.length < 2) return [parseNode(given[0] ?? typed)];

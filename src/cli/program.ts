@@ -8,7 +8,7 @@ import { Command, CommanderError } from "commander";
 import packageJson from "../../package.json" with { type: "json" };
 import { KvError } from "../base/errors.ts";
 import { CommandEnd, CommandError, EXIT, EXIT_HELP, UsageError } from "../base/exit-code.ts";
-import { quoteGiven, SettingError } from "../config/setting.ts";
+import { quoteGiven, SettingError, withoutPasswords } from "../config/setting.ts";
 import { addRolesToHelp } from "./access/roles.ts";
 import { addAdd } from "./add.ts";
 import { addBackup } from "./backup.ts";
@@ -132,7 +132,12 @@ function explain(error: unknown, program: Command, args: readonly string[]): num
     return EXIT.usage;
   }
   if (error instanceof SettingError || error instanceof CommandError) {
-    printNote(`kvnode: ${error.message}`);
+    // A URL may have been given in place of a file or a command. In a key, it is data.
+    const urls = KEY_COMMANDS.has(args[0] ?? "")
+      ? []
+      : args.flatMap((arg) => arg.match(/:\/\/.*/s) ?? []);
+    const redact = (text: string, url: string) => text.replaceAll(url, withoutPasswords(url));
+    printNote(`kvnode: ${urls.reduce(redact, error.message)}`);
     return error instanceof CommandError ? error.exitCode : EXIT.usage;
   }
   const [message] = (error instanceof Error ? error.message : String(error)).split("\n");
@@ -181,10 +186,7 @@ function isAssignment(arg: string): boolean {
 
 /** Redacts tokens, secrets and passwords in URLs. */
 function withoutSecretArguments(text: string): string {
-  return text
-    .replace(/(--token|--peer-secret|KVNODE_TOKEN|PEER_SECRET)=[^\s']+/g, "$1=…")
-    .replace(/(rediss?:\/\/)\S+@/g, "$1…@")
-    .replace(/(:\/\/[^\s:/]*:)\S+@/g, "$1…@");
+  return withoutPasswords(text).replace(/(token|secret|password)=[^']+/gi, "$1=…");
 }
 
 /** Commands whose arguments are arbitrary strings. */

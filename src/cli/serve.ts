@@ -63,9 +63,8 @@ function addSetting(command: Command, name: SettingName): void {
     // The parser's own error would repeat the secret.
     command.addOption(new Option(`${flagOf(name)} [${placeholder}]`).hideHelp());
     command.on(`option:${flagOf(name).slice(2)}`, () => {
-      throw new SettingError(
-        `A flag would expose this secret in the process list: set ${name} or ${name}_FILE.`,
-      );
+      const names = [name, `${name}_FILE`].filter((each) => each in SETTINGS).join(" or ");
+      throw new SettingError(`A flag would expose this secret in the process list: set ${names}.`);
     });
     return;
   }

@@ -152,7 +152,7 @@ function urlOf(text: string, scheme: string): string {
     if (/^https?:$/.test(protocol)) return (origin + pathname).replace(/\/+$/, "");
   } catch {}
   // The URL may contain a token as its password.
-  const shown = JSON.stringify(typed.replace(/[^/]*@/g, ""));
+  const shown = JSON.stringify(typed.replace(/^(\s*\w+:\/\/)?.*@/s, "$1"));
   throw invalid(`${shown} is not a valid node address; use the form ${scheme}://${DEFAULT_NODE}.`);
 }
 

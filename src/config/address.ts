@@ -25,10 +25,11 @@ const HOST = /^(\[[\da-f:.]+\]|[\p{L}\p{N}_][\p{L}\p{N}\p{M}_.-]*)$/iu;
 export function parseAddress(text: string): string {
   const [, scheme, authority = "", rest = ""] =
     /^(?:([a-z][a-z0-9+.-]*):\/\/)?([^/?#]*)(.*)$/is.exec(text) ?? [];
+  refuseCredentials(text);
   const reason = whyNoAddress(scheme?.toLowerCase(), authority, rest);
   const [, host = "", port] = /^(.*?)(?::(\d*))?$/s.exec(authority) ?? [];
   const url = /\s/.test(text) ? null : URL.parse(`http://${host}:1`);
-  if (reason !== "" || url === null || url.username !== "" || Number(port) > 65_535) {
+  if (reason !== "" || url === null || Number(port) > 65_535) {
     throw new NotAllowed(`${ALLOWED}${reason}`);
   }
   if (Number(port ?? 0) === 0) {
@@ -41,6 +42,12 @@ export function parseAddress(text: string): string {
   const address = `http://${url.hostname}:${Number(port)}`;
   if (address.length <= ADDRESS_MAX) return address;
   throw new NotAllowed(`expected an address of at most ${ADDRESS_MAX} characters`);
+}
+
+/** Runs before the text is split, because an error about one part could show half a password. */
+export function refuseCredentials(text: string, expected = ALLOWED): void {
+  if (!/@|%40/.test(text)) return;
+  throw new NotAllowed(`${expected}; an address can't contain a user name or password`);
 }
 
 /** Parses a member's name or address. A name has no colon or slash. Throws NotAllowed. */
@@ -56,7 +63,6 @@ export function whyNoAddress(scheme: string | undefined, authority: string, rest
   const [, host = authority] = /^(.*):\d*$/s.exec(authority) ?? [];
   if (scheme !== undefined && !/^https?$/.test(scheme))
     return `; nodes use http or https, not ${scheme}`;
-  if (authority.includes("@")) return "; an address can't contain a user name or password";
   if (/^https?:?$/i.test(authority)) return "; put http:// before the host";
   if (!/^\/?[?#]?$/.test(rest)) return `; remove ${quoteGiven(rest)}`;
   if (authority.includes("%")) return "; zone IDs and percent escapes are not supported";
@@ -74,6 +80,7 @@ export function whyNoAddress(scheme: string | undefined, authority: string, rest
 /** Returns a parser for a comma-separated list or JSON array of addresses. It throws NotAllowed. */
 export function parseAddressList(most: number): (text: string) => readonly string[] {
   return (text) => {
+    refuseCredentials(text);
     const addresses = new Set<string>();
     for (const part of splitList(text)) {
       const address = parseListed(part);

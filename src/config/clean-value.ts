@@ -2,6 +2,7 @@
  * Cleans up a setting's raw value. `docker run --env-file`, systemd units, YAML and pasted text
  * keep things that a shell would strip: quotes, comments and invisible characters.
  */
+import { withoutPasswords } from "./setting.ts";
 
 /** Maps each opening quote to its possible closing quotes, including typographic ones. */
 const QUOTES: Readonly<Record<string, string>> = {
@@ -51,7 +52,8 @@ export function cleanValue(text: string): string {
  * Points out a character in a rejected value that is easy to overlook, such as a full-width digit,
  * a long dash or an unmatched quote. Returns a message suffix, or an empty string.
  */
-export function suspiciousCharacterHint(text: string): string {
+export function suspiciousCharacterHint(given: string): string {
+  const text = withoutPasswords(given).replaceAll("…@", "@");
   if (QUOTE.test(text) && !text.startsWith("[")) return "; it contains a stray quote";
   const [character] = /[^\p{ASCII}\p{Cc}]/u.exec(text) ?? [];
   if (character === undefined) return "";

@@ -102,6 +102,7 @@ export function parseSecrets(text: string): readonly string[] {
 /** Returns the absolute path. Whether the file is usable is checked when it is read. */
 export function parseFile(text: string, env: Environment): string {
   const path = expand(unquote(text), env);
+  if (path.includes("://")) throw new NotAllowed("expected the path of a file, not a URL");
   // Detects file contents: PEM, base64-encoded PEM, a token, or a line of the tokens file.
   if (path === "" || /\p{Cc}|-----BEGIN|^LS0tLS1CRUdJT|^kvn_[\w-]{43}$| sha256:/u.test(path)) {
     throw new NotAllowed("expected the path of a file, not its contents");

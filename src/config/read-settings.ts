@@ -54,7 +54,7 @@ export function readSettings(sources: SettingSources): ReadSettings {
   const { role } = resolved.settings;
   const ignored = [...given]
     .filter(([name]) => !concerns(name, role))
-    .map(([, each]) => `${showGiven(each)} has no effect on a ${role}: remove it.`);
+    .map(([name, each]) => `${showGiven(name, each)} has no effect on a ${role}: remove it.`);
   return {
     settings: resolved.settings,
     described: describeSettings(resolved, parsed),
@@ -97,7 +97,7 @@ function refuseHttps(given: ReadonlyMap<SettingName, Given>): void {
     const one = given.get(name);
     if (one === undefined || !/https:\/\//i.test(cleanValue(one.text))) continue;
     throw new SettingError(
-      `${showGiven(one)} is not allowed: set TLS_CERT and TLS_KEY to use https, or use http.`,
+      `${showGiven(name, one)} is not allowed: set TLS_CERT and TLS_KEY to use https, or use http.`,
     );
   }
 }
@@ -137,8 +137,8 @@ function parseOne(name: SettingName, sources: SettingSources, parsed: Parsed): G
     // Different spellings of one value, such as `2` and `2s`, do not conflict.
     if (JSON.stringify(parseGiven(name, other, sources.env)) === JSON.stringify(value)) continue;
     throw new SettingError(
-      `${showGiven(first)} and ${showGiven(other)} are the same setting with different ` +
-        "values: set only one.",
+      `${showGiven(name, first)} and ${showGiven(name, other)} are the same setting with ` +
+        "different values: set only one.",
     );
   }
   (parsed as Record<string, unknown>)[name] = value;
@@ -159,8 +159,9 @@ function parseGiven(name: SettingName, given: Given, env: Environment): unknown 
   } catch (error) {
     if (!(error instanceof NotAllowed)) throw error;
     const character = row.asWritten ? "" : suspiciousCharacterHint(text);
-    const shown = row.unquotable ? given.label : showGiven(given);
-    throw new SettingError(`${shown} is not allowed: ${error.message}${character}.`);
+    throw new SettingError(
+      `${showGiven(name, given)} is not allowed: ${error.message}${character}.`,
+    );
   }
 }
 
@@ -180,6 +181,7 @@ function findGiven(names: readonly string[], { flags = {}, env }: SettingSources
 }
 
 /** Formats a setting as it would be typed: `PORT="x"`, `--port "x"`. */
-function showGiven({ label, text }: Given): string {
+function showGiven(name: SettingName, { label, text }: Given): string {
+  if (SETTINGS[name].unquotable) return label;
   return label.startsWith("--") ? `${label} ${quoteGiven(text)}` : `${label}=${quoteGiven(text)}`;
 }

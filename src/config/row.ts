@@ -3,7 +3,7 @@
 import { formatBytes } from "../base/bytes.ts";
 import { formatDuration } from "../base/duration.ts";
 import { parseAddressList } from "./address.ts";
-import { parseDirectory, parseFile, parseSecrets } from "./paths.ts";
+import { parseDirectory, parseFile } from "./paths.ts";
 import {
   type Environment,
   parseChoice,
@@ -116,9 +116,7 @@ export const OPTIONAL_PORT = {
 
 export const DIRECTORY = { ...kind("directory", parseDirectory), asWritten: true };
 export const FILE = { ...kind("file", parseFile), asWritten: true, unquotable: true };
-export const SECRETS = {
-  ...kind("secret", parseSecrets, () => "set"),
-  asWritten: true,
-  unquotable: true,
-  secret: true,
-};
+
+export function secret<T>(parse: Kind<T>["parse"]) {
+  return { ...kind("secret", parse, () => "set"), asWritten: true, unquotable: true, secret: true };
+}

@@ -17,8 +17,20 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const CHARACTERS_SHOWN = 120;
 
-/** Quotes user input as a JSON string, truncated and with invisible characters escaped. */
-export function quoteGiven(text: string): string {
+/**
+ * Redacts the credentials in a URL or a list of URLs, and a secret in a query. A password that was
+ * not percent-encoded may contain any character, so everything up to the last `@` is left out.
+ */
+export function withoutPasswords(text: string): string {
+  return text
+    .replace(/(:\/\/|:(?! )).*(@|%40)/s, "$1…@")
+    .replace(/([?&;][\w-]*(?:pass|pwd|secret|token|auth)[\w-]*=)[^\s']+/i, "$1…")
+    .replace(/kvn_[\w-]{43}/g, "kvn_…");
+}
+
+/** Quotes user input as a JSON string: redacted, truncated, with invisible characters escaped. */
+export function quoteGiven(given: string): string {
+  const text = withoutPasswords(given);
   const cut = text.length > CHARACTERS_SHOWN;
   const shown = JSON.stringify(cut ? `${text.slice(0, CHARACTERS_SHOWN)}…` : text);
   return shown.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu, (character) => {

@@ -13,7 +13,9 @@ import {
   parseHost,
   WORKERS_MAX,
 } from "./address.ts";
-import { parseEndpoints } from "./controller-store.ts";
+import { withoutQuotes } from "./clean-value.ts";
+import { ETCD_URLS } from "./controller-store.ts";
+import { parseSecrets } from "./paths.ts";
 import {
   addresses,
   choice,
@@ -28,8 +30,8 @@ import {
   ROLES,
   type Role,
   rate,
-  SECRETS,
   type Setting,
+  secret,
   setting,
   size,
   timeout,
@@ -152,7 +154,7 @@ export const SETTINGS = {
       "CONTROLLER_STORE, list all controllers, separated by commas.",
     roles: ["worker"],
   }),
-  CONTROLLER_STORE: setting(kind("list", parseEndpoints), {
+  CONTROLLER_STORE: setting(ETCD_URLS, {
     unset: "none: in DATA_DIR",
     meaning:
       "The client URLs of an etcd cluster, such as http://etcd1:2379,http://etcd2:2379. The " +
@@ -170,6 +172,14 @@ export const SETTINGS = {
   }),
   CONTROLLER_STORE_KEY: setting(FILE, {
     meaning: "The PEM file of that certificate's private key.",
+    roles: ["controller"],
+  }),
+  CONTROLLER_STORE_USER: setting(kind("name", String), {
+    meaning: "The user that the controller logs in as, if etcd has authentication enabled.",
+    roles: ["controller"],
+  }),
+  CONTROLLER_STORE_PASSWORD: setting(secret(withoutQuotes), {
+    meaning: "That user's password. It has no flag.",
     roles: ["controller"],
   }),
   WORKERS: setting(addresses(WORKERS_MAX), {
@@ -314,7 +324,7 @@ export const SETTINGS = {
     meaning:
       "The file of client tokens that kvnode token create writes. It is reloaded when it changes.",
   }),
-  PEER_SECRET: setting(SECRETS, {
+  PEER_SECRET: setting(secret(parseSecrets), {
     meaning:
       "The shared secret that nodes use to authenticate each other. It has no flag. To " +
       "rotate it, set NEW,OLD to accept both. A trailing comma (NEW,) also admits nodes " +

@@ -71,10 +71,16 @@ export class EtcdServer implements AsyncDisposable {
   }
 }
 
-/** Starts a cluster in `directory`. With `tls`, it requires client certificates from that CA. */
+interface ClusterOptions {
+  readonly size: number;
+  /** With this, etcd requires client certificates from that CA. */
+  readonly tls?: Credentials["tls"] | undefined;
+  readonly flags?: readonly string[];
+}
+
 export async function startEtcdCluster(
   directory: string,
-  { size, tls }: { readonly size: number; readonly tls?: Credentials["tls"] | undefined },
+  { size, tls, flags = [] }: ClusterOptions,
 ): Promise<EtcdServer[]> {
   const ports = freePorts(2 * size);
   const peers = ports.slice(size).map((port) => `http://127.0.0.1:${port}`);
@@ -84,7 +90,7 @@ export async function startEtcdCluster(
       ...[`--name=etcd${index}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
       ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
       `--initial-cluster=${peers.map((each, at) => `etcd${at}=${each}`).join()}`,
-      ...["--heartbeat-interval=30", "--election-timeout=300"],
+      ...["--heartbeat-interval=30", "--election-timeout=300", ...flags],
       ...(tls ? [`--cert-file=${tls.TLS_CERT}`, `--key-file=${tls.TLS_KEY}`] : []),
       ...(tls ? ["--client-cert-auth", `--trusted-ca-file=${tls.TLS_CA}`] : []),
     ]);

@@ -14,6 +14,8 @@ import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../base/tls-
 
 /** Longer than an election in etcd, and short enough to try two endpoints within one lease. */
 const TIMEOUT_MS = 2_000;
+/** How long a rejected password is not tried again. Each check costs etcd 100 ms of CPU time. */
+const LOGIN_PAUSE_MS = 3_000;
 
 export interface EtcdOptions {
   /** Each is `http://host:port` or `https://host:port`. */
@@ -22,11 +24,21 @@ export interface EtcdOptions {
   readonly caFile?: string | undefined;
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
+}
+
+interface Call {
+  readonly path: string;
+  readonly body: object;
+  readonly token?: string;
 }
 
 export class EtcdClient {
   readonly #options: EtcdOptions;
   readonly #idle = new Map<string, HttpConnection>();
+  /** By endpoint, the token of the last login. It is empty if etcd has no authentication. */
+  readonly #tokens = new Map<string, Promise<string>>();
   #current = 0;
 
   constructor(options: EtcdOptions) {
@@ -57,11 +69,48 @@ export class EtcdClient {
     }
   }
 
-  /** Sends a request to this endpoint only. */
+  /** Sends a request to this endpoint only, and again if it was refused for an outdated token. */
   async callAt<T>(endpoint: string, path: string, body: object): Promise<T> {
+    if (this.#options.user === undefined) return this.#send(endpoint, { path, body });
+    for (let mayRepeat = true; ; mayRepeat = false) {
+      const login = this.#tokens.get(endpoint) ?? this.#logIn(endpoint);
+      const token = await login;
+      try {
+        return await this.#send<T>(endpoint, { path, body, token });
+      } catch (error) {
+        const isOutdated = isRefusal(error, OUTDATED_TOKEN);
+        // An etcd that was restored from a snapshot never answers a token that is newer than it.
+        const drops = isOutdated || !(error instanceof Refusal);
+        if (drops && this.#tokens.get(endpoint) === login) this.#tokens.delete(endpoint);
+        if (!isOutdated || !mayRepeat) throw error;
+      }
+    }
+  }
+
+  #logIn(endpoint: string): Promise<string> {
+    const login = this.#authenticate(endpoint).catch((error: unknown) => {
+      // A controller gets its user before authentication is enabled, so that it never fails.
+      if (isRefusal(error, /authentication is not enabled/)) return "";
+      const forget = () => this.#tokens.delete(endpoint);
+      if (isRefusal(error, WRONG_PASSWORD)) setTimeout(forget, LOGIN_PAUSE_MS).unref();
+      else forget();
+      throw error;
+    });
+    this.#tokens.set(endpoint, login);
+    return login;
+  }
+
+  async #authenticate(endpoint: string): Promise<string> {
+    const body = { name: this.#options.user, password: this.#options.password };
+    const path = "/v3/auth/authenticate";
+    return (await this.#send<{ token: string }>(endpoint, { path, body })).token;
+  }
+
+  async #send<T>(endpoint: string, { path, body, token }: Call): Promise<T> {
     const connection = await this.#connect(endpoint);
     const text = JSON.stringify(body);
-    const request = requestTo(endpoint, { method: "POST", path, headers: [], body: text });
+    const headers = token ? [`Authorization: ${token}`] : [];
+    const request = requestTo(endpoint, { method: "POST", path, headers, body: text });
     const startedMs = performance.now();
     const exchange = await connection.exchange(request, TIMEOUT_MS);
     this.#idle.get(endpoint)?.close();
@@ -103,6 +152,26 @@ export class EtcdClient {
     };
   }
 }
+
+/** etcd has answered with an error of its own. */
+class Refusal extends StorageError {}
+
+function isRefusal(error: unknown, reason: RegExp): boolean {
+  return error instanceof Refusal && reason.test(error.message);
+}
+
+/** The token has expired, or etcd has restarted, changed its users or enabled authentication. */
+const OUTDATED_TOKEN =
+  /invalid auth token|revision (of|in) .*(store|header) is old|user name is empty/;
+const WRONG_PASSWORD = /authentication failed/;
+
+/** What to do about a refusal, by etcd's reason. */
+const ADVICE: readonly (readonly [RegExp, string])[] = [
+  [WRONG_PASSWORD, "correct CONTROLLER_STORE_USER and CONTROLLER_STORE_PASSWORD"],
+  [/user name is empty/, "set CONTROLLER_STORE_USER and CONTROLLER_STORE_PASSWORD"],
+  [/permission denied/, "grant the user's role readwrite on the prefix /kvnode/CLUSTER/"],
+  [/space exceeded/, "compact and defragment it, and then run etcdctl alarm disarm"],
+];
 
 const NO_ANSWER = "did not answer in time; check that a majority of its members are running";
 const CLIENT_CERTIFICATE =
@@ -158,13 +227,23 @@ function answerOf<T>(endpoint: string, answer: { status: number; body: string })
   const { error, code, message } = parsed;
   const reason = typeof error === "object" ? error?.message : code && message;
   if (typeof reason === "string") {
-    throw failure(endpoint, `refused a request (${reason}); check it with etcdctl endpoint status`);
+    const advice = ADVICE.find(([known]) => known.test(reason))?.[1];
+    const what = `refused a request (${reason}); ${advice ?? "check it with etcdctl endpoint status"}`;
+    throw new Refusal(failure(endpoint, what).message);
   }
   throw failure(
     endpoint,
-    `did not respond as etcd does (HTTP ${answer.status}); set CONTROLLER_STORE to the client ` +
-      "URLs of etcd 3.4 or newer",
+    `did not respond as etcd does (HTTP ${answer.status}); ${whyNoApi(answer)}`,
   );
+}
+
+function whyNoApi({ status, body }: { status: number; body: string }): string {
+  if (body.includes("CommonName")) {
+    return "with a user, it needs a CONTROLLER_STORE_CERT that has no common name (CN)";
+  }
+  const urls = "set CONTROLLER_STORE to the client URLs of etcd 3.4 or newer";
+  // With --config-file, etcd 3.4 turns its JSON gateway off by default.
+  return status === 404 ? `set enable-grpc-gateway: true in its configuration, or ${urls}` : urls;
 }
 
 function parse(text: string): Envelope {

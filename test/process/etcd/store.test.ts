@@ -149,6 +149,9 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
       `etcd at 127.0.0.1:${port} is unreachable; start it, or correct CONTROLLER_STORE.`,
     );
     expect(await failureOf(storeAt(web.url.origin))).toContain("did not respond as etcd does");
+    const notFound = () => new Response("404 page not found", { status: 404 });
+    using noGateway = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: notFound });
+    expect(await failureOf(storeAt(noGateway.url.origin))).toContain("enable-grpc-gateway");
     expect(await failureOf(storeAt(etcd.url, other.url))).toContain("different etcd clusters");
     const withTls = etcd.url.replace("http", "https");
     expect(await failureOf(storeAt(withTls))).toContain("if it has no TLS, write http");
