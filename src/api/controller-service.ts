@@ -44,6 +44,8 @@ export interface ControllerService {
   heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer>;
   /** Notes that the worker is up. Returns whether this controller holds the lead in etcd. */
   presence(presence: Presence): boolean;
+  /** The workers that have contacted this controller. It knows them even without etcd. */
+  heardWorkers?(): readonly Presence[];
   /** Undefined with the embedded store, whose only controller always leads. */
   election(): ElectionStatus | undefined;
   /** Returns the result of `read` once every decision that it may reveal is stored. */

@@ -20,11 +20,15 @@ export interface SharedStore {
   readonly endpoints: readonly string[];
   /** Reads the current leader and a summary of the stored data. The read is linearizable. */
   observe(): Promise<Observation>;
+  /** Lists this controller among the standbys for another `leaseMs`. */
+  standBy(controller: ControllerName, leaseMs: number): Promise<void>;
   close(): void;
 }
 
 export interface Observation {
   readonly leader: LeaderRecord | undefined;
+  /** May include a controller that has just become the leader. Release 0.3 is never listed. */
+  readonly standbys: readonly ControllerName[];
   /** Undefined if the store is empty. */
   readonly cluster: ClusterIdentity | undefined;
   /** Rises with each commit. It is 0 if the store is empty. */

@@ -117,6 +117,9 @@ export const MEMBER_STATUS = {
   names: optional(
     textsByName({ [FOLLOWER_URL]: "follower1" }, "The other members' names, if known."),
   ),
+  refusals: optional(
+    textsByName({}, "By address, the mismatch that has just kept this node from linking to it."),
+  ),
   groupId: optional(orNull(text("5f0c1d2e3a4b5c6d", "Null until the node joins a group."))),
   electionQuorum: optional(
     orNull(whole(3, "The quorum that elections assume. It is lower while a change is pending.")),
@@ -288,6 +291,7 @@ export type ControllerName = TypeOf<typeof CONTROLLER_NAME>;
 const ELECTION = object({
   leads: flag(true),
   leader: orNull(CONTROLLER_NAME, "Null if no leader is known."),
+  standbys: optional(list(CONTROLLER_NAME, "In `/status`, the controllers that can take over.")),
   etcd: object({
     endpoints: texts(["etcd1:2379"]),
     problem: orNull(text(null, "Why etcd can't be used.")),

@@ -42,13 +42,14 @@ export function showCluster(
     printJson({ ...shown, election: status.election, notes });
     return;
   }
-  const { leader, etcd } = status.election ?? {};
+  const { leader, etcd, standbys = [] } = status.election ?? {};
   printLine(`${status.node} at ${leader?.address ?? controller.url}: ${describeCluster(status)}`);
   if (etcd !== undefined) {
     const state = etcd.problem === null ? "is working" : "is failing";
     printLine(
       `${status.node} leads the controllers. etcd at ${etcd.endpoints.join(", ")} ${state}.`,
     );
+    for (const { id, address } of standbys) printLine(printable(`${id} at ${address} stands by.`));
   }
   printLine("");
   if (status.workers.length > 0) {

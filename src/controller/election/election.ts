@@ -32,6 +32,8 @@ export interface ElectionParts extends Omit<ControllerParts, "store" | "counters
 export class Election {
   /** Totals over all terms. */
   readonly counters = createCounters();
+  /** The other controllers that could take over, as of the last successful poll. */
+  standbys: readonly ControllerName[] = [];
   readonly #parts: ElectionParts;
   readonly #instance: string;
   readonly #move: DirectoryMove | undefined;
@@ -107,8 +109,11 @@ export class Election {
     if (this.term === undefined) void this.#stepDown("Its lease could not be renewed in time.");
     this.#noteCommits();
     const version = this.#version;
-    const seen = await this.#parts.store.observe();
+    const { store, settings, address } = this.#parts;
+    const seen = await store.observe();
     const { leader } = seen;
+    const self = { id: settings.nodeId, address };
+    this.standbys = seen.standbys.filter((one) => one.id !== self.id || one.address !== address);
     const isOwn = leader?.instance === this.#instance;
     if (!isOwn) void this.#stepDown("It no longer holds the lead in etcd.");
     this.#follow(isOwn ? undefined : leader);
@@ -117,6 +122,7 @@ export class Election {
     if (!moves) this.#check(seen, version);
     if (this.#term !== undefined) await this.#renew(this.#term);
     else if (leader === undefined || isOwn || moves) await this.#campaign(seen, moves);
+    else await store.standBy(self, settings.heartbeatTimeoutMs);
     if (this.#problem !== undefined) this.#parts.logger.info("etcd.recovered");
     this.#problem = undefined;
   }

@@ -11,6 +11,12 @@ const KEPT = 4_096;
 export class Presences {
   readonly #heardMs = new Map<string, number>();
 
+  /** Each worker at its latest address. */
+  get workers(): Presence[] {
+    const pairs = [...this.#heardMs.keys()].map((name) => name.split(" ") as [string, string]);
+    return [...new Map(pairs)].map(([id, address]) => ({ id, address }));
+  }
+
   /** `state` is given while this controller leads. */
   note(presence: Presence, nowMs: number, state: ClusterState | undefined): void {
     const name = nameOf(presence);

@@ -75,13 +75,18 @@ export class ElectedController implements ControllerService {
     return term !== undefined;
   }
 
+  heardWorkers(): readonly Presence[] {
+    return this.#presences.workers;
+  }
+
   drain(worker: string, draining: boolean): Promise<WorkerView> {
     return this.whenStored(() => this.#view().drain(worker, draining));
   }
 
   status(): ControllerStatus {
     const status = this.#view().status();
-    const [problem, election] = [this.problem() ?? null, this.election()];
+    const problem = this.problem() ?? null;
+    const election = { ...this.election(), standbys: this.#election.standbys };
     return { ...status, uptimeMs: Math.round(this.uptimeMs()), problem, election };
   }
 

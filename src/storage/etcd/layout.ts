@@ -36,6 +36,11 @@ export class Layout {
     this.head = `${this.prefix}head`;
   }
 
+  /** The range of all standbys' keys. */
+  get standbys() {
+    return { from: `${this.prefix}standbys/`, to: `${this.prefix}standbys0` };
+  }
+
   chunk(number: number): string {
     return `${this.prefix}log/${String(number).padStart(16, "0")}`;
   }

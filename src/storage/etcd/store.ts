@@ -1,5 +1,6 @@
 /** The store that several controllers share in etcd: who leads, and how to take the lead. */
 import type { LeaderRecord, Leadership, Observation, SharedStore } from "../../api/shared-store.ts";
+import type { ControllerName } from "../../api/status.ts";
 import { StorageError } from "../../api/storage.ts";
 import { EtcdClient, type EtcdOptions, hostOf } from "./client.ts";
 import { Layout } from "./layout.ts";
@@ -20,6 +21,7 @@ export class EtcdStore implements SharedStore {
   readonly #client: EtcdClient;
   readonly #layout: Layout;
   #endpointsCompared = false;
+  #standbyLease: string | undefined;
 
   /** `cluster` is the value of CLUSTER. No connection is made until the store is used. */
   constructor(options: EtcdOptions, cluster: string) {
@@ -32,20 +34,38 @@ export class EtcdStore implements SharedStore {
   async observe(): Promise<Observation> {
     if (!this.#endpointsCompared) await this.#compareEndpoints();
     const layout = this.#layout;
+    const { from, to } = layout.standbys;
+    const ranges = [
+      { key: encode(layout.leader) },
+      { key: encode(layout.head) },
+      { key: encode(from), range_end: encode(to) },
+    ];
     const { responses = [] } = await this.#client.call<TxnResponse>("/v3/kv/txn", {
-      success: [layout.leader, layout.head].map((key) => ({ request_range: { key: encode(key) } })),
+      success: ranges.map((range) => ({ request_range: range })),
     });
-    const [leaderText, headText] = responses.map(({ response_range: range }) => {
-      const found = range?.kvs?.[0];
-      return found && bytesOf(found).toString();
-    });
+    const [[leaderText] = [], [headText] = [], standbys = []] = responses.map((response) =>
+      (response.response_range?.kvs ?? []).map((found) => bytesOf(found).toString()),
+    );
     const { cluster, last } = layout.parseHead(headText);
     return {
       leader: leaderText === undefined ? undefined : layout.parse<LeaderRecord>(leaderText),
+      standbys: standbys.map((text) => layout.parse<ControllerName>(text)),
       cluster,
       version: last,
       acquire: (leader, leaseMs) => this.#acquire({ leaderText, headText }, leader, leaseMs),
     };
+  }
+
+  async standBy({ id, address }: ControllerName, leaseMs: number): Promise<void> {
+    const client = this.#client;
+    const ID = this.#standbyLease;
+    const renewed = ID && (await client.call<LeaseResponse>("/v3/lease/keepalive", { ID }));
+    if (renewed && Number(renewed.TTL) > 0) return;
+    const lease = await this.#grant(leaseMs);
+    const key = `${this.#layout.standbys.from}${id} ${address}`;
+    const success = [put(key, JSON.stringify({ id, address }), lease.ID)];
+    await client.call("/v3/kv/txn", { success });
+    this.#standbyLease = lease.ID;
   }
 
   close(): void {
@@ -74,14 +94,17 @@ export class EtcdStore implements SharedStore {
     this.#endpointsCompared = true;
   }
 
+  #grant(leaseMs: number): Promise<LeaseResponse> {
+    return this.#client.call("/v3/lease/grant", { TTL: Math.ceil(leaseMs / 1_000) });
+  }
+
   async #acquire(
     { leaderText: before, headText }: Record<"leaderText" | "headText", string | undefined>,
     leader: LeaderRecord,
     leaseMs: number,
   ): Promise<Leadership | undefined> {
     const [client, layout] = [this.#client, this.#layout];
-    const TTL = Math.ceil(leaseMs / 1_000);
-    const lease = await client.call<LeaseResponse>("/v3/lease/grant", { TTL });
+    const lease = await this.#grant(leaseMs);
     const leaderText = JSON.stringify(leader);
     const { succeeded, header } = await client.callOnce<TxnResponse>("/v3/kv/txn", {
       compare: [hasValue(layout.leader, before), hasValue(layout.head, headText)],

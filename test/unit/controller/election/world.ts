@@ -79,7 +79,8 @@ class ModelEtcd {
 
   clientOn(clock: Clock): SharedStore {
     const observe = () => this.#send(clock, () => this.#observe(clock));
-    return { endpoints: ["etcd:2379"], observe, close() {} };
+    const standBy = () => this.#send(clock, () => {});
+    return { endpoints: ["etcd:2379"], observe, standBy, close() {} };
   }
 
   async #send<T>(clock: Clock, work: () => T): Promise<T> {
@@ -104,7 +105,8 @@ class ModelEtcd {
         this.#expiresMs = this.#world.clock.nowMs() + leaseMs;
         return this.#leadership(clock, own, leaseMs);
       });
-    return { leader, version, cluster: fromRecords(this.records.load()).identity, acquire };
+    const cluster = fromRecords(this.records.load()).identity;
+    return { leader, standbys: [], version, cluster, acquire };
   }
 
   #leadership(clock: Clock, own: LeaderRecord, leaseMs: number): Leadership {
