@@ -42,7 +42,16 @@ const NODE = object({
   name: text("db1", "Its NODE_ID, or its host and port if that is unknown."),
   address: text("http://db1:5000"),
   role: orNull(
-    choice(["leader", "follower", "candidate", "learner", "read-only", "controller", "worker"]),
+    choice([
+      "leader",
+      "follower",
+      "candidate",
+      "learner",
+      "read-only",
+      "controller",
+      "standby",
+      "worker",
+    ]),
   ),
   state: choice(
     ["up", "catching up", "draining", "not ready", "down"],

@@ -1,4 +1,5 @@
 /** How the write quorum affects recovery from a lost leader, for the page and `kvnode status`. */
+import { defaultWriteQuorum } from "../base/default-quorum.ts";
 
 export interface QuorumSetup {
   /** All members, including the leader. */
@@ -31,6 +32,20 @@ export function quorumRisk(setup: QuorumSetup): string | undefined {
   return (
     `With write quorum ${writeQuorum}, every node must confirm each write. If any node is lost, ` +
     "writes stop and no leader can be elected."
+  );
+}
+
+/** A warning if another quorum would tolerate more lost nodes, as after the group has grown. */
+export function quorumWeakness(setup: QuorumSetup): string | undefined {
+  const { nodes, writeQuorum, automaticFailover } = setup;
+  const tolerated = nodes - nodesToElect(setup);
+  const most = Math.floor((nodes - 1) / 2);
+  // Without automatic failover, the default itself is not the safest quorum for every size.
+  const isUsual = !automaticFailover && writeQuorum >= defaultWriteQuorum(nodes, false);
+  if (tolerated >= most || isUsual) return undefined;
+  return (
+    `With write quorum ${writeQuorum}, a new leader needs ${nodes - tolerated} of the ${nodes} ` +
+    `nodes, so only ${tolerated} may fail, although a group of this size can tolerate ${most}.`
   );
 }
 

@@ -1,7 +1,7 @@
 /** What needs attention in a partitioned cluster. */
 
 import type { Note } from "../api/overview.ts";
-import type { ControllerStatus } from "../api/status.ts";
+import type { ControllerStatus, StatusAnswer, WorkerStatus } from "../api/status.ts";
 import { list } from "../base/words.ts";
 import { waitForLoading } from "./group-advice.ts";
 import { note, notReady, reportsOf } from "./note.ts";
@@ -9,15 +9,32 @@ import { resourceWarnings } from "./resources.ts";
 import type { WorkerReports } from "./survey.ts";
 
 /** Returns what needs attention at the controller and at the workers that responded. */
-export function warningsOf({ problem }: ControllerStatus, { statuses }: WorkerReports): Note[] {
+export function warningsOf(status: ControllerStatus, { statuses }: WorkerReports): Note[] {
+  const { problem } = status;
   const workers = [...statuses.values()];
   return [
     ...(problem ? [note(`The controller is not ready: ${problem}`)] : []),
+    ...standbyWarnings(status),
+    ...reportsOf(workers, whyUnheard),
     // The table of partitions already shows what those reasons refer to.
     ...reportsOf(workers, (own) => notReady(own).filter((why) => !why.includes("kvnode status"))),
     ...resourceWarnings(workers),
     ...reportsOf(workers, ({ possibleLoss }) => lossWarnings(possibleLoss)),
   ];
+}
+
+export function standbyWarnings({ node, election, upgraded }: ControllerStatus): Note[] {
+  if (election?.standbys?.length !== 0) return [];
+  const old = upgraded ? "" : " One that still runs release 0.3 can take over, but is not listed.";
+  const message =
+    `warning: No standby controller is connected to etcd, so none takes over if ${node} fails. ` +
+    `Start one with the same CONTROLLER_STORE and CLUSTER.${old}`;
+  return [note(message)];
+}
+
+/** A worker that can't reach its controller stays ready, although it counts as down. */
+function whyUnheard({ controllerReason: why, reason }: StatusAnswer<WorkerStatus>): string[] {
+  return why && !reason?.includes(why) ? [`warning: ${why}`] : [];
 }
 
 /** Hundreds of partitions may report a loss, so only those that name a file are listed. */

@@ -2,7 +2,7 @@
 import type { Finding, Overview, OverviewNode } from "../api/overview.ts";
 import type { ControllerName, ControllerStatus, WorkerView } from "../api/status.ts";
 import { count, list } from "../base/words.ts";
-import { adviceOf, warningsOf } from "./cluster-notes.ts";
+import { adviceOf, standbyWarnings, warningsOf } from "./cluster-notes.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
 import type { WorkerReports } from "./survey.ts";
@@ -12,6 +12,8 @@ export interface SeenCluster {
   readonly controller: ControllerName;
   /** Undefined if no controller responds. */
   readonly status: ControllerStatus | undefined;
+  /** Why the controller has no status, if it does respond. */
+  readonly unavailable?: string | undefined;
   readonly workers: readonly Pick<WorkerView, "id" | "address">[];
   readonly reports: WorkerReports;
 }
@@ -26,7 +28,7 @@ const NO_FIGURES = { epoch: null, lagEntries: null, partitions: null, ...figures
 
 /** Describes the cluster. Without a controller, it goes by what the workers report. */
 export function clusterOverview(seen: SeenCluster): Overview {
-  const { controller, status, reports } = seen;
+  const { controller, status, unavailable, reports } = seen;
   const workers = seen.workers.toSorted((one, other) =>
     one.id.localeCompare(other.id, "en", { numeric: true }),
   );
@@ -52,11 +54,17 @@ export function clusterOverview(seen: SeenCluster): Overview {
   const down = nodes.filter(({ state }) => state === "down").map((node) => node.name);
   const absent = `Start ${list(down)}, or start a new worker in place of one that is lost.`;
   const { id: name, address } = controller;
+  const state = status ? "up" : unavailable ? "not ready" : "down";
+  const standbys = (status?.election?.standbys ?? []).map(({ id, address }): OverviewNode => {
+    // Controllers without NODE_ID share a name.
+    const own = id === name ? new URL(address).host : id;
+    return { name: own, address, role: "standby", state: "up", ...NO_FIGURES };
+  });
   return {
     partitioned: true,
     leader: status ? name : null,
     writeQuorum: status?.cluster?.writeQuorum ?? null,
-    headline: status ? clusterHeadline(status) : NO_CONTROLLER,
+    headline: status ? clusterHeadline(status) : withoutController(unavailable),
     warnings: [
       ...(status ? warningsOf(status, reports) : []),
       ...(status?.refused ?? []).map(({ id, message }) =>
@@ -64,14 +72,17 @@ export function clusterOverview(seen: SeenCluster): Overview {
       ),
       ...(advice ? [note(advice)] : down.length > 0 ? [note(absent)] : []),
     ].map(plainNote),
-    nodes: [
-      { name, address, role: "controller", state: status ? "up" : "down", ...NO_FIGURES },
-      ...nodes,
-    ],
+    nodes: [{ name, address, role: "controller", state, ...NO_FIGURES }, ...nodes, ...standbys],
     links: workers.map(({ id }) => {
       return { from: name, to: id, up: (views.get(id)?.status ?? "down") !== "down" };
     }),
   };
+}
+
+function withoutController(unavailable: string | undefined): Finding {
+  if (unavailable === undefined) return NO_CONTROLLER;
+  const sentence = `${unavailable} Reads and writes continue, but a failed worker is not replaced.`;
+  return { tone: "bad", title: "No controller leads.", sentence };
 }
 
 function stateOf(
@@ -133,7 +144,11 @@ export function clusterHeadline(status: ControllerStatus): Finding {
     const wait = `${count(workers.length, "worker")} registered. Partitions are assigned next.`;
     return { tone: "warn", title: "Starting.", sentence: wait };
   }
-  return { tone: "ok", title: "Healthy.", sentence: `All ${replicasInWords(status)}.` };
+  const sentence = `All ${replicasInWords(status)}.`;
+  if (standbyWarnings(status).length > 0) {
+    return { tone: "warn", title: "There is no standby controller.", sentence };
+  }
+  return { tone: "ok", title: "Healthy.", sentence };
 }
 
 /** For example, `64 partitions have 3 replicas on 4 workers`. */

@@ -1,11 +1,11 @@
 /** The advice for a group. Every command in it succeeds as printed. */
 
 import type { Note } from "../api/overview.ts";
-import { quorumRisk, safestQuorum, votingFollowers } from "../api/quorum-risk.ts";
+import { quorumRisk, quorumWeakness, safestQuorum, votingFollowers } from "../api/quorum-risk.ts";
 import type { LevelStatus } from "../api/status.ts";
 import { maxOf } from "../base/arrays.ts";
 import { anyOf, list } from "../base/words.ts";
-import type { Group } from "./group.ts";
+import { type Group, refusalsIn, uniqueName } from "./group.ts";
 import {
   memberCommand,
   note,
@@ -19,6 +19,8 @@ import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } f
 import { resourceWarnings } from "./resources.ts";
 
 const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
+const CORRECT_LINKS =
+  "Writes are refused. Correct or stop the nodes that can't be linked, and run kvnode status again.";
 
 /**
  * Explains how the group can accept writes again. Returns undefined if it needs no help, or if no
@@ -26,6 +28,8 @@ const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
  */
 export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined {
   const advice = adviceWithoutWaiting(group, flags);
+  // That advice takes a silent node for stopped, and responding ones for connected.
+  if (advice !== undefined && refusalsIn(group).length > 0) return note(CORRECT_LINKS);
   const loading = group.members.filter(({ isLoading }) => isLoading).map(({ address }) => address);
   // Forcing now would give up writes that are about to come back.
   const isForced = advice?.commands.some((command) => / --force(-unclean)?$/.test(command));
@@ -134,7 +138,7 @@ export function quorumWarning({ leader }: Group, flags: TlsFlags): Note | undefi
   if (leader?.status === undefined) return undefined;
   const { members, writeQuorum, automaticFailover = false, ready } = leader.status;
   const setup = { nodes: members.length, writeQuorum: writeQuorum ?? 0, automaticFailover };
-  const risk = quorumRisk(setup);
+  const risk = quorumRisk(setup) ?? quorumWeakness(setup);
   if (risk === undefined) return undefined;
   const safest = safestQuorum(setup);
   if (safest === undefined) {
@@ -203,9 +207,23 @@ export function incompleteUpgrade(awaited: readonly string[]): string {
 export function notesOf(group: Group, flags: TlsFlags): Note[] {
   const nodes = group.members.flatMap(({ status }) => status ?? []);
   const removed = group.removed?.status;
+  const refusals = refusalsIn(group);
+  // A node that can't be linked knows less about the cause, or repeats it.
+  const others = group.members
+    .filter(
+      (one) =>
+        one === group.leader ||
+        !refusals.some(({ from, to }) => from === one || to === one.address),
+    )
+    .flatMap(({ status }) => status ?? []);
   return [
-    ...reportsOf([...nodes, ...(removed ? [removed] : [])], notReady).map((each) =>
+    ...reportsOf([...others, ...(removed ? [removed] : [])], notReady).map((each) =>
       withJoinCommand(each, flags),
+    ),
+    ...[...Map.groupBy(refusals, ({ to, reason }) => `${to}: ${reason}`)].map(([what, same]) =>
+      note(
+        `No link from ${list(same.map(({ from }) => uniqueName(from, group.members)))} to ${what}.`,
+      ),
     ),
     upgradeNote(group),
     ...resourceWarnings(nodes),

@@ -1,12 +1,13 @@
 /** Turns the status of a group's nodes into the console's overview and its one-line summary. */
 import type { Finding, Note, Overview, OverviewNode } from "../api/overview.ts";
-import { quorumRisk, votingFollowers } from "../api/quorum-risk.ts";
+import { quorumRisk, quorumWeakness, votingFollowers } from "../api/quorum-risk.ts";
 import type { StatusAnswer } from "../api/status.ts";
 import { count, list } from "../base/words.ts";
-import { addressesOf, type Group, type Member, uniqueName } from "./group.ts";
+import { addressesOf, type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
 import { notesOf } from "./group-advice.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
+import { planRecovery, votersOf } from "./recovery.ts";
 
 /** Describes the group. A leader that this server can't reach is shown as down. */
 export function groupOverview(group: Group): Overview {
@@ -64,8 +65,12 @@ function stateOf({ status, follower, isLoading }: Member): OverviewNode["state"]
 }
 
 /** `kvnode status` shows these members in its table, and has no note about them. */
-function absenceNotes({ members, leader }: Group): Note[] {
-  const away = members.filter(({ follower }) => follower?.connected === false);
+function absenceNotes(group: Group): Note[] {
+  const { members, leader } = group;
+  const refused = refusalsIn(group).map(({ to }) => to);
+  const away = members.filter(
+    ({ follower, address }) => follower?.connected === false && !refused.includes(address),
+  );
   const names = (some: readonly Member[]) => list(some.map((one) => uniqueName(one, members)));
   const down = away.filter(({ status, isLoading }) => status === undefined && !isLoading);
   const cut = away.filter(({ status }) => status !== undefined);
@@ -78,12 +83,13 @@ function absenceNotes({ members, leader }: Group): Note[] {
 }
 
 /** Reports the most serious condition. The notes say what to do about it. */
-export function groupHeadline({ members, leader, removed }: Group): Finding {
+export function groupHeadline(group: Group): Finding {
+  const { members, leader, removed } = group;
   const statuses = members.flatMap(({ status }) => status ?? []);
   if (removed !== undefined) {
     return { tone: "bad", title: "Not a member.", sentence: removed.status?.reason ?? "" };
   }
-  if (leader?.status === undefined) return withoutLeader(statuses);
+  if (leader?.status === undefined) return withoutLeader(group, statuses);
   const { ready, reason } = leader.status;
   if (ready === false) return { tone: "bad", title: "Writes are refused.", sentence: reason ?? "" };
   if (statuses.some(({ possibleLoss }) => possibleLoss.length > 0)) {
@@ -93,15 +99,26 @@ export function groupHeadline({ members, leader, removed }: Group): Finding {
   return withLeader(leader.status, members);
 }
 
-function withoutLeader(statuses: readonly StatusAnswer[]): Finding {
+function withoutLeader(group: Group, statuses: readonly StatusAnswer[]): Finding {
   const following = statuses.find(({ role, ready }) => role === "follower" && ready);
   if (following !== undefined) {
     const sentence = `${following.node} still follows ${following.leader}.`;
     return { tone: "warn", title: "The leader is not responding.", sentence };
   }
-  const isElecting = statuses.some(({ role }) => role === "candidate");
-  const title = isElecting ? "An election is in progress." : "There is no leader.";
+  const title = isElecting(group) ? "An election is in progress." : "There is no leader.";
   return { tone: "bad", title, sentence: "Writes are refused until a node leads." };
+}
+
+/** A node stays a candidate while it waits for votes that it can't get. */
+function isElecting(group: Group): boolean {
+  if (refusalsIn(group).length > 0) return false;
+  return votersOf(group.members).some((voter) => {
+    const { votesLacking, followersLacking } = planRecovery(group.members, voter);
+    // A candidate that is cut off from nodes that respond here names them in its reason.
+    const { role, reason } = voter.status;
+    const isWaiting = voter.status.members.some((address) => reason?.includes(address));
+    return role === "candidate" && votesLacking + followersLacking === 0 && !isWaiting;
+  });
 }
 
 function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
@@ -117,7 +134,10 @@ function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
     const title = `${who} ${down.length > 0 ? "not connected" : "catching up"}.`;
     return { tone: "warn", title, sentence };
   }
-  const isRisky = quorumRisk({ nodes: members.length, writeQuorum, automaticFailover });
-  if (isRisky) return { tone: "warn", title: "No safe failover.", sentence };
+  const setup = { nodes: members.length, writeQuorum, automaticFailover };
+  if (quorumRisk(setup)) return { tone: "warn", title: "No safe failover.", sentence };
+  if (quorumWeakness(setup)) {
+    return { tone: "warn", title: "The write quorum does not suit this group.", sentence };
+  }
   return { tone: "ok", title: "Healthy.", sentence };
 }

@@ -90,6 +90,13 @@ function isListedByName(
   return named && isLoopback(address) && !views.has(address);
 }
 
+/** The links that a mismatch prevents. With a leader, only its links matter. */
+export function refusalsIn({ leader, members }: Group) {
+  return (leader?.status?.refusals ? [leader] : members).flatMap((from) =>
+    Object.entries(from.status?.refusals ?? {}).map(([to, reason]) => ({ from, to, reason })),
+  );
+}
+
 export function addressesOf({ status }: Member): readonly string[] {
   if (status === undefined) return [];
   const leader = status.leader === null ? [] : [status.leader];

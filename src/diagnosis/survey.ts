@@ -9,6 +9,8 @@ const MEMBERS_MAX = 64;
 export interface Report<Status> {
   readonly status?: Status | undefined;
   readonly isLoading?: boolean;
+  /** The error of a controller that responds, but knows no leader or can't use etcd. */
+  readonly unavailable?: string | undefined;
 }
 
 /**

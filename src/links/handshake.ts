@@ -2,6 +2,7 @@
 import type { HelloMessage, PeerMessage } from "../api/messages.ts";
 import { protocolOf } from "./builds.ts";
 import type { Link, Network } from "./network.ts";
+import type { LinkRefusals } from "./refusals.ts";
 
 /** The messages that follow the handshake. */
 export type LinkTraffic = Exclude<PeerMessage, { type: "hello" | "refuse" }>;
@@ -14,10 +15,16 @@ export interface DialEvents {
   closed(reason: string, refusal: string | undefined): void;
 }
 
+export interface DialParts {
+  readonly network: Network;
+  readonly hello: HelloMessage;
+  readonly refusals?: LinkRefusals;
+}
+
 /** Makes one attempt. No event is called from within this call. */
 export function dial(
   address: string,
-  { network, hello }: { readonly network: Network; readonly hello: HelloMessage },
+  { network, hello, refusals }: DialParts,
   events: DialEvents,
 ): Link {
   let helloBytes = 0;
@@ -30,6 +37,7 @@ export function dial(
     message(message) {
       if (message.type === "refuse") {
         refusal = message.reason;
+        refusals?.note(address, refusal);
         link.close(`refused: ${refusal}`);
       } else if (message.type === "hello" && !isGreeted) {
         isGreeted = true;
@@ -41,6 +49,7 @@ export function dial(
         link.close(`unexpected ${message.type}`);
       }
     },
+    refused: (reason) => refusals?.note(address, reason),
     closed: (reason) => events.closed(reason, refusal),
   });
   return link;

@@ -24,6 +24,12 @@ export interface LinkEvents {
   closed(reason: string): void;
 }
 
+export interface ConnectEvents extends LinkEvents {
+  opened(link: Link): void;
+  /** Precedes `closed` if a server is there, but an operator has to correct a mismatch. */
+  refused?(reason: string): void;
+}
+
 export type AcceptLink = (link: Link) => LinkEvents;
 
 /** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
@@ -34,7 +40,7 @@ export interface Network {
    * Makes one attempt to connect to the node at this URL. `opened` or `closed` is called later,
    * never from within this call.
    */
-  connect(address: string, events: LinkEvents & { opened(link: Link): void }): Link;
+  connect(address: string, events: ConnectEvents): Link;
   /**
    * Calls `send` immediately and bundles the messages that it sends on each link of this process.
    * All have been sent when this returns. A network that gains nothing from bundling omits this

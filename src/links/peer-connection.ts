@@ -12,9 +12,9 @@ import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { Random } from "../base/random.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
-import { dial, type LinkTraffic } from "./handshake.ts";
+import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
-import type { Link, Network } from "./network.ts";
+import type { Link } from "./network.ts";
 import { REFUSED } from "./network.ts";
 
 export const BACKOFF_FIRST_MS = 50;
@@ -49,14 +49,12 @@ export interface PeerEvents {
 }
 
 /** What all connections of a node share. */
-export interface ConnectionParts {
-  readonly hello: HelloMessage;
+export interface ConnectionParts extends DialParts {
   readonly builds: Builds;
   /** This node's disk, which pings report. */
   readonly disk?: { readonly status: DiskStatus };
   /** How long the peer may be silent before it counts as gone. */
   readonly silenceMs: number;
-  readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -147,6 +145,7 @@ export class PeerConnection {
    */
   disconnect(reason: string): void {
     this.#failures = FAILURES_UNTIL_MAX;
+    this.#options.refusals?.note(this.address, reason);
     this.#link?.close(reason);
   }
 
@@ -165,6 +164,7 @@ export class PeerConnection {
     }
     if (this.#link !== undefined && this.#nowMs() - this.#lastHeardMs > silenceMs) {
       const isNarrow = this.#greeted && !this.connected;
+      if (isNarrow) this.#options.refusals?.note(this.address, TOO_NARROW);
       this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);
     } else if (this.connected && this.#pingedBytes === undefined) {
       // Send one ping at a time: a slow peer already has enough queued.

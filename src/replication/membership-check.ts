@@ -134,7 +134,7 @@ export class MembershipCheck {
     const { node, network, clock } = this.#parts;
     const link = dial(
       address,
-      { network, hello: node.hello },
+      { network, hello: node.hello, refusals: node.refusals },
       {
         greeted() {
           peer.heardAtMs = clock.nowMs();

@@ -25,6 +25,7 @@ import { Builds, instanceOf } from "../links/builds.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
+import { LinkRefusals } from "../links/refusals.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
 import { Group } from "./group.ts";
@@ -63,6 +64,7 @@ export class Node {
   readonly durable: boolean;
   /** What the other nodes support. */
   readonly builds: Builds;
+  readonly refusals: LinkRefusals;
   /** The `hello` that this node sends on each link. */
   readonly hello: HelloMessage;
   readonly #parts: NodeParts;
@@ -124,7 +126,9 @@ export class Node {
       logger: parts.logger,
     });
     this.disk = disk;
-    const linkParts = { ...parts, hello: this.hello, builds, silenceMs, disk };
+    const refusals = new LinkRefusals(parts.clock);
+    this.refusals = refusals;
+    const linkParts = { ...parts, hello: this.hello, builds, refusals, silenceMs, disk };
     this.#pool = new LinkPool(linkParts);
     this.journal = new Journal({ ...parts, disk });
     this.#inbound = new InboundLinks({

@@ -23,6 +23,8 @@ const CLOSE_MS = 1_000;
 
 export interface WebSocketEvents {
   opened(): void;
+  /** Precedes `closed` if the server will never accept the upgrade. */
+  readonly refused?: ((reason: string) => void) | undefined;
   message(bytes: Buffer): void;
   /**
    * May be called more than once. The reason is undefined if the connection closed before any
@@ -118,12 +120,15 @@ export class WebSocketClient implements Socket {
     if (head.startsWith("HTTP/1.1 101") && headerIn(head, "sec-websocket-accept") === accept) {
       this.readyState = WebSocket.OPEN;
       this.#events.opened();
-    } else if (head.startsWith("HTTP/1.1 401")) {
-      this.#end("it requires a peer secret; give all nodes the same PEER_SECRET");
     } else if (head.startsWith("HTTP/1.1 503")) {
       this.#end("it is not available yet, and may be loading its data directory");
     } else {
-      this.#end("the server at this address is not a kvnode node; check the address");
+      const reason = head.startsWith("HTTP/1.1 401")
+        ? "it requires a peer secret; give all nodes the same PEER_SECRET"
+        : "the server at this address is not a kvnode node; check the address";
+      // A proxy responds with 502 or 504 for a node that is merely down.
+      if (!head.startsWith("HTTP/1.1 5")) this.#events.refused?.(reason);
+      this.#end(reason);
     }
     return end + 4;
   }

@@ -197,7 +197,10 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
       // Links apply faults in their own sockets, so bypass the HTTP detour.
       const dial = () => dialDirectly(address, search.signal);
       const dialed = faults?.canDial(address, search.signal).then(dial) ?? dial();
-      const fail = (error: Error) => link.gone(whyNoLink(error));
+      const fail = (error: Error) => {
+        if (error instanceof DialError) events.refused?.(error.message);
+        link.gone(whyNoLink(error));
+      };
       dialed.then((connection) => {
         if (search.signal.aborted) {
           connection.destroy();
@@ -205,6 +208,7 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
         }
         const socket = new WebSocketClient(connection, address, {
           opened: () => events.opened(link),
+          refused: events.refused,
           message: (bytes) => link.received(bytes),
           closed(reason) {
             if (reason === undefined) void whyClosed(address, connection).then(fail);

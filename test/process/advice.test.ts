@@ -60,6 +60,20 @@ test("a node that adds itself to MEMBERS reports that it is not a member", async
   expect(logged(follower, "settings.differ")).toEqual([]);
 });
 
+test("a member with another peer secret is diagnosed at both ends", async () => {
+  const members = [freePort(), freePort()].map((port) => `127.0.0.1:${port}`);
+  const pair = members.map((address, index) => {
+    const place = { PORT: address.split(":")[1] ?? "", MEMBERS: members.join() };
+    return nodes.start({ ...shared, ...place, PEER_SECRET: `secret${index}` });
+  });
+  for (const node of pair) {
+    const isNamed = async () => /no PEER_SECRET in common/.test(await notesOf(node));
+    await waitUntil(isNamed, { what: "the status to name the secret" });
+    expect(await notesOf(node)).not.toMatch(/member add|promote/);
+  }
+  for (const node of pair) node.kill("SIGKILL");
+});
+
 test("the advice for a lost leader at quorum 0 is correct and works", async () => {
   leader.kill("SIGKILL");
   const refusal = async () => (await writeTo(follower)).body.message;

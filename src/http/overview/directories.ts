@@ -1,7 +1,8 @@
 /** How each kind of server finds the other nodes, for `/overview` and `/via/{node}`. */
+import type { ControllerService } from "../../api/controller-service.ts";
 import type { Overview } from "../../api/overview.ts";
 import type { PartitionedService } from "../../api/service.ts";
-import { refusal } from "../../base/errors.ts";
+import { KvError, refusal } from "../../base/errors.ts";
 import { ownStatus } from "../admin/status.ts";
 import { leaderAt, nodeAt, noLeader, PROXIED_HEADER } from "../forwarding/proxy.ts";
 import type { Destination, ViaTargets } from "../forwarding/via.ts";
@@ -58,9 +59,10 @@ export function controllerDirectory({ service }: ControllerParts): Directory {
   return {
     look(request) {
       const leader = otherLeader();
-      if (leader !== undefined) return survey.cluster(request, { controller: leader });
+      const workers = service.heardWorkers?.() ?? [];
+      if (leader !== undefined) return survey.cluster(request, { controller: leader, workers });
       const controller = { id: service.nodeId, address: new URL(request.url).origin };
-      return survey.cluster(request, { controller, own: service.status() });
+      return survey.cluster(request, { controller, own: reportOf(service), workers });
     },
     find(request, name) {
       const leader = otherLeader();
@@ -80,6 +82,15 @@ export function controllerDirectory({ service }: ControllerParts): Directory {
       throw refusal("not_found", `There is no worker ${quoted(name)}; GET /workers lists them.`);
     },
   };
+}
+
+function reportOf(service: ControllerService) {
+  try {
+    return { status: service.status() };
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error;
+    return { unavailable: error.message };
+  }
 }
 
 /** The nodes of `kvnode cluster`. The first one of a partitioned cluster is its controller. */

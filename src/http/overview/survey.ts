@@ -43,24 +43,27 @@ export class Survey {
     request: Request,
     start: {
       readonly controller: ControllerName;
-      /** The controller's status, if this process is the leading controller. */
-      readonly own?: ControllerStatus | undefined;
+      /** The controller's own report, if it is this process. */
+      readonly own?: Report<ControllerStatus>;
       readonly workers?: readonly ControllerName[];
     },
   ) {
     const { address } = start.controller;
-    const status = start.own ?? (await this.#ask<ControllerStatus>(request, address)).status;
-    const [lastController, ...lastWorkers] = (this.last?.nodes ?? []).map((node) => {
-      return { id: node.name, address: node.address };
-    });
-    const workers = status?.workers ?? (lastWorkers.length > 0 ? lastWorkers : start.workers) ?? [];
+    const { status, unavailable } =
+      start.own ?? (await this.#ask<ControllerStatus>(request, address));
+    const last = (wanted: string) =>
+      (this.last?.nodes ?? []).flatMap(({ role, name, address }) =>
+        role === wanted ? { id: name, address } : [],
+      );
+    const known = [...(start.workers ?? []), ...last("worker")];
+    const workers = status?.workers ?? [...new Map(known.map((one) => [one.id, one])).values()];
     const ask = (worker: ControllerName) =>
       this.#ask<StatusAnswer<WorkerStatus>>(request, worker.address);
     const reports = await surveyWorkers(ask, workers);
     const controller = status
       ? (status.election?.leader ?? { id: status.node, address })
-      : (lastController ?? start.controller);
-    this.last = clusterOverview({ controller, status, workers, reports });
+      : ((start.own ? undefined : last("controller")[0]) ?? start.controller);
+    this.last = clusterOverview({ controller, status, unavailable, workers, reports });
     return this.last;
   }
 
@@ -71,7 +74,8 @@ export class Survey {
       // Among themselves, nodes write addresses with http:// even if they use TLS.
       const body = JSON.parse((await response.text()).replaceAll("https://", "http://"));
       if (response.ok && typeof body.role === "string") return { status: body };
-      return { isLoading: body.loading !== undefined };
+      const unavailable = body.error === "controller_unavailable" ? body.message : undefined;
+      return { isLoading: body.loading !== undefined, unavailable };
     } catch {
       return {};
     }

@@ -47,6 +47,7 @@ export function statusOf(node: Node): NodeStatus {
     readOnly: addressesOf(members.filter(({ role }) => role === "read-only")),
     removed: group.roster.removed,
     names: node.builds.namesOf(addressesOf(members)),
+    refusals: refusalsOf(node),
     groupId: record.identity?.groupId ?? null,
     electionQuorum: group.quorum?.elections ?? null,
     ledLast: !group.blank && record.led === record.synced,
@@ -57,6 +58,15 @@ export function statusOf(node: Node): NodeStatus {
     ...node.builds.status,
     memory: node.memory.status,
   };
+}
+
+/** A link that has come up since makes a refusal obsolete. A follower dials nobody. */
+function refusalsOf({ group, refusals }: Node): Record<string, string> {
+  if (group.follower.leadership !== undefined) return {};
+  const isMissing = ([address]: [string, string]) =>
+    group.leader === undefined ||
+    group.links?.peers.some((peer) => peer.address === address && !peer.connected);
+  return Object.fromEntries(Object.entries(refusals.recent).filter(isMissing));
 }
 
 function addressesOf(members: readonly GroupMember[]): string[] {
@@ -85,8 +95,11 @@ export function readinessOf(node: Node): Readiness {
     return notReady(group.pauseReason);
   }
   if (group.follower.leadership === undefined) {
-    const reason = node.notMember ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower());
-    return notReady(reason);
+    const [refused] = Object.entries(node.refusals.recent);
+    const why = refused && `This node has no leader, and can't link to ${refused.join(": ")}.`;
+    return notReady(
+      node.notMember ?? why ?? group.waitsFor?.message ?? whyLeaderless(node.asFollower()),
+    );
   }
   if (!group.follower.core.catchingUp) return { ready: true };
   const reason =

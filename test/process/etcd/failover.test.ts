@@ -61,11 +61,15 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     expect(await metricsOf(second)).toContain("kvnode_controller_leader 0");
     expect(await metricsOf(second)).not.toContain("kvnode_workers{");
     expect((await call("GET", `${second.url}/via/w2/health`)).body.node).toBe("w2");
+    await untilShown(first, "/overview", ({ nodes }) => nodes.at(-1).role === "standby");
+    expect((await runKvnode(["status", "--node", first.url])).stdout).toMatch(/^c2 .* stands by/m);
 
     for (const node of [first, victim]) node.kill("SIGKILL");
     await writeEverywhere(worker, "after");
     const { stdout } = await runKvnode(["status", "--node", worker.url]);
     expect(stdout).toContain(`c2 leads the controllers. etcd at ${etcd.url.slice(7)} is working.`);
+    const { warnings } = (await call("GET", `${second.url}/overview`)).body;
+    expect(JSON.stringify(warnings)).toContain("No standby controller");
   }, 60_000);
 
   test("serve workers that know only a standby, and hand over when they stop", async () => {
@@ -92,6 +96,13 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
       await untilShown(controller, "/ready", ({ reason }) => isNamed(reason));
       expect(await metricsOf(controller)).toContain("kvnode_storage_healthy 0");
     }
+    for (const { url } of controllers) {
+      const { headline, nodes } = (await call("GET", `${url}/overview`)).body;
+      expect([isNamed(headline.sentence), nodes.length]).toEqual([true, 4]);
+    }
+    expect(isNamed((await call("GET", `${worker.url}/overview`)).body.headline.sentence)).toBe(
+      true,
+    );
     expect(isNamed((await runKvnode(["status", "--node", worker.url])).stderr)).toBe(true);
     expect((await call("GET", `${worker.url}/ready`)).status).toBe(200);
     await writeEverywhere(worker, "without etcd");

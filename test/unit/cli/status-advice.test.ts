@@ -39,6 +39,7 @@ test.each<[string, Own, Own[], RegExp]>([
   ["all restored", {}, [ROLLED_BACK, ROLLED_BACK, {}], /may be lost.*promote.*c$/],
   ["an election", AUTOMATIC, [DOWN, {}, {}], /enough nodes are running/],
   ["no election", { ...AUTOMATIC, writeQuorum: 2 }, [DOWN, {}, {}], /need more nodes: start/],
+  ["a wrong secret", {}, [DOWN, { refusals: { "http://a": "why" } }, {}], /can't be linked[^:]*$/],
   ["two groups", {}, [DOWN, { groupId: "1" }, { groupId: "2" }], /different groups.*ones\.$/],
 ])("%s", (_, shared, nodes, expected) => {
   expect(adviceFor(shared, ...nodes)).toMatch(expected);
@@ -90,6 +91,18 @@ test("a safer quorum is advised only if enough followers are synced for it", () 
   const fix = ["kvnode quorum 1 --node http://a"];
   expect([commandsFor(0, 0), commandsFor(0, 1)]).toEqual([[], fix]);
   expect([commandsFor(2, 1), commandsFor(2, 2)]).toEqual([[], fix]);
+});
+
+test("a quorum that tolerates fewer failures than the group could is corrected", () => {
+  const commandsFor = (nodes: number, writeQuorum: number) => {
+    const followers = Array(nodes - 1).fill({ connected: true, synced: true });
+    const status = { ...AUTOMATIC, members: Array(nodes).fill(""), writeQuorum, followers };
+    const leader = { url: "http://a", status } as unknown as Member;
+    return quorumWarning({ members: [leader], leader, reportedLeader: null }, {})?.commands[0];
+  };
+  const fix = "kvnode quorum 2 --node http://a";
+  expect([1, 2, 3].map((quorum) => commandsFor(5, quorum))).toEqual([fix, undefined, fix]);
+  expect([commandsFor(4, 1), commandsFor(4, 2)]).toEqual([undefined, undefined]);
 });
 
 test("leadership is moved off a slow disk only to a faster one, and only if that is safe", () => {

@@ -129,6 +129,7 @@ describe("the headline of a group", () => {
       ALONE,
       { ...ALONE, role: "candidate" },
     ],
+    [`bad: There is no leader. ${REFUSED}`, undefined, { ...ALONE, role: "candidate" }, undefined],
     ["bad: Not a member. Why.", leading(READY, READY), { removed: true, reason: "Why." }, {}],
   ])("%s", (expected, a, b, c) => {
     const members = [member("a", a), member("b", b), member("c", c)];

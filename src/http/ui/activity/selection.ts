@@ -12,7 +12,7 @@ export function selectionOf(
   overview: Pick<Overview, "leader" | "nodes">,
   wanted: string | undefined,
 ) {
-  const nodes = overview.nodes.filter(({ role }) => role !== "controller");
+  const nodes = overview.nodes.filter(({ role }) => role !== "controller" && role !== "standby");
   const own = server.kind === "member" || server.kind === "worker" ? server.node : undefined;
   const leader = nodes.find(({ name }) => name === overview.leader)?.name;
   const node = wanted ?? leader ?? own ?? nodes.find(({ state }) => state !== "down")?.name;

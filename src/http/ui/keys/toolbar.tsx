@@ -14,7 +14,7 @@ import { usePlace } from "./place.ts";
 const TYPING_MS = 150;
 
 export function storingNodes(overview: Overview | undefined): Overview["nodes"] {
-  return (overview?.nodes ?? []).filter(({ role }) => role !== "controller");
+  return (overview?.nodes ?? []).filter(({ role }) => role !== "controller" && role !== "standby");
 }
 
 export function Toolbar({ parameters }: { readonly parameters: RouteParameters }) {

@@ -41,7 +41,7 @@ function isDeposed({ name, role }: OverviewNode, leader: string | null): boolean
 function captionOf(node: OverviewNode, leader: string | null): string {
   const { role, state } = node;
   if (state === "down" || role === null) return state;
-  if (role === "controller") return "assigns partitions";
+  if (role === "controller" && state === "up") return "assigns partitions";
   if (isDeposed(node, leader)) return "former leader";
   if (role === "candidate") return "requesting votes";
   if (leader === null && role === "follower") return "no leader";

@@ -61,9 +61,10 @@ const INTERVAL_MS = 5_000;
 /** The first few keys, as a way into the Keys view. */
 function FirstKeysCard() {
   const path = `${useSession().reads}/kv?limit=${SHOWN}&values=false`;
-  const { data } = usePoll<{ items: readonly { key: string }[] }>(path, INTERVAL_MS);
+  const { data, failure } = usePoll<{ items: readonly { key: string }[] }>(path, INTERVAL_MS);
   return (
     <Card title="First keys" actions={<a href={hrefOf("keys")}>Browse all</a>}>
+      {!data && failure && <p class="quiet">{failure.sentence}</p>}
       {data?.items.length === 0 && <p class="quiet">There are no keys yet.</p>}
       <ul class="first-keys">
         {data?.items.map(({ key }) => (
