@@ -20,7 +20,8 @@ import { resourceWarnings } from "./resources.ts";
 
 const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
 const CORRECT_LINKS =
-  "Writes are refused. Correct or stop the nodes that can't be linked, and run kvnode status again.";
+  "Writes are refused. Correct or stop the nodes that can't be linked, " +
+  "and run kvnode status again.";
 
 /**
  * Explains how the group can accept writes again. Returns undefined if it needs no help, or if no

@@ -91,7 +91,8 @@ function entryOf({ cells, line }: Row, columns: Columns): FileEntry {
       return { key, value: JSON.stringify(unguardText(cell).trim()), raw: true, ...expiry, line };
     default:
       throw new WrongFile(
-        `the type ${quote(type)} is not text, json or base64; a collection needs JSON with "members".`,
+        `the type ${quote(type)} is not text, json or base64; ` +
+          'a collection needs JSON with "members".',
         line,
       );
   }

@@ -228,7 +228,8 @@ function answerOf<T>(endpoint: string, answer: { status: number; body: string })
   const reason = typeof error === "object" ? error?.message : code && message;
   if (typeof reason === "string") {
     const advice = ADVICE.find(([known]) => known.test(reason))?.[1];
-    const what = `refused a request (${reason}); ${advice ?? "check it with etcdctl endpoint status"}`;
+    const remedy = advice ?? "check it with etcdctl endpoint status";
+    const what = `refused a request (${reason}); ${remedy}`;
     throw new Refusal(failure(endpoint, what).message);
   }
   throw failure(

@@ -90,8 +90,8 @@ function notesOf(info: string, { database = 0 }: RedisTarget): string[] {
     .filter(([, db]) => Number(db) !== database)
     .map(
       ([, db, keys]) =>
-        `Database ${db} has ${count(Number(keys), "key")}; to import it, end the URL with /${db}, ` +
-        "and choose where it goes with --db.",
+        `Database ${db} has ${count(Number(keys), "key")}; to import it, ` +
+        `end the URL with /${db}, and choose where it goes with --db.`,
     );
   if (/^master_link_status:down/m.test(info)) {
     notes.push("This Redis is a replica that is cut off from its primary; its data may be stale.");
