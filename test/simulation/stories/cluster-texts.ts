@@ -10,6 +10,7 @@ export const CLUSTER_STORY_TEXTS: Partial<Record<ClusterScheduleName, StoryText>
       "1 confirms a write. Then the primary crashes. An election among only the new members " +
       "finds no replica that has the write.",
     slip: "Worker 3 asks only the new members to vote and skips worker 1, which has the write.",
+    slipAt: "Worker 3 campaigns",
     takeaway:
       "An election also includes the previous members, until the new ones have all the data.",
   },
@@ -22,6 +23,7 @@ export const CLUSTER_STORY_TEXTS: Partial<Record<ClusterScheduleName, StoryText>
     slip:
       "Worker 1 is told that it is no longer needed, and deletes the only other replica of " +
       "the write.",
+    slipAt: "sends worker 1 the assignment for epoch 2",
     takeaway:
       "A primary reports a change as complete only when its members have all the data it " +
       "started with.",
@@ -35,6 +37,7 @@ export const CLUSTER_STORY_TEXTS: Partial<Record<ClusterScheduleName, StoryText>
     slip:
       "Worker 3's confirmation counts toward the quorum, although worker 3 has no vote in an " +
       "election.",
+    slipAt: "Worker 3 confirms receipt",
     takeaway: "Only members count toward the quorum. A learner's confirmation does not.",
   },
   "read-of-the-replaced": {
@@ -43,6 +46,7 @@ export const CLUSTER_STORY_TEXTS: Partial<Record<ClusterScheduleName, StoryText>
       "Workers 0 and 2 are cut off, and the others continue without them. Worker 0 does not " +
       "know this when a client sends it a linearizable read.",
     slip: "Worker 0 checks only with worker 2, which has also missed the change.",
+    slipAt: "A client reads k0 on worker 0",
     takeaway:
       "A read needs as many confirmations as a write, so at least one comes from a worker " +
       "that knows about the change.",
@@ -53,6 +57,7 @@ export const CLUSTER_STORY_TEXTS: Partial<Record<ClusterScheduleName, StoryText>
       "Worker 1 is removed from the partition while it is down, and a key is deleted. Later " +
       "it is added again as a new member, with its old data still on disk.",
     slip: "Worker 1 continues from its old replica, in which the key was never deleted.",
+    slipAt: "worker 1 is a learner",
     takeaway:
       "Each replica has a number. A worker discards data that it stored under an older number.",
   },
@@ -61,9 +66,8 @@ export const CLUSTER_STORY_TEXTS: Partial<Record<ClusterScheduleName, StoryText>
     about:
       "The controller makes worker 2 the primary, announces it, and crashes. If it did not " +
       "store the decision first, it restarts believing that worker 0 is still the primary.",
-    slip:
-      "The controller announces epoch 2 without storing it. After its restart, it assigns " +
-      "epoch 1 to worker 0 again.",
+    slip: "The controller announces epoch 2 without storing it, so a restart undoes the decision.",
+    slipAt: "the assignment for epoch 2",
     takeaway: "The controller stores every decision before it announces it.",
   },
   "returns-to-tombstones": {
@@ -73,6 +77,7 @@ export const CLUSTER_STORY_TEXTS: Partial<Record<ClusterScheduleName, StoryText>
       "continues from the data it has. If the key's tombstone is gone by then, the key " +
       "reappears.",
     slip: "The tombstone is gone, so worker 1 never learns that the key was deleted.",
+    slipAt: "members of epoch 2 still vote",
     takeaway: "Tombstones are kept for every worker that may return with an old replica.",
   },
 };

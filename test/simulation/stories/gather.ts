@@ -50,7 +50,7 @@ export async function gatherStories(): Promise<(Story | Classic)[]> {
 /** Pairs the correct run with a run that has the bug that the schedule detects. */
 async function recordPair(
   name: string,
-  storyText: StoryText,
+  { slipAt, ...storyText }: StoryText,
   withoutBug: StoryRun,
 ): Promise<Story> {
   const schedules: Readonly<Record<string, { finds: InjectedBug | undefined }>> = {
@@ -63,10 +63,16 @@ async function recordPair(
     throw new Error(`the schedule ${name} detects no injected bug`);
   }
   const { nodes, lanes, writeQuorum, run } = wrong;
+  const slips = run.steps.flatMap(({ text }, index) => (text.includes(slipAt) ? index : []));
+  const [slipStep] = slips;
+  if (slipStep === undefined || slips.length > 1) {
+    throw new Error(`${slips.length} steps of ${name} contain "${slipAt}"; update its slipAt`);
+  }
   return {
     name,
     bug,
     ...storyText,
+    slipStep,
     nodes,
     ...(lanes && { lanes }),
     writeQuorum,

@@ -1,6 +1,6 @@
 /** Checks that the published stories match what the simulator records from the current code. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import { bugStepOf, divergenceOf } from "../../../src/http/ui/stories/position.ts";
+import { divergenceOf } from "../../../src/http/ui/stories/position.ts";
 import {
   type Classic,
   rowsOf,
@@ -89,11 +89,25 @@ describe("the stories", () => {
       const { steps } = story.withBug;
       return [
         story.name,
-        bugStepOf(story) < steps.length - 1,
+        story.slipStep < steps.length - 1,
         /\b(k\d|t[a-z])\b/.test(steps.at(-1)?.text ?? ""),
       ];
     });
     expect(wrong).toEqual(stories.map(({ name }) => [name, true, true]));
+  });
+
+  test("mark a bug that confirms or counts a write only after that write was sent", () => {
+    const confirming = stories.filter(({ slip }) =>
+      /confirms|confirmation|counts toward/i.test(slip),
+    );
+    expect(confirming.map(({ bug }) => bug)).toContain("no-fence");
+    const early = confirming.filter(({ withBug: { steps }, slipStep }) => {
+      const written = steps.findLastIndex(({ text }) => text.includes("A client writes"));
+      return (
+        slipStep <= written || !/confirms? receipt|acknowledged/.test(steps[slipStep]?.text ?? "")
+      );
+    });
+    expect(early.map(({ name }) => name)).toEqual([]);
   });
 
   test("violate a guarantee with the bug, and none without it", () => {

@@ -6,7 +6,13 @@
 import type { Story } from "../../../src/http/ui/stories/story.ts";
 import type { ScheduleName } from "../schedules/schedules.ts";
 
-export type StoryText = Pick<Story, "title" | "about" | "takeaway" | "slip">;
+export interface StoryText extends Pick<Story, "title" | "about" | "takeaway" | "slip"> {
+  /**
+   * Words from the one step that `slip` describes. Comparing the two runs does not find that step:
+   * they often diverge earlier, where the correct code does something that the bug leaves out.
+   */
+  readonly slipAt: string;
+}
 
 export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
   "unfenced-leader": {
@@ -18,6 +24,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
     slip:
       "Node 1 has voted for node 2, but still confirms a write from the old leader, node 0. " +
       "Node 2 never receives that write.",
+    slipAt: "Node 1 confirms receipt to node 0",
     takeaway: "The follower rejects the old leader, because the epoch acts as a fencing token.",
   },
   "own-promise-alone": {
@@ -26,6 +33,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "Node 2 is cut off while a write is acknowledged. If it can become leader with too " +
       "few votes, the group continues without that write.",
     slip: "Node 2 becomes leader with only its own vote, so it never learns about the write.",
+    slipAt: "becomes leader",
     takeaway:
       "A new leader needs enough votes that at least one comes from a node that has the write.",
   },
@@ -35,6 +43,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "Node 0 has been replaced as leader but does not know it. A client sends it a " +
       "linearizable read, and gets a value that had already been overwritten.",
     slip: "Node 0 responds without checking that it is still the leader.",
+    slipAt: "A client reads k0 on node 0",
     takeaway:
       "A leader confirms with its followers that it is still the leader before it serves a " +
       "linearizable read.",
@@ -45,6 +54,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "A follower confirms a write although its disk is full. If it crashes now, only the " +
       "leader has the write.",
     slip: "Node 1 confirms the write without having stored it.",
+    slipAt: "Node 1 confirms receipt",
     takeaway: "A follower confirms a write only after storing it on disk.",
   },
   "dead-value": {
@@ -54,6 +64,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "acknowledged. Another node becomes leader. When node 0 rejoins, it must discard that " +
       "write.",
     slip: "Node 0 merges its unacknowledged write into the state that it gets from the new leader.",
+    slipAt: "sends node 0 the state of the new epoch",
     takeaway:
       "A node that rejoins adopts the new leader's state and discards its own conflicting " +
       "writes.",
@@ -65,6 +76,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "tombstone. If the tombstone is dropped as soon as a quorum has it, node 2 never " +
       "learns about the delete.",
     slip: "The tombstone is gone, so node 2 never learns that the key was deleted.",
+    slipAt: "All links are restored",
     takeaway: "The tombstone is kept until every follower has it.",
   },
   overtaken: {
@@ -74,6 +86,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "only the earlier one. A new leader that copies the state of the most advanced node " +
       "loses the earlier write.",
     slip: "Node 1 replaces its state with that of node 2, and drops a write that only node 1 had.",
+    slipAt: "becomes leader",
     takeaway: "The new leader merges the data of all nodes that voted for it.",
   },
   "blank-promise": {
@@ -82,6 +95,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "Node 1 had an acknowledged write and then lost its disk. Now empty, it votes for " +
       "node 2, which assumes that its voters have all acknowledged writes between them.",
     slip: "Node 1 no longer has the write, but its vote still counts.",
+    slipAt: "Node 1 votes for node 2",
     takeaway: "The vote of a node that has lost its data does not count.",
   },
   "promise-under-way": {
@@ -92,6 +106,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
     slip:
       "Node 1 voted for node 0 in epoch 4, but forgot that in the restart and follows node 2 " +
       "again.",
+    slipAt: "Node 1 confirms receipt to node 2",
     takeaway: "A node stores its vote before sending it.",
   },
   "quorum-unheard": {
@@ -101,6 +116,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "acknowledged under the new quorum. Then a node that still assumes the old quorum " +
       "becomes leader.",
     slip: "One confirmation is now enough, but only nodes 0 and 1 know that.",
+    slipAt: "is now acknowledged",
     takeaway:
       "Lowering the quorum is itself a write. It takes effect only after the old quorum has " +
       "confirmed it.",
@@ -111,6 +127,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "Node 0 restarts, believes that it was the last leader, and tries to resume. In the " +
       "meantime, another node has become leader and acknowledged a write.",
     slip: "Node 0 resumes with only two votes, and neither voter knows about epoch 2.",
+    slipAt: "node 0 becomes leader",
     takeaway:
       "A returning leader needs enough votes that at least one voter would know about a newer " +
       "leader.",
@@ -121,6 +138,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "Node 0 is catching up in two pages. If it confirms new writes after the first page, " +
       "it counts toward the quorum, although its data would not survive an election.",
     slip: "Node 0 confirms a write while it is still missing older ones.",
+    slipAt: "k0 = w4 to nodes 0 and 2. Node 0 confirms",
     takeaway: "A follower confirms nothing until it has caught up.",
   },
   "overwritten-in-catch-up": {
@@ -130,6 +148,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "If node 2 considers itself complete after the last page, an acknowledged write has " +
       "fewer replicas than the leader thinks.",
     slip: "Node 2 reports that it has everything, but it has never received k3.",
+    slipAt: "Node 2 confirms receipt",
     takeaway: "The follower also waits for all writes made before the last page was built.",
   },
   "two-names": {
@@ -138,6 +157,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "For a while, node 1's hostname points to node 2. Node 2 confirms a write under both " +
       "names, and the leader counts it as two followers.",
     slip: "Node 0 gets two confirmations from node 2 and counts two followers.",
+    slipAt: "is now acknowledged",
     takeaway: "A node is identified by its own ID, not by the address at which it was reached.",
   },
   "unnoted-memory": {
@@ -148,6 +168,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
     slip:
       "Node 2 counts toward the quorum again, although too few nodes have recorded that its " +
       "old vote is void.",
+    slipAt: "is now acknowledged",
     takeaway:
       "Before an empty node counts again, enough other nodes must record its new incarnation, " +
       "which voids its old votes.",
@@ -159,6 +180,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "new incarnation. The last vote that node 1 receives includes that record, and node 1 " +
       "must act on it.",
     slip: "Node 1 still counts the vote that node 2 cast before it lost its data.",
+    slipAt: "node 1 becomes leader",
     takeaway: "A candidate discards a vote once it learns that the voter has lost its data.",
   },
   "replaced-at-once": {
@@ -170,6 +192,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
     slip:
       "Node 0 starts the second change before nodes 1 and 2 have confirmed the first, so it " +
       "stops waiting for them.",
+    slipAt: "to {0, 1, 3}",
     takeaway:
       "Members change one at a time, and each change needs a quorum of both the old and the " +
       "new voters.",
@@ -181,6 +204,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "accepted a write to that other key, but no follower has it yet. If the leader " +
       "rejects the request and then crashes, it has revealed a write that never committed.",
     slip: "Node 0 reveals a write that no other node has.",
+    slipAt: "The precondition fails",
     takeaway: "A leader reports a precondition's result only after what it checked has committed.",
   },
   "read-too-early": {
@@ -190,6 +214,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "If the leader responds before that write is replicated and then crashes, the client " +
       "has seen a value that never committed.",
     slip: "Node 0 returns a write that no other node has.",
+    slipAt: "A client reads tc on node 0",
     takeaway: "A batch returns only after everything it read has committed.",
   },
   "half-a-batch": {
@@ -198,7 +223,8 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "Three keys are written in one batch, and one of them is overwritten later. Node 2 " +
       "was cut off and catches up in two pages, with the overwritten key in the second. If " +
       "it serves the first page right away, a reader sees only part of the batch.",
-    slip: "Node 2 serves reads from the first page before the second has arrived.",
+    slip: "Node 2 makes the first page readable before the second has arrived.",
+    slipAt: "sends catch-up data to node 2",
     takeaway: "A follower exposes the data from a catch-up only when all of it has arrived.",
   },
 };

@@ -36,7 +36,7 @@ export function inOtherRun(position: Position): Position {
 
 /** The step in which the bug occurs, if the current run has one. */
 export function slipOf({ story, isCorrect }: Position): number | undefined {
-  return story.withBug === undefined || isCorrect ? undefined : bugStepOf(story);
+  return story.withBug === undefined || isCorrect ? undefined : story.slipStep;
 }
 
 /** The URL fragment, such as `#unfenced-leader/correct/7`. */
@@ -68,25 +68,14 @@ export function statesOf({ steps }: StoryRun, nodes: number): NodeState[][] {
   });
 }
 
-/** The step of the correct run that prevents the violation. */
-export function divergenceOf({ withBug, withoutBug }: Story): number {
-  return firstOther(withoutBug, withBug);
-}
-
-/** The step in which the bug occurs. It is never later than the next-to-last step. */
-export function bugStepOf({ withBug, withoutBug }: Story): number {
-  // A message that is never sent shows up as a difference only in the last step.
-  return Math.min(firstOther(withBug, withoutBug), withBug.steps.length - 2);
-}
-
 /**
- * Finds the first step whose text or node values differ from the other run's. If that step is only
- * a fault, it returns the next step in which a node acts.
+ * The step of the correct run that prevents the violation: the first whose text or node values
+ * differ from the other run's. If that step is only a fault, it is the next in which a node acts.
  */
-function firstOther(run: StoryRun, other: StoryRun): number {
-  const [signs, others] = [signsOf(run), signsOf(other)];
+export function divergenceOf({ withBug, withoutBug }: Story): number {
+  const [signs, others] = [signsOf(withoutBug), signsOf(withBug)];
   const divergence = signs.findIndex((sign, step) => others[step] !== sign);
-  const doing = run.steps.findIndex((step, index) => {
+  const doing = withoutBug.steps.findIndex((step, index) => {
     return index >= divergence && step.signs.includes("");
   });
   return divergence === -1 || doing === -1 ? signs.length - 1 : doing;

@@ -53,6 +53,8 @@ export interface Story extends Play {
   readonly bug: string;
   /** What the bug does. It is shown at the step where the bug occurs. */
   readonly slip: string;
+  /** That step of `withBug`, counted from 0. */
+  readonly slipStep: number;
   readonly withBug: StoryRun;
 }
 
