@@ -102,6 +102,18 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     await untilUsual();
   });
 
+  test("gives another client's temporary change back its own time after a sweep", async () => {
+    await patch({ writeQuorum: 2, maxDelay: "1ms", revertAfter: "10m" });
+    const page = await open(0);
+    await confirm(page, "Try every quorum", "from 1 to 2", "Try every quorum");
+    await page.getByRole("row", { name: "2 0ms–1ms 40" }).waitFor();
+    await page.getByText(/in 5\d\d s, unless the change is renewed/).waitFor();
+    await page.close();
+    expect(await config()).toMatchObject({ writeQuorum: 2, maxDelay: "1ms", revert: USUAL });
+    await patch({ revertAfter: 0 });
+    await untilUsual();
+  });
+
   /** Starts a sweep, and holds it at the first write with its last quorum. */
   async function stuckInSweep(): Promise<Page> {
     const page = await open(0);

@@ -1,6 +1,8 @@
 /** Each lesson shows what it claims on real nodes, and restores the cluster afterward. */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import type { LessonRun, LessonStep } from "../../src/api/lessons.ts";
+import { call } from "../support/call.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
 import { askLessons, runUntil } from "../support/lessons.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -167,6 +169,34 @@ describe("a lesson", () => {
     expect(await stateOf(cluster)).toEqual({ ...before, possibleLoss });
     before = await stateOf(cluster);
     await play("lag");
+  });
+
+  const patch = (base: string | undefined, body: object) => call("PATCH", `${base}/config`, body);
+
+  test.each([{ writeQuorum: 1 }, { maxDelay: "5ms" }])(
+    "is refused while %j is temporary, and leaves that change alone",
+    async (change) => {
+      const leader = `${cluster.url}/via/leader`;
+      await patch(leader, { ...change, revertAfter: "5m" });
+      const { status, body } = await askLessons(cluster.url, "run", { lesson: "lag" });
+      expect([status, body.message]).toEqual([400, expect.stringContaining("Restore now")]);
+      expect((await stateOf(cluster)).config).toMatchObject({ ...change, revert: {} });
+      await patch(leader, { revertAfter: 0 });
+      expect(await stateOf(cluster)).toEqual(before);
+    },
+  );
+
+  test("refuses the console's changes, and ends a temporary one made at the leader", async () => {
+    const { leader } = await cluster.see();
+    const change = { writeQuorum: 3, maxDelay: "5ms", revertAfter: "5m" };
+    await askLessons(cluster.url, "run", { lesson: "cost-of-a-write" });
+    await runUntil(cluster.url, ({ steps }) => steps.length > 0);
+    const refused = await patch(`${cluster.url}/via/leader`, change);
+    expect(refused.body).toMatchObject({ message: expect.stringContaining("lesson is already") });
+    expect((await patch(leader?.url, change)).status).toBe(200);
+    const { body } = await askLessons(cluster.url, "stop");
+    expect(body.run?.problem).toBeNull();
+    expect(await stateOf(cluster)).toEqual(before);
   });
 
   test("with an unknown name is refused with a list of the available lessons", async () => {

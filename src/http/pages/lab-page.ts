@@ -39,12 +39,12 @@ export function labPage(handlers: readonly LabHandler[], lab: LabNodes): Fetch {
     if (pathname === "/stories") return storiesPage();
     if (pathname === "/ui/session") return jsonOf(session);
     if (pathname === "/overview") return jsonOf(await directory.look(request));
-    if (pathname.startsWith("/via/")) return send(request, ...splitVia(request.url));
-    if (AT_LEADER.test(pathname)) return send(request, "leader", pathname.slice(1) + search);
     for (const handler of handlers) {
       const answered = await handler(request);
       if (answered !== undefined) return answered;
     }
+    if (pathname.startsWith("/via/")) return send(request, ...splitVia(request.url));
+    if (AT_LEADER.test(pathname)) return send(request, "leader", pathname.slice(1) + search);
     throw refusal("not_found", "This path does not exist; the console is at /.");
   }
 

@@ -50,9 +50,11 @@ export function lessonRoutes(lab: LocalLab, ended: AbortSignal): LabRoutes {
       const lesson = LESSONS.find(({ id }) => id === body.lesson);
       const unknown = `"lesson" must be one of ${LESSONS.map(({ id }) => id).join(", ")}.`;
       if (refused !== null || lesson === undefined) throw new UsageError(refused ?? unknown);
-      runner.start(lesson);
+      await runner.start(lesson);
       return answer();
     }),
+    // The lesson would undo the change, or be misled by it. Otherwise the request is forwarded.
+    "PATCH /via/leader/config": async () => runner.refuseIfBusy(),
     // Responds once the cluster is restored.
     "POST /lab/lessons/stop": () => runner.stop().then(answer),
   };

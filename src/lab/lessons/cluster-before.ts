@@ -1,4 +1,5 @@
 /** Records the cluster's state before a lesson and restores it afterward. */
+import type { ConfigAnswer } from "../../api/config.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { NodeRequest } from "../../client/exchange.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";
@@ -13,8 +14,23 @@ const RESTORE_MS = 30_000;
 export interface ClusterBefore {
   readonly leader: LabNode;
   readonly followers: readonly LabNode[];
-  /** The leader's `/config` response. */
+  /** The leader's permanent settings. */
   readonly config: Readonly<Record<string, unknown>>;
+}
+
+/** A lesson sets the quorum and the delay, which would cut short a temporary change of either. */
+export async function refuseTemporarySettings({ nodes }: LocalLab): Promise<void> {
+  for (const node of nodes.filter(({ state }) => state === "running")) {
+    if ((await statusOf(node)).role !== "leader" || !(await configOf(node)).revert) continue;
+    throw new LessonError(
+      "The quorum or the delay is temporary. Wait until that ends, or click Stop or Restore now " +
+        "under Quorum and delay.",
+    );
+  }
+}
+
+async function configOf(node: LabNode): Promise<ConfigAnswer> {
+  return (await askNode(node, { path: "/config" })).body as unknown as ConfigAnswer;
 }
 
 /** Records the cluster's state. Throws LessonError if it is not healthy enough for a lesson. */
@@ -33,8 +49,10 @@ export async function recordCluster(lab: LocalLab, signal: AbortSignal): Promise
   }
   const timeout = AbortSignal.any([signal, AbortSignal.timeout(RESTORE_MS)]);
   await until("all followers to catch up", timeout, () => isHealthy(leader, followers));
-  const { body: config } = await askNode(leader, { path: "/config", signal });
-  return { leader, followers, config };
+  // A client of the leader's own port may have made a temporary change since the lesson started.
+  const { revert, ...current } = await configOf(leader);
+  const { after: _, ...permanent } = revert ?? {};
+  return { leader, followers, config: { ...current, ...permanent } };
 }
 
 /** Restores the nodes, leader, quorum and delay, and deletes the lessons' keys. */

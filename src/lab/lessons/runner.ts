@@ -3,7 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LessonRun, LessonStep } from "../../api/lessons.ts";
 import { UnreachableError } from "../../cli/nodes/errors.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
-import { type ClusterBefore, recordCluster, restoreCluster } from "./cluster-before.ts";
+import {
+  type ClusterBefore,
+  recordCluster,
+  refuseTemporarySettings,
+  restoreCluster,
+} from "./cluster-before.ts";
 import type { Lesson } from "./lesson.ts";
 import { LessonError } from "./requests.ts";
 import { Stage } from "./stage.ts";
@@ -34,10 +39,17 @@ export class LessonRunner {
     await Promise.race([this.#changed.promise, sleep(WAIT_MS, undefined, { ref: false })]);
   }
 
-  start(lesson: Lesson): void {
+  /** Throws LessonError until the current lesson has restored the cluster. */
+  refuseIfBusy(): void {
     if (this.run?.state === "running" || this.run?.state === "tidying") {
       throw new LessonError("A lesson is already running. Wait for it or stop it.");
     }
+  }
+
+  async start(lesson: Lesson): Promise<void> {
+    this.refuseIfBusy();
+    await refuseTemporarySettings(this.#lab);
+    this.refuseIfBusy();
     this.#show({
       lesson: lesson.id,
       state: "running",

@@ -67,13 +67,15 @@ export class Experiment {
     return this.#run("sweep", async (before) => {
       const set = (writeQuorum: number) =>
         this.#settings.change({ writeQuorum }, { temporary: true });
+      const isOwn = this.#settings.renews;
       this.clear();
       for (let quorum = 1; quorum <= followers && this.#goesOn; quorum++) {
         const config = this.#configIn(await set(quorum));
         if (config !== undefined) await this.#write(config);
       }
       // Temporary changes from before the sweep outlast it.
-      const back = before.revert ? set(before.writeQuorum) : this.#settings.restore();
+      const back =
+        before.revert && isOwn ? set(before.writeQuorum) : this.#settings.handBack(before);
       this.#configIn(await back);
     });
   }

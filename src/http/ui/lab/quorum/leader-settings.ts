@@ -56,6 +56,13 @@ export class LeaderSettings {
     return this.#patch({ revertAfter: 0 });
   }
 
+  /** Returns to earlier settings. If they were temporary, they get the time that they had left. */
+  handBack({ writeQuorum, revert }: ConfigAnswer): Promise<Reply> {
+    if (toMs(revert?.after ?? "") === 0) return this.restore();
+    this.#stopRenewing();
+    return this.#patch({ writeQuorum, revertAfter: revert?.after });
+  }
+
   /** Makes the temporary changes permanent. A default quorum that is unchanged stays one. */
   async keep({ writeQuorum, minDelay, maxDelay, revert }: ConfigAnswer): Promise<Reply> {
     const kept = {
