@@ -44,7 +44,7 @@ const LAB_MS = 30_000;
 
 const COMMANDS = `
 Faults are injected only if you specify how. For a local cluster, pass --lab the
-URL that kvnode cluster prints after "Faults page". For any other cluster,
+URL that kvnode cluster prints after "Start here". For any other cluster,
 provide commands. Each runs in a shell (sh -c) without a terminal, as often as
 needed. {node} is replaced by the node's ID, {host} and {port} by its address.
 These values contain only letters, digits and ._:- so they need no quotes.

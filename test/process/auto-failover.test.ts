@@ -1,4 +1,5 @@
 /** `kvnode cluster --auto-failover` has no controller, but keeps the interface it had with one. */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -6,6 +7,7 @@ import { type AutoFailoverCluster, startAutoFailover } from "../support/auto-fai
 import { call } from "../support/call.ts";
 import { freePorts } from "../support/free-port.ts";
 import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { addressesToOpen } from "../support/lab-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -24,7 +26,7 @@ describe("a cluster with --auto-failover", () => {
   test("lists six nodes on the usual ports and no controller", () => {
     const output = cluster.process.stdout();
     expect(output).toContain("one leader and 5 followers");
-    expect(output).toContain(`Web console: ${cluster.url}/\n`);
+    expect(addressesToOpen(output)).toHaveLength(1);
     expect(output.match(/^worker\d +http\S+ +\d+ +(leader|follower)$/gm)).toHaveLength(6);
     expect(output).not.toMatch(/^controller /m);
   });

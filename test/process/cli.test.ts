@@ -1,4 +1,5 @@
 /** The CLI commands as a user or script runs them, against real processes. */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { freePort, freePorts } from "../support/free-port.ts";
@@ -12,6 +13,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { addressesToOpen } from "../support/lab-cluster.ts";
 import { startScriptedNode, statusOf } from "../support/scripted-node.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -579,6 +581,7 @@ describe("kvnode cluster", () => {
     expect(examples).toContain(`:${port + 1}/kv/greeting`);
     expect(examples).toContain("# stops follower1");
     expect(examples).toMatch(/^Faults page: (\S+)$.*^Start here: \1 /ms);
+    expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
     cluster.kill("SIGTERM");
     await cluster.finished;
   });

@@ -1,8 +1,10 @@
 /** The CLI commands against a real partitioned cluster started by `kvnode cluster`. */
+
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
 import { freePorts } from "../support/free-port.ts";
 import { type KvnodeProcess, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { addressesToOpen } from "../support/lab-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -94,7 +96,7 @@ describe("the commands with a partitioned cluster of four", () => {
   test("the cluster prints the URL of its web console and next steps", () => {
     const output = cluster.process.stdout();
     expect(output).toContain("16 partitions with 3 replicas each on 4 workers, write quorum 2");
-    expect(output).toContain(`Web console: ${cluster.controller}/`);
+    expect(addressesToOpen(output)).toHaveLength(1);
     expect(output).toMatch(/^controller +http/m);
     expect(output).toMatch(/^worker4 +http/m);
   });

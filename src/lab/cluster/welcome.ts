@@ -16,10 +16,10 @@ export interface Welcome {
   readonly summary: string;
   readonly roleOf?: (id: string) => string;
   readonly removed?: readonly ChildNode[];
-  /** The node whose console to open. */
+  /** The node whose console to open if the lab has none. */
   readonly url: string;
   readonly examples: readonly string[];
-  readonly hint: string;
+  readonly hint?: string;
 }
 
 /** `lab` is the URL of the lab's console, if it is served. */
@@ -30,16 +30,14 @@ export function printWelcome({ plan, nodes }: RunningCluster, welcome: Welcome, 
   printNodes(nodes, roleOf);
   const names = removed.map(({ plan }) => plan.id);
   if (names.length > 0) printLine(`Removed from the group: ${names.join(", ")}`);
-  // Scripts take the URL for `kvnode prove --lab` from this line.
-  const pages = `Web console: ${url}/${lab === undefined ? "" : `\nFaults page: ${lab}`}`;
-  const tries = [`Try from another terminal${clientNeeds(plan.settings)}:`, ...examples].join(
-    "\n  ",
+  printLine(
+    [`\nTry from another terminal${clientNeeds(plan.settings)}:`, ...examples].join("\n  "),
   );
+  if (hint !== undefined) printLine(hint);
+  // Scripts take the URL for `kvnode prove --lab` from this line. A person needs only the next one.
+  if (lab !== undefined && !process.stdout.isTTY) printLine(`Faults page: ${lab}`);
   const what = lab === undefined ? "nodes and keys" : "nodes, keys, faults and lessons";
   printLine(`
-${plan.kind === "group" ? `${tries}\n${pages}` : `${pages}\n${tries}`}
-${hint}
-
 ${colors.bold(`Start here: ${lab ?? `${url}/`}`)} shows the ${what}.
 Ctrl-C stops all nodes.`);
 }
@@ -57,7 +55,7 @@ export function welcomeToGroup({ settings }: ClusterPlan, group: StartedGroup): 
     `${program} check${at}`,
   ];
   const summary = `write quorum ${writeQuorum} of ${followers}, ${delayOf(settings)}`;
-  return { summary, removed, url, examples, hint: `API reference: ${url}/swagger` };
+  return { summary, removed, url, examples };
 }
 
 export function welcomeToPartitioned(
@@ -78,7 +76,6 @@ export function welcomeToPartitioned(
       `kill -9 ${victim?.pid}    # kills ${victim?.plan.id}; failover takes ${failoverTime(plan)}`,
       `${program} check --node ${url}`,
     ],
-    hint: `API reference: ${first?.plan.address}/swagger`,
   };
 }
 

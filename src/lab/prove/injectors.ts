@@ -75,12 +75,12 @@ async function run(command: string): Promise<void> {
   throw new CommandError(`This command failed with exit code ${code}: ${command}`);
 }
 
-/** Throws CommandError if the URL is not a faults page. */
+/** Throws CommandError if the URL is not the lab's console. */
 export async function labInjectorOf(lab: NodeClient): Promise<FaultInjector> {
   const { nodes, partitioned } = await lab.get<LabView>("/lab/state");
   if (!Array.isArray(nodes)) {
-    const hint = 'Use the URL that kvnode cluster prints after "Faults page"';
-    throw new UsageError(`${lab.url} is not a faults page. ${hint}.`);
+    const hint = 'Use the URL that kvnode cluster prints after "Start here"';
+    throw new UsageError(`${lab.url} is not the console of kvnode cluster. ${hint}.`);
   }
   const names = nodes.map(({ name }) => name);
   const ask = async (path: string, body: object) => {
