@@ -40,6 +40,15 @@ export function list(names: readonly string[], most = 4): string {
   return names.length < 2 ? last : `${names.slice(0, -1).join(", ")} and ${last}`;
 }
 
+/**
+ * A role as it reads beside the node's name. Nodes are often named after their first role, and
+ * `leader: follower` after a failover looks like a mistake, so that becomes `now a follower`.
+ */
+export function roleBeside(name: string, role: string): string {
+  if (role === "leader" && /^follower\d*$/.test(name)) return "now the leader";
+  return role === "follower" && name === "leader" ? "now a follower" : role;
+}
+
 /** `a and b` if all are needed, otherwise `any one of a, b and c` or `any 2 of a, b and c`. */
 export function anyOf(names: readonly string[], needed: number): string {
   if (needed >= names.length) return list(names);

@@ -55,6 +55,7 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await page.getByLabel("Key", { exact: true }).fill("<i>key</i>");
     await write(page, "<b>first</b>");
     await follower.getByText('"<b>first</b>"').waitFor();
+    await page.getByText("A version is epoch.sequence.").waitFor();
     await pressByKeyboard(page, button(page, "From leader to follower1: connected"));
     await page.getByText("cut to F1").waitFor();
     await write(page, "second");
@@ -121,9 +122,15 @@ describe.skipIf(!hasBrowser)("the Lab view of kvnode cluster", () => {
     await page.getByText("Start it again, or promote another node.").waitFor();
     await page.goBack();
     await button(page, "Promote follower1").click();
-    await box(page, "follower1").getByText("leader", { exact: true }).waitFor();
+    await box(page, "follower1").getByText("now the leader").waitFor();
     await button(page, "Repair all").click();
-    await box(page, "leader").getByText("follower", { exact: true }).waitFor();
+    await box(page, "leader").getByText("now a follower").waitFor();
+    for (const view of ["Lessons", "Overview"]) {
+      await page.getByRole("link", { name: view }).click();
+      await box(page, "follower1").getByText("now the leader").waitFor();
+      await box(page, "leader").getByText("now a follower").waitFor();
+      await box(page, "follower2").getByText("follower", { exact: true }).waitFor();
+    }
   });
 
   test("shows a key's replicas and the fixed quorum of a partitioned cluster", async () => {

@@ -2,6 +2,7 @@
 import { useEffect, useMemo } from "preact/hooks";
 import { clockTime } from "../../../base/words.ts";
 import { Card, Table } from "../parts/layout.tsx";
+import { VersionHint } from "../parts/version.tsx";
 import { useLive } from "../shell/contexts.ts";
 import { type ChangeRow, type ChangesState, ROWS_MAX } from "./changes.ts";
 import { type Place, usePlace } from "./place.ts";
@@ -48,6 +49,7 @@ export function ChangesCard() {
           ))}
         </Table>
       )}
+      {rows.length > 0 && <VersionHint />}
     </Card>
   );
 }

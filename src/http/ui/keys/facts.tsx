@@ -5,6 +5,7 @@ import { countMembers } from "../../../base/collection-types.ts";
 import { size } from "../../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Button, Form } from "../parts/controls.tsx";
+import { Version } from "../parts/version.tsx";
 import { useDenial, useSession } from "../shell/contexts.ts";
 import type { Entry } from "./entry.ts";
 import { usePlace } from "./place.ts";
@@ -27,7 +28,7 @@ export function Facts(props: FactsProps) {
   const facts = Object.entries({
     Type: typeNameOf(value),
     Size: value.type === "collection" ? countMembers(value.kind, value.size) : size(bytes),
-    Version: version,
+    Version: <Version of={version} />,
     Partition: usePartitionOf(props.name),
     TTL: <Ttl {...props} />,
   }).filter(([, fact]) => fact !== undefined);

@@ -4,9 +4,10 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { LessonRun, LessonStep, SceneNode } from "../../../api/lessons.ts";
 import type { Overview } from "../../../api/overview.ts";
-import { count, duration } from "../../../base/words.ts";
+import { count, duration, roleBeside } from "../../../base/words.ts";
 import { Button } from "../parts/controls.tsx";
 import { useSize } from "../parts/layout.tsx";
+import { VersionHint } from "../parts/version.tsx";
 import { Picture, type PictureLink, type PictureNode } from "../picture/picture.tsx";
 import { useOverview } from "../shell/contexts.ts";
 import { Messages } from "./messages.tsx";
@@ -88,6 +89,7 @@ export function Player({ run, playback, children, onStop, onAgain }: PlayerProps
         </div>
       )}
       {children}
+      {hasStarted && <VersionHint />}
     </section>
   );
 }
@@ -147,7 +149,7 @@ function boxOf(node: SceneNode, frame: Frame, step: LessonStep | undefined): Pic
     name,
     leads,
     tone: isCurrent ? "ok" : "warn",
-    caption: age + (role ?? "unknown"),
+    caption: age ? age + role : roleBeside(name, role ?? "unknown"),
     detail: step && (
       <>
         <span class="lesson-value">

@@ -1,7 +1,7 @@
 /** The members of a group, with the controls to add, remove and promote one. */
 import { useState } from "preact/hooks";
 import type { Overview, OverviewNode } from "../../../api/overview.ts";
-import { size } from "../../../base/words.ts";
+import { roleBeside, size } from "../../../base/words.ts";
 import { viaNode } from "../net/requests.ts";
 import { Button, Denied, Field, Form } from "../parts/controls.tsx";
 import { Card, Table } from "../parts/layout.tsx";
@@ -76,7 +76,7 @@ function Facts({ node }: { readonly node: OverviewNode }) {
     <>
       <th scope="row">{name}</th>
       <td>{address === "" ? "–" : <a href={address}>{address}</a>}</td>
-      <td>{role ?? "–"}</td>
+      <td>{roleBeside(name, role ?? "–")}</td>
       <td>
         <Pill tone={STATE_TONES[state]}>{state}</Pill>
       </td>

@@ -1,6 +1,6 @@
 /** The live picture of the nodes. */
 import type { Overview, OverviewNode } from "../../../api/overview.ts";
-import { count, size } from "../../../base/words.ts";
+import { count, roleBeside, size } from "../../../base/words.ts";
 import { Card } from "../parts/layout.tsx";
 import type { Tone } from "../parts/note.tsx";
 import { Picture, type PictureLink } from "../picture/picture.tsx";
@@ -45,7 +45,8 @@ function captionOf(node: OverviewNode, leader: string | null): string {
   if (isDeposed(node, leader)) return "former leader";
   if (role === "candidate") return "requesting votes";
   if (leader === null && role === "follower") return "no leader";
-  return state === "up" ? role : role === "leader" ? "leader, not ready" : state;
+  if (state === "up") return roleBeside(node.name, role);
+  return role === "leader" ? "leader, not ready" : state;
 }
 
 function Figures({ node: { lagEntries, partitions, keys, memory, role } }: { node: OverviewNode }) {

@@ -9,6 +9,7 @@ import { usePoll } from "../../net/use-poll.ts";
 import { Button, Field, Form, useBusy } from "../../parts/controls.tsx";
 import { Card } from "../../parts/layout.tsx";
 import { Answer, Banner } from "../../parts/note.tsx";
+import { VersionHint } from "../../parts/version.tsx";
 import { Picture } from "../../picture/picture.tsx";
 import { navigate, useOverview } from "../../shell/contexts.ts";
 import { hrefOf, type RouteParameters } from "../../shell/route.ts";
@@ -147,6 +148,7 @@ function WriteCard({ state, watched, onWatch, whileWriting }: WriteProps) {
         </p>
       )}
       <Answer note={note} />
+      <VersionHint />
     </Card>
   );
 }

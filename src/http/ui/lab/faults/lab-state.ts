@@ -1,6 +1,6 @@
 /** Interprets the lab's view of its nodes: who leads, what is stale, and what the picture says. */
 import type { LabView, SeenLink, SeenNode } from "../../../../api/lab-view.ts";
-import { count } from "../../../../base/words.ts";
+import { count, roleBeside } from "../../../../base/words.ts";
 import { type NodeStatus, toNodeStatus } from "../node-status.ts";
 
 export interface NodeView extends Omit<SeenNode, "status"> {
@@ -97,8 +97,9 @@ export function boxOf(node: NodeView, state: LabState) {
   if (status.removed) return box("removed", "warn");
   const missing = (leader?.status?.watermark ?? 0) - watermark;
   if (role === "leader" && node !== leader) return box("old leader", "warn");
+  const caption = roleBeside(name, role);
   // The button to promote it needs the room.
-  return box(missing > 0 && !canPromote(node, state) ? `${role}, ${missing} behind` : role);
+  return box(missing > 0 && !canPromote(node, state) ? `${caption}, ${missing} behind` : caption);
 }
 
 /** One line for each pair of nodes that has a fault or replicates the watched key. */

@@ -8,6 +8,7 @@ import { usePoll } from "../../net/use-poll.ts";
 import { Button, useBusy } from "../../parts/controls.tsx";
 import { Card, useSize } from "../../parts/layout.tsx";
 import { Answer } from "../../parts/note.tsx";
+import { Version } from "../../parts/version.tsx";
 import type { Action } from "./lab-questions.ts";
 import { type WaterfallRow, waterfall } from "./waterfall.ts";
 import { delayedCount, summaryOf, TRACE_PATH, traceWrite } from "./write-trace.ts";
@@ -55,7 +56,7 @@ function Trace({ write }: { readonly write: SeenWrite }) {
       <p class="trace-summary">
         <strong>{title}</strong> {sentence}{" "}
         <span class="quiet">
-          Key {write.key}, version {write.version}.
+          Key {write.key}, version <Version of={write.version} />.
         </span>
       </p>
       <Waterfall write={write} />

@@ -1,0 +1,17 @@
+/** Explains versions. They are shown in full, because `If-Match` and `?atleast=` take them so. */
+
+const HINT =
+  "A version is epoch.sequence. The epoch starts from the clock and rises with each new leader. " +
+  "The sequence rises with each write.";
+
+export function VersionHint() {
+  return <p class="hint">{HINT}</p>;
+}
+
+export function Version({ of }: { readonly of: string }) {
+  return (
+    <span title={HINT}>
+      <span>{of}</span> <span class="quiet">(epoch.sequence)</span>
+    </span>
+  );
+}
