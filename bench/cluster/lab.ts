@@ -53,8 +53,10 @@ export class Lab {
     return lab;
   }
 
+  /** The permanent settings. Restoring temporary ones would make them permanent. */
   async settings(): Promise<LabSettings> {
-    const config = await call(this.leader, "/config");
+    const current = await call(this.leader, "/config");
+    const config = { ...current, ...(current.revert as object | undefined) };
     return {
       writeQuorum: Number(config.writeQuorum),
       minDelayMs: durationOf(config.minDelay),

@@ -4,7 +4,7 @@
  * ratios, with a Student's t interval.
  */
 import { mean, sampleStandardDeviation } from "simple-statistics";
-import { studentT } from "./student.ts";
+import { studentT } from "../runner/student.ts";
 
 /** `undecided` means that more pairs are needed. */
 export type Verdict = "faster" | "slower" | "equal" | "undecided";

@@ -22,7 +22,9 @@ export interface RoutedLoopOptions extends Omit<LoadOptions, keyof Target> {
 }
 
 /** Runs a load against a single target. */
-export function runClosedLoop(options: LoadOptions & { clients: number }): Promise<LoadRecord> {
+export function runClosedLoop(
+  options: LoadOptions & Pick<RoutedLoopOptions, "clients" | "seconds">,
+): Promise<LoadRecord> {
   return runRoutedLoop({ ...options, targets: [options] });
 }
 

@@ -1,10 +1,10 @@
 /** The paragraph under the consistency check, chosen from what the checks found. */
 import { median, sum } from "simple-statistics";
 import { EQUAL_MS_MAX } from "../cluster/lab.ts";
-import { count, plural } from "../runner/words.ts";
+import { count, describeDelay, plural } from "../runner/words.ts";
 import { type ConsistencyRow, consistencyRows, differingKeys, hasMismatch } from "./consistency.ts";
 import { milliseconds, nameQuorums } from "./format.ts";
-import type { Results, Setting } from "./results.ts";
+import { longDelayResults, type Results, type Setting } from "./results.ts";
 
 /** A delay that is long enough for the check to catch followers that are behind. */
 const VISIBLE_DELAY_MS = 50;
@@ -12,33 +12,51 @@ const VISIBLE_DELAY_MS = 50;
 /** The state right after the writes, after catch-up, and at the end of the benchmark. */
 export function explainConsistency(results: Results): string {
   if (results.setting.followers === 0) return "The leader has no followers to compare it with.";
-  const rows = consistencyRows(results);
-  const sentences = [immediately(rows, results), eventually(results), finalCheck(results)];
+  const long = longDelayResults(results);
+  const sentences = [
+    immediately(results, long === undefined ? "Right after" : after(results)),
+    long && immediately(long, after(long), results),
+    eventually(results),
+    finalCheck(results),
+  ];
   return sentences.filter(Boolean).join(" ");
 }
 
-function immediately(rows: readonly ConsistencyRow[], results: Results): string {
+function after({ setting }: Results): string {
+  return `With a delay of ${describeDelay(setting)}, right after`;
+}
+
+/** `earlier` is the series that was described before, whose explanation is not repeated. */
+function immediately(results: Results, when: string, earlier?: Results): string {
+  const rows = consistencyRows(results);
   const lags = rows.flatMap((row) => row.lags);
   const unread = sum(rows.map((row) => row.runs)) - lags.length;
   const skipped = unread === 0 ? "" : `A node could not be read after ${plural(unread, "run")}. `;
   if (lags.length === 0) return skipped.trim();
-  const behind = rows.filter((row) => row.matchedImmediately < row.lags.length);
+  const behind = rowsBehind(results);
   if (behind.length === 0) {
     return (
-      `${skipped}Right after the last write, every follower matched the leader in ` +
+      `${skipped}${when} the last write, every follower matched the leader in ` +
       `${lags.length} of ${plural(lags.length, "run")}. ${whyNoLag(rows, results.setting)}`
     ).trim();
   }
+  const why = whyLag(behind, results);
+  const isSaid = earlier !== undefined && why === whyLag(rowsBehind(earlier), earlier);
   const runs = lags.filter((lag) => lag.followers > 0).length;
   const keys = Math.max(...lags.map((lag) => lag.keys));
   return (
-    `${skipped}Right after the last write, at least one follower differed from the leader in ` +
+    `${skipped}${when} the last write, at least one follower differed from the leader in ` +
     `${runs} of ${plural(lags.length, "run")} (${nameQuorums(behind)}), by up to ` +
-    `${plural(keys, "key")}. ${whyLag(behind, results)}`
+    `${plural(keys, "key")}. ${isSaid ? "" : why}`
   ).trim();
 }
 
-function whyNoLag(rows: readonly ConsistencyRow[], { followers, maxDelayMs }: Setting): string {
+function rowsBehind(results: Results): ConsistencyRow[] {
+  return consistencyRows(results).filter((row) => row.matchedImmediately < row.lags.length);
+}
+
+function whyNoLag(rows: readonly ConsistencyRow[], setting: Setting): string {
+  const { followers, maxDelayMs, longDelayMs } = setting;
   if (rows.every((row) => row.quorum === followers)) {
     return rows.some((row) => row.failures > 0)
       ? ""
@@ -47,12 +65,12 @@ function whyNoLag(rows: readonly ConsistencyRow[], { followers, maxDelayMs }: Se
   const checkMs = median(rows.flatMap((row) => row.lags.map((lag) => lag.checkMs)));
   const delay = maxDelayMs === 0 ? "there was no delay" : `the delay was at most ${maxDelayMs} ms`;
   const hint =
-    maxDelayMs < VISIBLE_DELAY_MS
+    Math.max(maxDelayMs, longDelayMs) < VISIBLE_DELAY_MS
       ? ` To see them lag, use --max-delay ${VISIBLE_DELAY_MS}ms --writes 300.`
       : "";
   return (
-    `Only quorum ${followers} guarantees this. With a lower quorum the remaining followers can ` +
-    "be behind, but here they caught up before they were read: the check took about " +
+    `Only quorum ${followers} guarantees this. For a lower quorum the check is inconclusive: ` +
+    "the remaining followers may have caught up while they were read, since that took about " +
     `${milliseconds(checkMs)} and ${delay}.${hint}`
   );
 }
@@ -91,8 +109,8 @@ function eventually({ runs }: Results): string {
     );
   }
   return (
-    `After ${count(unequal)} of ${plural(runs.length, "run")} (counting the additional runs in ` +
-    `series.csv), the nodes still differed ${EQUAL_MS_MAX / 1000} s later.`
+    `After ${count(unequal)} of ${plural(runs.length, "run")} of all series, ` +
+    `the nodes still differed ${EQUAL_MS_MAX / 1000} s later.`
   );
 }
 

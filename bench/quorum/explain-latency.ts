@@ -1,17 +1,19 @@
 /**
- * The paragraph under the latency plot. Each sentence is chosen from the measurements, so it never
- * describes a trend that the run does not show.
+ * The paragraph under the latency plot. Each sentence is chosen from the measurements. It claims a
+ * difference only if that exceeds the noise between runs, and otherwise calls it inconclusive.
  */
 import { sum } from "simple-statistics";
 import { count, plural } from "../runner/words.ts";
-import { describeFailures, millisecondRange, milliseconds, nameQuorums } from "./format.ts";
+import { describeFailures, LIST, millisecondRange, milliseconds, nameQuorums } from "./format.ts";
+import { type Estimate, estimateChange, estimateMean, sideOf } from "./noise.ts";
 import { FEW_CLIENTS } from "./plan.ts";
 import { measuredRows, type QuorumRow, quorumRows, type Results, type Setting } from "./results.ts";
 
 /** A mean within this fraction of theory counts as agreeing with it. */
 const CLOSE = 0.1;
-/** Fewer clients must shrink the gap to this fraction before it is attributed to queueing. */
-const QUEUEING = 0.8;
+/** From this delay on, a longer one would hardly make the effect of the quorum clearer. */
+const CLEAR_DELAY_MS = 50;
+const WORK = "processing, I/O and queueing";
 
 /** What was measured, what theory predicts, why the two differ, and which writes failed. */
 export function explainLatency(results: Results): string {
@@ -21,26 +23,68 @@ export function explainLatency(results: Results): string {
     return failures(results) || "The benchmark stopped before it had a latency to plot.";
   }
   const { setting } = results;
-  const sentences = [
-    trend(rows, first, last),
-    noise(rows),
+  const findings = [
+    trend(first, last),
+    steps(rows, first, last),
     theory(setting, first, last),
-    gap(rows, results),
-    failures(results),
-    additionalFailures(results),
-  ];
-  return sentences.filter(Boolean).join(" ");
+    gap(rows),
+    queueing(rows, results),
+  ].filter(Boolean);
+  const isOpen = findings.some((sentence) => sentence.includes("inconclusive"));
+  const rest = [isOpen && advice(rows, setting), failures(results), additionalFailures(results)];
+  return [...findings, ...rest].filter(Boolean).join(" ");
 }
 
-function trend(rows: readonly QuorumRow[], first: QuorumRow, last: QuorumRow): string {
+function trend(first: QuorumRow, last: QuorumRow): string {
   const at = (row: QuorumRow) => `${milliseconds(row.meanMs)} at quorum ${row.quorum}`;
   if (first === last) return `Mean write latency was ${at(first)}.`;
-  if (last.meanMs <= first.meanMs || milliseconds(last.meanMs) === milliseconds(first.meanMs)) {
-    return `Mean write latency did not rise overall: it was ${at(first)} and ${at(last)}.`;
+  const change = changeOf(first, last);
+  const side = sideOf(change);
+  const size = milliseconds(Math.abs(change.value));
+  const noise = `± ${milliseconds(change.margin)}`;
+  if (side !== "open") {
+    const moved = side === "above" ? "rose" : "fell";
+    return `Mean write latency ${moved} from ${at(first)} to ${at(last)}, by ${size} ${noise}.`;
   }
-  const dips = stepsOf(rows).flatMap(({ from, to }) => (to.meanMs <= from.meanMs ? [to] : []));
-  const exception = dips.length === 0 ? "" : `, but did not rise at ${nameQuorums(dips)}`;
-  return `Mean write latency rose from ${at(first)} to ${at(last)}${exception}.`;
+  const why = Number.isFinite(change.margin)
+    ? `the difference of ${size} is within the noise of ${noise}`
+    : "a single run does not show how large the noise is";
+  return `Mean write latency was ${at(first)} and ${at(last)}. This is inconclusive: ${why}.`;
+}
+
+/** The changes between neighboring quorums, which are smaller than the overall one. */
+function steps(rows: readonly QuorumRow[], first: QuorumRow, last: QuorumRow): string {
+  if (rows.length < 3) return "";
+  const all = rows.slice(1).map((to, index) => {
+    const from = rows[index] ?? first;
+    return { name: `${from.quorum} to ${to.quorum}`, side: sideOf(changeOf(from, to)) };
+  });
+  if (all.every(({ side }) => side === "above")) return "It rose with every step of the quorum.";
+  if (all.every(({ side }) => side === "open")) {
+    const isClear = sideOf(changeOf(first, last)) !== "open";
+    return isClear ? "Each single step of the quorum is within the noise, and inconclusive." : "";
+  }
+  const words = {
+    above: "Latency rose",
+    below: "Latency fell",
+    open: "The change is within the noise, and inconclusive,",
+  };
+  const sentences = [...Map.groupBy(all, ({ side }) => side)].map(
+    ([side, own]) => `${words[side]} from quorum ${LIST.format(own.map(({ name }) => name))}.`,
+  );
+  return sentences.join(" ");
+}
+
+/** What to change so that the next run decides what this one left open. */
+function advice(rows: readonly QuorumRow[], setting: Setting): string {
+  const { seconds, repeats, minDelayMs, maxDelayMs } = setting;
+  const isSingle = rows.some(({ meansMs }) => meansMs.length < 2);
+  const longer = Number.isFinite(seconds)
+    ? `--seconds ${Math.min(3 * seconds, 3_600)}`
+    : `--repeats ${isSingle ? Math.max(5, repeats) : Math.min(3 * repeats, 1_000)}`;
+  const isShort = minDelayMs < maxDelayMs && maxDelayMs < CLEAR_DELAY_MS;
+  const delay = isShort ? `, or make the effect larger with --max-delay ${CLEAR_DELAY_MS}ms` : "";
+  return `For a clearer result, close other programs and measure longer with ${longer}${delay}.`;
 }
 
 function theory(setting: Setting, first: QuorumRow, last: QuorumRow): string {
@@ -71,61 +115,51 @@ function theory(setting: Setting, first: QuorumRow, last: QuorumRow): string {
   );
 }
 
-function gap(rows: readonly QuorumRow[], results: Results): string {
-  const work = "processing, I/O and queueing";
-  if (rows.every((row) => row.theoryMs === 0)) return `All of the measured time is ${work}.`;
-  if (rows.every((row) => Math.abs(gapMs(row)) <= CLOSE * row.theoryMs)) {
-    return `The measurement is within ${100 * CLOSE}% of theory.`;
-  }
-  const below = rows.filter((row) => gapMs(row) < 0);
-  if (below.length > 0) {
-    const cause = below.some((row) => row.failures > 0)
-      ? "writes that time out are the slowest ones, and only acknowledged writes are counted"
-      : "a small sample can draw short delays by chance, so try more --writes";
-    const above = rows.filter((row) => gapMs(row) >= 0);
-    const rest =
-      above.length === 0 ? "" : ` Elsewhere it is ${millisecondRange(above.map(gapMs))} above.`;
-    return `The mean is below theory at ${nameQuorums(below)}: ${cause}.${rest}`;
-  }
-  const dominates = rows.every((row) => gapMs(row) > row.theoryMs);
-  return (
-    `The measurement is ${millisecondRange(rows.map(gapMs))} above theory, which counts only the ` +
-    `simulated delay and leaves out ${work}.` +
-    (dominates ? " In this run that overhead outweighs the delay itself." : "") +
-    queueing(rows, results)
-  );
+function gap(rows: readonly QuorumRow[]): string {
+  if (rows.every((row) => row.theoryMs === 0)) return `All of the measured time is ${WORK}.`;
+  const isClose = (row: QuorumRow) => {
+    const { value, margin } = gapOf(row);
+    return Math.abs(value) + margin <= CLOSE * row.theoryMs;
+  };
+  if (rows.every(isClose)) return `The measurement is within ${100 * CLOSE}% of theory.`;
+  const { above = [], below = [], open = [] } = Object.groupBy(rows, (row) => sideOf(gapOf(row)));
+  const where = (some: readonly QuorumRow[]) =>
+    some.length === rows.length ? "" : ` at ${nameQuorums(some)}`;
+  const size = (some: readonly QuorumRow[]) =>
+    millisecondRange(some.map((row) => Math.abs(gapOf(row).value)));
+  const cause = below.some((row) => row.failures > 0)
+    ? "writes that time out are the slowest ones, and only acknowledged writes are counted"
+    : "a small sample can draw short delays by chance, so try more --writes";
+  const sentences = [
+    above.length > 0 &&
+      `The measurement${where(above)} is ${size(above)} above theory, which counts only the ` +
+        `simulated delay and leaves out ${WORK}.`,
+    rows.every((row) => sideOf(gapOf(row), row.theoryMs) === "above") &&
+      "In this run that overhead outweighs the delay itself.",
+    below.length > 0 && `The mean${where(below)} is ${size(below)} below theory: ${cause}.`,
+    open.length > 0 &&
+      `The difference from theory${where(open)} is ${size(open)}, which is within the noise, so ` +
+        "it is inconclusive.",
+  ];
+  return sentences.filter(Boolean).join(" ");
 }
 
-/** Mentions the runs with few clients only if they show that the load widens the gap. */
+/** Whether fewer clients shrink the gap, if there is a gap at every quorum. */
 function queueing(rows: readonly QuorumRow[], results: Results): string {
   const { clients } = results.setting;
   const few = measuredRows(results, "few-clients");
-  const shrinks = rows.every((row) => {
+  const sides = rows.map((row) => {
     const other = few.find(({ quorum }) => quorum === row.quorum);
-    return other !== undefined && gapMs(other) > 0 && gapMs(other) <= QUEUEING * gapMs(row);
+    return other && sideOf(gapOf(row)) === "above" ? sideOf(changeOf(row, other)) : undefined;
   });
-  if (clients <= FEW_CLIENTS || !shrinks) return "";
-  return (
-    ` With ${FEW_CLIENTS} clients instead of ${count(clients)} the gap is ` +
-    `${millisecondRange(few.map(gapMs))}, so part of it is queueing.`
-  );
-}
-
-/** Where theory rises and the measurement does not, says whether noise accounts for it. */
-function noise(rows: readonly QuorumRow[]): string {
-  const dips = stepsOf(rows).filter(
-    ({ from, to }) => to.theoryMs > from.theoryMs && to.meanMs <= from.meanMs,
-  );
-  if (dips.length === 0) return "";
-  if (dips.some(({ from, to }) => Math.min(from.repeats, to.repeats) < 2)) {
-    return "A single run per quorum cannot tell a dip from noise; try more --repeats.";
-  }
-  const overlap = dips.every(
-    ({ from, to }) => from.meanMs - to.meanMs <= from.meanSpreadMs + to.meanSpreadMs,
-  );
-  return overlap
-    ? "Any dip is within the variation between runs."
-    : "A dip is larger than the variation between runs, so the machine may have been busy.";
+  if (clients <= FEW_CLIENTS || sides.includes(undefined) || sides.includes("above")) return "";
+  const gaps = millisecondRange(few.map((row) => gapOf(row).value));
+  const found = `With ${FEW_CLIENTS} clients instead of ${count(clients)} the gap is ${gaps}`;
+  const open = rows.filter((_, index) => sides[index] === "open");
+  return open.length === 0
+    ? `${found}, so part of it is queueing.`
+    : `${found}; at ${nameQuorums(open)} that is within the noise, so the part that queueing ` +
+        "plays is inconclusive.";
 }
 
 function failures(results: Results): string {
@@ -143,17 +177,15 @@ function failures(results: Results): string {
 }
 
 function additionalFailures({ runs }: Results): string {
-  const kinds = describeFailures(runs.filter((run) => run.series !== "quorum"));
+  const others = runs.filter(({ series }) => series === "few-clients" || series === "no-delay");
+  const kinds = describeFailures(others);
   return kinds && `Writes failed in the additional runs in series.csv (${kinds}).`;
 }
 
-function gapMs(row: QuorumRow): number {
-  return row.meanMs - row.theoryMs;
+function gapOf({ meansMs, theoryMs }: QuorumRow): Estimate {
+  return estimateMean(meansMs.map((meanMs) => meanMs - theoryMs));
 }
 
-function stepsOf(rows: readonly QuorumRow[]): { from: QuorumRow; to: QuorumRow }[] {
-  return rows.flatMap((to, index) => {
-    const from = rows[index - 1];
-    return from === undefined ? [] : [{ from, to }];
-  });
+function changeOf(from: QuorumRow, to: QuorumRow): Estimate {
+  return estimateChange(from.meansMs, to.meansMs);
 }

@@ -2,7 +2,7 @@
 import { count, describeDelay, plural } from "../runner/words.ts";
 import type { QuorumRow, Run, Setting } from "./results.ts";
 
-const LIST = new Intl.ListFormat("en-GB");
+export const LIST = new Intl.ListFormat("en-GB");
 
 /** `0.98 ms`, `12.3 ms` or `1,250 ms`. */
 export function milliseconds(value: number): string {
@@ -38,13 +38,24 @@ export function describeCluster(setting: Setting): string {
   return `1 leader, ${plural(setting.followers, "follower")}, ${delay}`;
 }
 
-/** The load behind these rows. Counts the completed runs, since a benchmark can stop early. */
+/** The load behind these rows. Counts what was sent, since time may cut runs short. */
 export function describeLoad(setting: Setting, rows: readonly QuorumRow[]): string {
-  const repeats = rows.map((row) => row.repeats);
-  const [fewest, most] = [Math.min(...repeats), Math.max(...repeats)];
-  const runs = `${fewest === most ? "" : `${fewest}–`}${plural(most, "run")}`;
+  const runs = countRange(
+    rows.map((row) => row.repeats),
+    "run",
+  );
+  const writes = countRange(
+    rows.flatMap((row) => row.writes),
+    "write",
+  );
   return (
-    `${runs} of ${plural(setting.writes, "write")} per quorum, ` +
+    `${runs} of ${writes} per quorum, ` +
     `${plural(setting.keys, "key")}, ${plural(setting.clients, "client")}`
   );
+}
+
+/** `1 run` or `4–5 runs`. */
+export function countRange(values: readonly number[], word: string): string {
+  const [fewest, most] = [Math.min(...values), Math.max(...values)];
+  return `${fewest === most ? "" : `${count(fewest)}–`}${plural(most, word)}`;
 }

@@ -28,22 +28,39 @@ import { latencyPlot } from "./plots/latency.ts";
 import { percentilesPlot } from "./plots/percentiles.ts";
 import { stalenessPlot } from "./plots/staleness.ts";
 import { throughputPlot } from "./plots/throughput.ts";
-import type { Results } from "./results.ts";
+import { longDelayResults, type Results } from "./results.ts";
 import { summaryMarkdown } from "./summary.ts";
 import { terminalReport } from "./terminal.ts";
 
 /** The cluster that the benchmark starts unless --target is given. */
 const OWN_FOLLOWERS = 5;
 const OWN_DELAY_MS = { min: 0.1, max: 1 };
+const USUAL = { seconds: 180, writes: 10_000, repeats: 5, longDelayMs: 1_000 };
+/** Limits the rounds on a very fast machine, and with them the size of `latencies.csv`. */
+const SECONDS_PER_REPEAT_MIN = 6;
 const DELAY_TEXT = "simulated delay (default: 0.1ms to 1ms, or the target's current delay)";
 const delay = parseOption(parseDelay(DELAY_MS_MAX));
 
 const OPTIONS = {
-  writes: integer("--writes <count>", "writes per run", [1, 1e7], [10_000]),
+  seconds: optional(
+    "--seconds <count>",
+    `time for the whole benchmark (default: ${USUAL.seconds}, or no limit if --writes, --repeats ` +
+      "or --stale-reads gives a count)",
+    wholeNumber(10, 3_600),
+  ),
+  writes: optional(
+    "--writes <count>",
+    `writes per run (default: ${USUAL.writes})`,
+    wholeNumber(1, 1e7),
+  ),
   keys: integer("--keys <count>", "number of distinct keys", [1, 1e6], [100]),
   clients: integer("--clients <count>", "concurrent clients", [1, 2_000], [15]),
   quorums: integers("--quorums <list>", "write quorums to measure", [0, 30], ["1,2,3,4,5"]),
-  repeats: integer("--repeats <count>", "runs per quorum", [1, 1_000], [5]),
+  repeats: optional(
+    "--repeats <count>",
+    `runs per quorum (default: as many as fit in the time, or ${USUAL.repeats} without a limit)`,
+    wholeNumber(1, 1_000),
+  ),
   staleReads: optional(
     "--stale-reads <count>",
     "follower reads per quorum; 0 skips them (default: 30% of --writes)",
@@ -51,6 +68,12 @@ const OPTIONS = {
   ),
   minDelay: optional("--min-delay <time>", `shortest ${DELAY_TEXT}`, delay),
   maxDelay: optional("--max-delay <time>", `longest ${DELAY_TEXT}`, delay),
+  longDelay: optional(
+    "--long-delay <time>",
+    `also measure a few writes with a delay from 0 to this; 0ms skips them (default: ${USUAL.longDelayMs}ms, ` +
+      "or 0ms with --target, --min-delay or --max-delay)",
+    delay,
+  ),
   out: common.out("directory for the results", "bench/out/quorum"),
   target: optional(
     "--target <url>",
@@ -79,8 +102,8 @@ export const quorum = defineBenchmark({
   command: "bench",
   about:
     "Plots mean write latency against the write quorum and checks that the replicas match the " +
-    "leader. Also measures percentiles, throughput and stale reads. Starts its own cluster " +
-    "unless --target is given.",
+    "leader, at a short and a long delay. Also measures percentiles, throughput and stale reads. " +
+    "Starts its own cluster unless --target is given.",
   options: OPTIONS,
   check(options) {
     const { target, followers, quorums } = options;
@@ -108,8 +131,8 @@ export const quorum = defineBenchmark({
       found.results = {
         setting: {
           ...options,
+          ...extentOf(options),
           followers,
-          staleReads: options.staleReads ?? Math.ceil(options.writes * 0.3),
           minDelayMs: asked.minDelayMs ?? held.minDelayMs,
           maxDelayMs: asked.maxDelayMs ?? held.maxDelayMs,
         },
@@ -126,6 +149,7 @@ export const quorum = defineBenchmark({
   report({ results }, { out }) {
     // An empty report would overwrite the results of an earlier run.
     if (results === undefined || results.runs.length === 0) return undefined;
+    const long = longDelayResults(results);
     return {
       csv: {
         quorum: runRows(results),
@@ -133,6 +157,9 @@ export const quorum = defineBenchmark({
         latencies: latencyRows(results),
         stale: staleRows(results),
         consistency: lagRows(results),
+        // Without runs they have only a header, which replaces the rows of an earlier benchmark.
+        "long-delay": runRows(long ?? { ...results, runs: [] }),
+        "long-delay-consistency": lagRows(long ?? { ...results, runs: [] }),
       },
       plots: [latencyPlot, percentilesPlot, distributionPlot, throughputPlot, stalenessPlot].map(
         (draw) => draw(results),
@@ -153,6 +180,18 @@ function checkQuorums(quorums: readonly number[], followers: number): void {
       `use quorums from 0 to ${followers}.`,
     EXIT_USAGE,
   );
+}
+
+/** How much to measure. A count that the user asks for is not cut short by the default time. */
+export function extentOf(options: QuorumOptions) {
+  const { writes = USUAL.writes, staleReads = Math.ceil(writes * 0.3) } = options;
+  const isCounted = options.writes || options.repeats || options.staleReads;
+  const seconds = options.seconds ?? (isCounted ? Infinity : USUAL.seconds);
+  const fitting = seconds === Infinity ? 0 : Math.ceil(seconds / SECONDS_PER_REPEAT_MIN);
+  const repeats = options.repeats ?? Math.max(USUAL.repeats, fitting);
+  const isUsualDelay = (options.target ?? options.minDelay ?? options.maxDelay) === undefined;
+  const longDelayMs = options.longDelay ?? (isUsualDelay ? USUAL.longDelayMs : 0);
+  return { seconds, writes, repeats, staleReads, longDelayMs };
 }
 
 /**

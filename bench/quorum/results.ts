@@ -6,9 +6,10 @@ import { type DelayModel, meanLatencyMs } from "./theory.ts";
 
 /**
  * The experiment that a run belongs to. `quorum` is the main one, `few-clients` repeats it with
- * less queueing, and `no-delay` measures the nodes without the simulated delay.
+ * less queueing, `long-delay` repeats it with a delay that dwarfs the overhead, and `no-delay`
+ * measures the nodes without the simulated delay.
  */
-export type Series = "quorum" | "few-clients" | "no-delay";
+export type Series = "quorum" | "few-clients" | "long-delay" | "no-delay";
 
 /** How far the followers were behind the leader right after the last write of a run. */
 export interface Lag {
@@ -37,7 +38,7 @@ export interface Run {
   readonly failureKinds: ReadonlyMap<string, number>;
   /** Mean number of confirmations at the time of the reply; NaN if no write succeeded. */
   readonly acknowledgementsMean: number;
-  /** Measured in the main series only; undefined if a node could not be read. */
+  /** Measured in the main and the long-delay series; undefined if a node could not be read. */
   readonly lag: Lag | undefined;
   /** Whether all nodes held the same data once the followers had time to catch up. */
   readonly equal: boolean;
@@ -52,6 +53,10 @@ export interface StaleRead {
 }
 
 export interface Setting extends DelayModel {
+  /** The time for the whole benchmark. If it is finite, the counts below are upper limits. */
+  readonly seconds: number;
+  /** The longest delay of the long-delay series; 0 skips it. */
+  readonly longDelayMs: number;
   readonly writes: number;
   readonly keys: number;
   readonly clients: number;
@@ -76,6 +81,10 @@ export interface Results {
 export interface QuorumRow {
   readonly quorum: number;
   readonly repeats: number;
+  /** The writes that each run sent. */
+  readonly writes: readonly number[];
+  /** The mean latency of each run in which a write was acknowledged. */
+  readonly meansMs: readonly number[];
   /** The mean of the runs' means, and their standard deviation (0 for a single run). */
   readonly meanMs: number;
   readonly meanSpreadMs: number;
@@ -86,6 +95,22 @@ export interface QuorumRow {
   readonly throughputSpread: number;
   readonly success: number;
   readonly failures: number;
+}
+
+/** With a long delay, a few writes are enough, and many clients send them in a short time. */
+const LONG_DELAY_LOAD = { writes: 100, clients: 50 };
+
+export function longDelaySetting(setting: Setting): Setting {
+  return { ...setting, ...LONG_DELAY_LOAD, minDelayMs: 0, maxDelayMs: setting.longDelayMs };
+}
+
+/** The long-delay series as the main series of its own results; undefined if it has no runs. */
+export function longDelayResults(results: Results): Results | undefined {
+  const runs = results.runs
+    .filter(({ series }) => series === "long-delay")
+    .map((run): Run => ({ ...run, series: "quorum" }));
+  if (runs.length === 0) return undefined;
+  return { ...results, setting: longDelaySetting(results.setting), runs, staleReads: [] };
 }
 
 /** One row for each quorum that was run in the series, in ascending order. */
@@ -100,6 +125,8 @@ export function quorumRows(results: Results, series: Series): QuorumRow[] {
     return {
       quorum,
       repeats: own.length,
+      writes: own.map((run) => run.success + run.failures),
+      meansMs: means,
       meanMs: meanOf(means),
       meanSpreadMs: spreadOf(means),
       pooled: summarize(pool(own.map((run) => run.latenciesMs))),

@@ -23,6 +23,8 @@ export interface StaleRunOptions extends RunOptions {
   readonly followers: readonly string[];
   readonly quorum: number;
   readonly reads: number;
+  /** No read is started after this time. */
+  readonly seconds: number;
   readonly maxDelayMs: number;
 }
 
@@ -35,6 +37,7 @@ export async function runStaleReads(options: StaleRunOptions): Promise<StaleRead
   await openAll(clients);
   const found: StaleRead[] = [];
   let round = 0;
+  const endsAt = performance.now() + options.seconds * 1000;
   const sweep = startSweep(clients, () => options.onProgress(round));
   try {
     for (; round < options.reads && !options.signal.aborted; round++) {
@@ -42,6 +45,7 @@ export async function runStaleReads(options: StaleRunOptions): Promise<StaleRead
       if (reader === undefined) break;
       const read = await readOnce({ writer, reader, round }, options);
       if (read !== undefined) found.push(read);
+      if (performance.now() >= endsAt) break;
     }
   } finally {
     sweep.stop();

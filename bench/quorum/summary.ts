@@ -1,10 +1,10 @@
 /** `summary.md`: the report as a page with plots. */
 import { factLines, markdownTable } from "../runner/tables.ts";
-import { plural } from "../runner/words.ts";
+import { describeDelay, plural } from "../runner/words.ts";
 import { explainConsistency } from "./explain-consistency.ts";
 import { explainLatency } from "./explain-latency.ts";
-import { describeCluster } from "./format.ts";
-import type { Results, Series } from "./results.ts";
+import { countRange, describeCluster, describeLoad } from "./format.ts";
+import { longDelayResults, quorumRows, type Results, type Series } from "./results.ts";
 import {
   consistencyTable,
   differenceLines,
@@ -14,6 +14,9 @@ import {
   type Table,
 } from "./tables.ts";
 
+const NOISE_NOTE =
+  "The noise (±) is the 95% confidence interval over the means of the runs, by Welch's t-test " +
+  "where two means are compared.";
 const LATENCY_NOTE =
   "Times are in milliseconds. The mean and its standard deviation (SD) are taken over the means " +
   "of the runs; percentiles are taken over all acknowledged writes. Theory is the mean of the " +
@@ -28,6 +31,10 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
   const image = (name: string, text: string) =>
     plots.includes(name) ? `![${text}](${name}.png)` : "";
   const latencies = render(latencyTable(results, "quorum"));
+  const long = longDelayResults(results);
+  const series = long === undefined ? [results] : [results, long];
+  const delayOf = ({ setting }: Results) =>
+    long === undefined ? "" : `**Delay ${describeDelay(setting)}.** `;
   const differences = render(differenceTable(results));
   const stale = render(staleTable(results));
   const blocks = [
@@ -35,10 +42,11 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
     results.consistency === undefined ? "**Ended early: these results are incomplete.**" : "",
     section("Mean write latency by write quorum", [
       image("latency", "Mean write latency by write quorum, measured and in theory"),
-      explainLatency(results),
+      ...series.map((each) => delayOf(each) + explainLatency(each)),
+      latencies && NOISE_NOTE,
     ]),
     section("Consistency check: do the replicas match the leader?", [
-      render(consistencyTable(results)),
+      ...series.flatMap((each) => [delayOf(each).trim(), render(consistencyTable(each))]),
       explainConsistency(results),
       differences && `Differences from the leader at the end:\n\n${differences}`,
       differenceLines(results)
@@ -59,6 +67,9 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
     ]),
     section("Additional runs", [
       ...additionalRuns(results, "few-clients", "With the same delay"),
+      ...(long
+        ? additionalRuns(long, "quorum", `With a delay of ${describeDelay(long.setting)}`)
+        : []),
       ...additionalRuns(results, "no-delay", "Without simulated delay"),
     ]),
     section("Setup", [setup(results)]),
@@ -69,18 +80,20 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
 function additionalRuns(results: Results, series: Series, title: string): string[] {
   const run = results.runs.find((each) => each.series === series);
   if (run === undefined) return [];
-  const writes = plural(run.success + run.failures, "write");
+  const sent = quorumRows(results, series).flatMap((row) => row.writes);
+  const writes = countRange(sent, "write");
   return [
     `${title}, ${plural(run.clients, "client")} and ${writes} per run:`,
     render(latencyTable(results, series)),
   ];
 }
 
-function setup({ setting, environment }: Results): string {
-  const load =
-    `${plural(setting.writes, "write")} to ${plural(setting.keys, "key")} from ` +
-    `${plural(setting.clients, "client")}, ${plural(setting.repeats, "run")} per quorum, ` +
-    `in random order (seed ${setting.seed})`;
+function setup(results: Results): string {
+  const { setting, environment } = results;
+  const rows = quorumRows(results, "quorum");
+  const limit = Number.isFinite(setting.seconds) ? `, within ${setting.seconds} s in all` : "";
+  const runs = rows.length === 0 ? "no runs" : describeLoad(setting, rows);
+  const load = `${runs}, in random order (seed ${setting.seed})${limit}`;
   return factLines([["Cluster", describeCluster(setting)], ["Load", load], ...environment]).join(
     "\n",
   );

@@ -1,12 +1,12 @@
 /** The report for a terminal. It is kept short so that the main result stays on the screen. */
 import { textBars } from "../plot/text-bars.ts";
 import { terminalTable } from "../runner/tables.ts";
-import { wrap } from "../runner/words.ts";
+import { describeDelay, wrap } from "../runner/words.ts";
 import { hasMismatch } from "./consistency.ts";
 import { explainConsistency } from "./explain-consistency.ts";
 import { explainLatency } from "./explain-latency.ts";
 import { describeCluster, describeLoad, milliseconds } from "./format.ts";
-import { quorumRows, type Results } from "./results.ts";
+import { longDelayResults, quorumRows, type Results } from "./results.ts";
 import {
   consistencyTable,
   differenceLines,
@@ -19,10 +19,17 @@ const COLUMNS = 80;
 
 /** The latency plot and the consistency check, each with its explanation, then the details. */
 export function terminalReport(results: Results): string {
+  const long = longDelayResults(results);
   const blocks = [
     ["Mean write latency by write quorum", ...latencyChart(results)],
     wrap(explainLatency(results), COLUMNS),
+    ...(long
+      ? [["The same with a long delay", ...latencyChart(long)], wrap(explainLatency(long), COLUMNS)]
+      : []),
     ["Consistency check: do the replicas match the leader?", ...render(consistencyTable(results))],
+    long
+      ? titled(`With a delay of ${describeDelay(long.setting)}`, render(consistencyTable(long)))
+      : [],
     hasMismatch(results) ? [...render(differenceTable(results)), ...differenceLines(results)] : [],
     wrap(explainConsistency(results), COLUMNS),
     titled("Latency in ms, and throughput", render(narrowLatencyTable(results))),

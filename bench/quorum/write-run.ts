@@ -22,10 +22,7 @@ export interface RunOptions {
 }
 
 /** Sends the writes of one step, each to a random key. */
-export async function runWrites(
-  step: Pick<WriteStep, "clients" | "writes">,
-  options: RunOptions,
-): Promise<LoadRecord> {
+export async function runWrites(step: WriteStep, options: RunOptions): Promise<LoadRecord> {
   const { leader, keys, random, ...watch } = options;
   const { host } = new URL(leader);
   return runClosedLoop({
@@ -33,6 +30,7 @@ export async function runWrites(
     ...watch,
     clients: step.clients,
     requests: step.writes,
+    seconds: step.seconds,
     timeoutMs: TIMEOUT_MS,
     keepBodies: true,
     request(index) {
@@ -46,12 +44,11 @@ export async function runWrites(
 export function toRun(
   step: WriteStep,
   record: LoadRecord,
-  checks: Pick<Run, "lag" | "equal">,
+  checks: Pick<Run, "series" | "lag" | "equal">,
 ): Run {
   const latenciesMs = latenciesWithStatus(record, 200);
   const success = countStatus(record, 200);
   return {
-    series: step.series,
     quorum: step.quorum,
     repeat: step.repeat,
     clients: step.clients,

@@ -1,7 +1,7 @@
 /** The context of a running benchmark: its abort signal, directories and progress display. */
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { Progress } from "./progress.ts";
+import { type Extent, Progress } from "./progress.ts";
 import { abortOnSignals, exitOnSignals } from "./signals.ts";
 
 export class Bench {
@@ -31,10 +31,10 @@ export class Bench {
     return directory;
   }
 
-  /** Starts a progress display for these steps. */
-  follow(steps: readonly { readonly expectedMs: number }[]): Progress {
+  /** Starts a progress display. */
+  follow(extent: Extent): Progress {
     this.#progress?.stop();
-    this.#progress = new Progress(steps);
+    this.#progress = new Progress(extent);
     return this.#progress;
   }
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { mean, sampleStandardDeviation } from "simple-statistics";
 import { judgeRatios } from "../../bench/guard/ratio.ts";
-import { studentT } from "../../bench/guard/student.ts";
 import { analyze } from "../../bench/guard/verdicts.ts";
 import { toSeries } from "../../bench/runner/samples.ts";
+import { studentT } from "../../bench/runner/student.ts";
 import type { Random } from "../../src/base/random.ts";
 import { createSeededRandom } from "../support/seeded-random.ts";
 import { sampleOf } from "./samples.ts";

@@ -125,10 +125,48 @@ describe("the quorum benchmark", () => {
       // With all five confirmations, no follower can be behind.
       expect(summary).toContain("| 5 | 1 of 1 run | 0 keys | 1 of 1 run |");
       expect(summary).not.toContain("Ended early");
+      // At quorum 1, the last writes are on their way to some followers for up to a second.
+      expect(summary).toMatch(
+        /Delay 0–1000 ms\.\*\*\n\n.*\n.*\n\| 1 \| 0 of 1 run .*\n\| 5 \| 1 of 1 run/,
+      );
+      const long = await rowsOf(bench.out, "long-delay.csv");
+      expect(long.map((run) => run[column("success")])).toEqual(["success", "100", "100"]);
+      expect(await Bun.file(join(bench.out, "latency.svg")).text()).toContain("0–1000 ms");
 
       const ids = nodeIds(stderr);
       expect(ids.length).toBe(6);
       expect(ids.filter(isAlive)).toEqual([]);
+    },
+    SLOW_MS,
+  );
+
+  test(
+    "cuts its runs to fit a time limit, and shows its progress in a log file",
+    async () => {
+      const [out, log] = [join(scratch, "limited"), Bun.file(join(scratch, "limited.log"))];
+      const args = [
+        "--seconds",
+        "10",
+        "--writes",
+        "10000000",
+        "--quorums",
+        "1",
+        "--long-delay",
+        "0ms",
+      ];
+      const child = Bun.spawn(
+        [process.execPath, "bench/main.ts", "quorum", "--out", out, ...args],
+        {
+          cwd: ROOT,
+          stdout: log,
+          stderr: "ignore",
+        },
+      );
+      started.push(child);
+      expect(await child.exited).toBe(0);
+      expect(await log.text()).toMatch(/^warm-up: .* s left\)$.*^Mean write latency by/ms);
+      const [head = [], first = []] = await rowsOf(out, "quorum.csv");
+      expect(Number(first[head.indexOf("success")])).toBeWithin(1, 10_000_000);
     },
     SLOW_MS,
   );
@@ -180,6 +218,9 @@ describe("the quorum benchmark", () => {
       });
       const config = async () => (await fetch(`${group.leader.url}/config`)).json();
       const before = await config();
+      // A temporary change must not be mistaken for the settings to measure and restore.
+      const body = '{"writeQuorum":2,"maxDelay":"5ms","revertAfter":"5m"}';
+      expect((await fetch(`${group.leader.url}/config`, { method: "PATCH", body })).ok).toBe(true);
       const args = ["--writes", "100", "--repeats", "1", "--quorums", "0,2"];
       const bench = startBench([...args, "--show-targets", "--target", group.leader.url]);
       const { code, stdout, stderr } = await bench.finished;

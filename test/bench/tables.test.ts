@@ -2,8 +2,10 @@ import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
 import { latencyRows, runRows, seriesRows } from "../../bench/quorum/csv.ts";
 import { planSteps, type WriteStep } from "../../bench/quorum/plan.ts";
+import { extentOf, quorum } from "../../bench/quorum/quorum.ts";
 import { quorumRows } from "../../bench/quorum/results.ts";
 import { binStaleReads } from "../../bench/quorum/stale-share.ts";
+import { meanLatencyMs } from "../../bench/quorum/theory.ts";
 import type { Rows } from "../../bench/runner/tables.ts";
 import { results, run, SETTING } from "../support/quorum-results.ts";
 import { createSeededRandom } from "../support/seeded-random.ts";
@@ -49,7 +51,7 @@ describe("the tables", () => {
 });
 
 describe("the plan", () => {
-  const plan = (seed: number) => planSteps(SETTING, createSeededRandom(seed));
+  const plan = (seed: number) => [...planSteps(SETTING, createSeededRandom(seed), () => 0)];
   const writes = (seed: number) =>
     plan(seed).filter((step): step is WriteStep => step.kind === "writes");
 
@@ -73,9 +75,48 @@ describe("the plan", () => {
     ).toEqual(Array(2).fill({ quorum: 3, clients: 20, maxDelayMs: 0 }));
   });
 
+  const settingOf = (...args: string[]) => {
+    const options = quorum.read(args);
+    if (options === undefined) throw new Error("no options");
+    return { ...SETTING, quorums: options.quorums, ...extentOf(options) };
+  };
+
+  test.each([0.05, 0.5, 5, 50])(
+    "takes about three minutes with %p ms of overhead",
+    (overheadMs) => {
+      const setting = settingOf();
+      let seconds = 3;
+      const runs: string[] = [];
+      for (const step of planSteps(setting, createSeededRandom(1), () => seconds)) {
+        const eachMs = overheadMs + meanLatencyMs({ ...setting, ...step }, step.quorum);
+        const turns = step.kind === "writes" ? step.writes / step.clients : 2 * step.reads;
+        // The checks after a run take time too.
+        const checksMs = step.maxDelayMs + 4 * overheadMs;
+        seconds += Math.min(step.seconds, (turns * eachMs) / 1_000) + checksMs / 1_000;
+        if (step.kind === "writes") runs.push(`${step.series} ${step.quorum}`);
+      }
+      expect(seconds).toBeWithin(150, 185);
+      for (const series of ["quorum", "long-delay"]) {
+        const counts = setting.quorums.map(
+          (k) => runs.filter((one) => one === `${series} ${k}`).length,
+        );
+        expect(new Set(counts).size).toBe(1);
+        expect(counts[0]).toBeGreaterThanOrEqual(3);
+      }
+    },
+  );
+
+  test("does not cut short a count, or add a long delay to one that was chosen", () => {
+    const counted = { seconds: Infinity, writes: 10_000, repeats: 5, longDelayMs: 1_000 };
+    expect(settingOf("--writes", "10000")).toMatchObject(counted);
+    expect(settingOf("--repeats", "5")).toMatchObject(counted);
+    expect(settingOf("--max-delay", "5ms")).toMatchObject({ seconds: 180, longDelayMs: 0 });
+    expect(settingOf("--target", "127.0.0.1:5000").longDelayMs).toBe(0);
+  });
+
   test("skips the stale reads if none are requested or there is no follower", () => {
     for (const change of [{ staleReads: 0 }, { followers: 0, quorums: [0] }]) {
-      const steps = planSteps({ ...SETTING, ...change }, createSeededRandom(1));
+      const steps = [...planSteps({ ...SETTING, ...change }, createSeededRandom(1), () => 0)];
       expect(steps.some((step) => step.kind === "reads")).toBe(false);
     }
   });

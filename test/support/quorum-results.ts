@@ -6,6 +6,8 @@ export const SETTING: Setting = {
   followers: 5,
   minDelayMs: 0.1,
   maxDelayMs: 1,
+  seconds: Infinity,
+  longDelayMs: 0,
   writes: 4,
   keys: 100,
   clients: 15,

@@ -1,22 +1,80 @@
-/** The main plot: mean write latency by quorum, next to theory. */
+/** The main plot: mean write latency by quorum, next to theory, with a panel for each delay. */
 import { line } from "../../plot/line.ts";
 import type { Plot } from "../../plot/render.ts";
-import { COLORS, INK } from "../../plot/style.ts";
+import { COLORS, INK, INK_SOFT } from "../../plot/style.ts";
 import { whiskers } from "../../plot/whiskers.ts";
-import { measuredRows, type Results } from "../results.ts";
-import { errorBarNote, quorumFrame } from "./by-quorum.ts";
+import { describeDelay, plural } from "../../runner/words.ts";
+import { describeLoad } from "../format.ts";
+import { estimateMean } from "../noise.ts";
+import { longDelayResults, measuredRows, type QuorumRow, type Results } from "../results.ts";
+import { quorumFrame } from "./by-quorum.ts";
+
+const PANEL_WIDTH = 600;
+const WIDTH_MIN = 960;
+/** The distances of a panel's title and grid from the edges, in pixels. */
+const PLACE = { titleTop: 84, top: 150, left: 84, right: 76 };
 
 /** Undefined if no write was acknowledged. */
 export function latencyPlot(results: Results): Plot | undefined {
+  const shown = [results, longDelayResults(results) ?? []]
+    .flat()
+    .filter((each) => measuredRows(each, "quorum").length > 0);
+  const width = Math.max(WIDTH_MIN, shown.length * PANEL_WIDTH);
+  const panels = shown.map((each, index) => panelOf(each, index, width / shown.length));
+  const [first] = panels;
+  if (first === undefined) return undefined;
+  const subtext =
+    `1 leader, ${plural(results.setting.followers, "follower")}. Theory: the simulated delay ` +
+    "alone, with no processing time. Error bars: 95% confidence intervals over the runs.";
+  return {
+    name: "latency",
+    width,
+    height: 580,
+    option: {
+      ...first.base,
+      title: [{ ...first.base.title, subtext }, ...panels.map(({ title }) => title)],
+      grid: panels.map(({ grid }) => grid),
+      xAxis: panels.map(({ base }, gridIndex) => ({ ...base.xAxis, gridIndex })),
+      yAxis: panels.map(({ base }, gridIndex) => ({ ...base.yAxis, gridIndex })),
+      series: panels.flatMap(({ series }) => series),
+    },
+  };
+}
+
+function panelOf(results: Results, index: number, width: number) {
+  const { setting } = results;
   const rows = measuredRows(results, "quorum");
-  if (rows.length === 0) return undefined;
-  const color = COLORS[0];
-  const base = quorumFrame(results.setting, rows, {
+  const base = quorumFrame(setting, rows, {
     title: "Mean write latency by write quorum",
-    note: `Theory: the simulated delay alone, with no processing time. ${errorBarNote(rows)}`,
+    note: "",
     yName: "Mean latency (ms)",
-    right: 60,
   });
+  const failures = rows.reduce((sum, row) => sum + row.failures, 0);
+  const failed = failures === 0 ? "" : `\nNot included: ${plural(failures, "failed write")}.`;
+  const left = index * width;
+  return {
+    base,
+    title: {
+      text: `Simulated delay: ${describeDelay(setting)}`,
+      subtext: describeLoad(setting, rows) + failed,
+      left: left + 24,
+      top: PLACE.titleTop,
+      itemGap: 6,
+      textStyle: { fontSize: 17, color: INK },
+      subtextStyle: { fontSize: 14, color: INK_SOFT },
+    },
+    grid: {
+      left: left + PLACE.left,
+      width: width - PLACE.left - PLACE.right,
+      top: PLACE.top,
+      bottom: base.grid.bottom,
+    },
+    series: seriesOf(rows).map((each) => ({ ...each, xAxisIndex: index, yAxisIndex: index })),
+  };
+}
+
+function seriesOf(rows: readonly QuorumRow[]) {
+  const color = COLORS[0];
   const measured = rows.map((row) => [row.quorum, row.meanMs]);
   const theory = line({
     name: "theory",
@@ -27,23 +85,14 @@ export function latencyPlot(results: Results): Plot | undefined {
     // Without markers, a run with a single quorum would show no theory at all.
     marked: true,
   });
-  const spreads = rows.map(({ quorum, meanMs, meanSpreadMs }) => ({
-    x: quorum,
-    low: Math.max(0, meanMs - meanSpreadMs),
-    high: meanMs + meanSpreadMs,
-  }));
-  return {
-    name: "latency",
-    width: 960,
-    height: 560,
-    option: {
-      ...base,
-      series: [
-        line({ name: "measured", color, points: measured, width: 3, marked: true }),
-        whiskers(spreads, { color }),
-        // Theory can be 0, where the axis would strike through its label.
-        { ...theory, endLabel: { ...theory.endLabel, backgroundColor: "#ffffff" } },
-      ],
-    },
-  };
+  const intervals = rows
+    .map(({ quorum, meansMs }) => ({ x: quorum, ...estimateMean(meansMs) }))
+    .filter(({ margin }) => Number.isFinite(margin))
+    .map(({ x, value, margin }) => ({ x, low: Math.max(0, value - margin), high: value + margin }));
+  return [
+    line({ name: "measured", color, points: measured, width: 3, marked: true }),
+    whiskers(intervals, { color }),
+    // Theory can be 0, where the axis would strike through its label.
+    { ...theory, endLabel: { ...theory.endLabel, backgroundColor: "#ffffff" } },
+  ];
 }
