@@ -87,7 +87,7 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
 
     await pressByKeyboard(page, page.getByRole("button", { name: `Promote ${other.id}` }));
     await answerDialog(page, `Promote ${other.id}`);
-    await boxOf(page, other.id).getByText("leader", { exact: true }).waitFor();
+    await boxOf(page, other.id).getByText("now the leader", { exact: true }).waitFor();
     await page.getByText(`${group.leader.id} is not connected.`).waitFor();
 
     other.kill("SIGKILL");

@@ -7,7 +7,6 @@ import type { Overview } from "../../../api/overview.ts";
 import { count, duration, roleBeside } from "../../../base/words.ts";
 import { Button } from "../parts/controls.tsx";
 import { useSize } from "../parts/layout.tsx";
-import { VersionHint } from "../parts/version.tsx";
 import { Picture, type PictureLink, type PictureNode } from "../picture/picture.tsx";
 import { useOverview } from "../shell/contexts.ts";
 import { Messages } from "./messages.tsx";
@@ -89,7 +88,6 @@ export function Player({ run, playback, children, onStop, onAgain }: PlayerProps
         </div>
       )}
       {children}
-      {hasStarted && <VersionHint />}
     </section>
   );
 }
