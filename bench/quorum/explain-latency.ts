@@ -6,17 +6,22 @@ import { sum } from "simple-statistics";
 import { count, plural } from "../runner/words.ts";
 import { describeFailures, LIST, millisecondRange, milliseconds, nameQuorums } from "./format.ts";
 import { type Estimate, estimateChange, estimateMean, sideOf } from "./noise.ts";
-import { FEW_CLIENTS } from "./plan.ts";
+import { FEW_CLIENTS, LONG_DELAY_REPEATS_MAX } from "./plan.ts";
 import { measuredRows, type QuorumRow, quorumRows, type Results, type Setting } from "./results.ts";
 
 /** A mean within this fraction of theory counts as agreeing with it. */
 const CLOSE = 0.1;
+/** With more noise than this fraction of theory, even a wrong theory could seem to fit. */
+const NOISE_MAX = 1 / 3;
 /** From this delay on, a longer one would hardly make the effect of the quorum clearer. */
 const CLEAR_DELAY_MS = 50;
 const WORK = "processing, I/O and queueing";
 
-/** What was measured, what theory predicts, why the two differ, and which writes failed. */
-export function explainLatency(results: Results): string {
+/**
+ * What was measured, what theory predicts, why the two differ, and which writes failed.
+ * `isLong` marks the long-delay series, which has a fixed number of writes and few rounds.
+ */
+export function explainLatency(results: Results, isLong = false): string {
   const rows = measuredRows(results, "quorum");
   const [first, last] = [rows[0], rows.at(-1)];
   if (first === undefined || last === undefined) {
@@ -27,11 +32,12 @@ export function explainLatency(results: Results): string {
     trend(first, last),
     steps(rows, first, last),
     theory(setting, first, last),
-    gap(rows),
+    gap(rows, isLong),
     queueing(rows, results),
   ].filter(Boolean);
   const isOpen = findings.some((sentence) => sentence.includes("inconclusive"));
-  const rest = [isOpen && advice(rows, setting), failures(results), additionalFailures(results)];
+  const remedy = isOpen && advice(rows, setting, isLong);
+  const rest = [remedy, failures(results), additionalFailures(results)];
   return [...findings, ...rest].filter(Boolean).join(" ");
 }
 
@@ -76,14 +82,19 @@ function steps(rows: readonly QuorumRow[], first: QuorumRow, last: QuorumRow): s
 }
 
 /** What to change so that the next run decides what this one left open. */
-function advice(rows: readonly QuorumRow[], setting: Setting): string {
+function advice(rows: readonly QuorumRow[], setting: Setting, isLong: boolean): string {
   const { seconds, repeats, minDelayMs, maxDelayMs } = setting;
+  if (isLong && rows.every((row) => row.repeats >= LONG_DELAY_REPEATS_MAX)) {
+    const delay = `--min-delay 0ms --max-delay ${Math.max(maxDelayMs, CLEAR_DELAY_MS)}ms`;
+    return `For a clearer result, measure more writes with ${delay} --writes 1000 --clients 50.`;
+  }
   const isSingle = rows.some(({ meansMs }) => meansMs.length < 2);
   const longer = Number.isFinite(seconds)
     ? `--seconds ${Math.min(3 * seconds, 3_600)}`
     : `--repeats ${isSingle ? Math.max(5, repeats) : Math.min(3 * repeats, 1_000)}`;
   const isShort = minDelayMs < maxDelayMs && maxDelayMs < CLEAR_DELAY_MS;
-  const delay = isShort ? `, or make the effect larger with --max-delay ${CLEAR_DELAY_MS}ms` : "";
+  const flag = isLong ? "--long-delay" : "--max-delay";
+  const delay = isShort ? `, or make the effect larger with ${flag} ${CLEAR_DELAY_MS}ms` : "";
   return `For a clearer result, close other programs and measure longer with ${longer}${delay}.`;
 }
 
@@ -115,7 +126,7 @@ function theory(setting: Setting, first: QuorumRow, last: QuorumRow): string {
   );
 }
 
-function gap(rows: readonly QuorumRow[]): string {
+function gap(rows: readonly QuorumRow[], isLong: boolean): string {
   if (rows.every((row) => row.theoryMs === 0)) return `All of the measured time is ${WORK}.`;
   const isClose = (row: QuorumRow) => {
     const { value, margin } = gapOf(row);
@@ -129,7 +140,8 @@ function gap(rows: readonly QuorumRow[]): string {
     millisecondRange(some.map((row) => Math.abs(gapOf(row).value)));
   const cause = below.some((row) => row.failures > 0)
     ? "writes that time out are the slowest ones, and only acknowledged writes are counted"
-    : "a small sample can draw short delays by chance, so try more --writes";
+    : `a small sample can draw short delays by chance${isLong ? "" : ", so try more --writes"}`;
+  const agrees = open.every((row) => gapOf(row).margin <= NOISE_MAX * row.theoryMs);
   const sentences = [
     above.length > 0 &&
       `The measurement${where(above)} is ${size(above)} above theory, which counts only the ` +
@@ -139,7 +151,7 @@ function gap(rows: readonly QuorumRow[]): string {
     below.length > 0 && `The mean${where(below)} is ${size(below)} below theory: ${cause}.`,
     open.length > 0 &&
       `The difference from theory${where(open)} is ${size(open)}, which is within the noise, so ` +
-        "it is inconclusive.",
+        (agrees ? "measurement and theory agree." : "it is inconclusive."),
   ];
   return sentences.filter(Boolean).join(" ");
 }

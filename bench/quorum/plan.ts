@@ -41,7 +41,7 @@ export const FEW_CLIENTS = 5;
 const WARM_UP = { writesMax: 100_000, clients: 20 };
 /** The load at which kvnode is also compared with other systems. */
 const NO_DELAY = { clients: 20, quorum: 3, repeats: 3 };
-const LONG_DELAY_REPEATS_MAX = 5;
+export const LONG_DELAY_REPEATS_MAX = 5;
 /** The share of the time limit by which each part ends. The rest is for writing the report. */
 const ENDS = { warmUp: 0.06, main: 0.58, longDelay: 0.84, reads: 0.93, noDelay: 0.97 };
 /** A part that starts late still measures something. */

@@ -42,7 +42,7 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
     results.consistency === undefined ? "**Ended early: these results are incomplete.**" : "",
     section("Mean write latency by write quorum", [
       image("latency", "Mean write latency by write quorum, measured and in theory"),
-      ...series.map((each) => delayOf(each) + explainLatency(each)),
+      ...series.map((each) => delayOf(each) + explainLatency(each, each === long)),
       latencies && NOISE_NOTE,
     ]),
     section("Consistency check: do the replicas match the leader?", [

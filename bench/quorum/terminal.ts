@@ -24,7 +24,10 @@ export function terminalReport(results: Results): string {
     ["Mean write latency by write quorum", ...latencyChart(results)],
     wrap(explainLatency(results), COLUMNS),
     ...(long
-      ? [["The same with a long delay", ...latencyChart(long)], wrap(explainLatency(long), COLUMNS)]
+      ? [
+          ["The same with a long delay", ...latencyChart(long)],
+          wrap(explainLatency(long, true), COLUMNS),
+        ]
       : []),
     ["Consistency check: do the replicas match the leader?", ...render(consistencyTable(results))],
     long

@@ -261,6 +261,23 @@ describe("the terminal output and the summary page", () => {
     }
   });
 
+  test("give the long delay only advice that can help it", () => {
+    const textsOf = (spreadMs: number) => {
+      const three = repeated({ 1: 172, 5: 842 }, spreadMs, LONG);
+      const runs = [...repeated({ 1: 0.6, 5: 1.1 }), ...three, ...three];
+      const all = reports(results(runs, { longDelayMs: 1_000, seconds: 180 }));
+      return all.map((report) => report.replaceAll("\n", " "));
+    };
+    for (const text of textsOf(20)) {
+      expect(text).toContain("so measurement and theory agree.");
+      expect(text).not.toContain("For a clearer result");
+    }
+    for (const text of textsOf(100)) {
+      expect(text).toMatch(/it is inconclusive.*--max-delay 1000ms --writes 1000/);
+      expect(text).not.toContain("--seconds");
+    }
+  });
+
   test("scale the table of stale reads to the delay", () => {
     const staleReads = [{ quorum: 1, sinceMs: 70, stale: true }];
     const { head, rows } = staleTable({ ...results([], { maxDelayMs: 200 }), staleReads });
