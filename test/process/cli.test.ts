@@ -476,7 +476,7 @@ describe("kvnode cluster", () => {
     await waitUntil(() => cluster.stdout().includes("Ctrl-C"), { what: "the welcome message" });
     const pids = pidsOf(cluster);
     expect(pids).toHaveLength(6);
-    expect(cluster.stdout()).toContain(`http://127.0.0.1:${port}/swagger`);
+    expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
     cluster.kill("SIGINT");
     expect((await cluster.finished).code).toBe(0);
     expect(pids.map(isGone)).not.toContain(false);
