@@ -3,6 +3,7 @@ import type { LessonsAnswer } from "../../api/lessons.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { type LabRoutes, withBody } from "../faults/lab-api.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
+import { refuseTemporarySettings } from "./cluster-before.ts";
 import { costOfAWrite } from "./cost-of-a-write.ts";
 import { lag } from "./lag.ts";
 import type { Lesson } from "./lesson.ts";
@@ -50,7 +51,10 @@ export function lessonRoutes(lab: LocalLab, ended: AbortSignal): LabRoutes {
       const lesson = LESSONS.find(({ id }) => id === body.lesson);
       const unknown = `"lesson" must be one of ${LESSONS.map(({ id }) => id).join(", ")}.`;
       if (refused !== null || lesson === undefined) throw new UsageError(refused ?? unknown);
-      await runner.start(lesson);
+      runner.refuseIfBusy();
+      await refuseTemporarySettings(lab);
+      // Respond in the same turn: the page hides a run that has ended before it saw it running.
+      runner.start(lesson);
       return answer();
     }),
     // The lesson would undo the change, or be misled by it. Otherwise the request is forwarded.

@@ -3,12 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LessonRun, LessonStep } from "../../api/lessons.ts";
 import { UnreachableError } from "../../cli/nodes/errors.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
-import {
-  type ClusterBefore,
-  recordCluster,
-  refuseTemporarySettings,
-  restoreCluster,
-} from "./cluster-before.ts";
+import { type ClusterBefore, recordCluster, restoreCluster } from "./cluster-before.ts";
 import type { Lesson } from "./lesson.ts";
 import { LessonError } from "./requests.ts";
 import { Stage } from "./stage.ts";
@@ -46,9 +41,7 @@ export class LessonRunner {
     }
   }
 
-  async start(lesson: Lesson): Promise<void> {
-    this.refuseIfBusy();
-    await refuseTemporarySettings(this.#lab);
+  start(lesson: Lesson): void {
     this.refuseIfBusy();
     this.#show({
       lesson: lesson.id,
