@@ -70,8 +70,8 @@ const OPTIONS = {
   maxDelay: optional("--max-delay <time>", `longest ${DELAY_TEXT}`, delay),
   longDelay: optional(
     "--long-delay <time>",
-    `also measure a few writes with a delay from 0 to this; 0ms skips them (default: ${USUAL.longDelayMs}ms, ` +
-      "or 0ms with --target, --min-delay or --max-delay)",
+    "also measure a few writes with a delay from 0 to this; 0ms skips them " +
+      `(default: ${USUAL.longDelayMs}ms, or 0ms with --target, --min-delay or --max-delay)`,
     delay,
   ),
   out: common.out("directory for the results", "bench/out/quorum"),
