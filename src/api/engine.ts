@@ -6,7 +6,7 @@ import type { Evictor } from "./memory.ts";
 import type { Proposer } from "./proposer.ts";
 import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { Wait, Waiting } from "./wait.ts";
+import type { SlotUse, Wait, Waiting } from "./wait.ts";
 
 /** Decides what becomes of a request that has failed, such as a retry at the next leader. */
 export interface Recovery<Answer> {
@@ -28,6 +28,8 @@ export interface Engine {
   ): Promise<TransactionAnswer>;
   /** Runs a blocking command. It fails like `execute`, and does not make the engine `busy`. */
   block(wait: Wait): Waiting;
+  /** Releases the recorded reply of a request that its node will not send again. */
+  received(receipt: SlotUse): void;
   /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
   settle(request: InDoubtRequest, timing?: Timing): Promise<Settled>;
   /** A linearizable read. A tombstone's value is undefined. */

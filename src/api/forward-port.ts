@@ -17,7 +17,7 @@ import type {
   ReadLevel,
 } from "./service.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { Wait, WaitAnswer, Waiting } from "./wait.ts";
+import type { Receipt, Wait, WaitAnswer, Waiting } from "./wait.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
 /** The path for links and handshakes between nodes. */
@@ -62,6 +62,8 @@ export interface ForwardedWait extends Waiting<SentWait> {
 export interface ForwardPort extends KeyForward {
   /** Makes one attempt of a blocking command. It lasts while the other node responds. */
   block(to: string, wait: Wait): ForwardedWait;
+  /** Needs feature level 2. It is not answered, and may get lost. */
+  confirm(to: string, receipt: Receipt): void;
   /** Returns a page of keys from the partitions that the worker leads, in key order. */
   list(to: string, options: ListOptions): Promise<Sent<ListPage>>;
   usagePage(to: string, step: UsageStep): Promise<Sent<UsagePage>>;

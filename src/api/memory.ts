@@ -24,6 +24,8 @@ export interface MemoryPressure {
   /** Whether such a node is also well above its limit. */
   readonly overfull: boolean;
   readonly eviction: Eviction;
+  /** Whether the full nodes have room for this many bytes, with this share of their overdraft. */
+  fits(bytes: number, overdraftShare: number): boolean;
   /** Counts a refused request and returns its `out_of_memory` error. */
   refuse(): KvError;
   evicted(keys: number): void;

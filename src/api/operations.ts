@@ -9,6 +9,7 @@ import type { Version } from "../entries/version.ts";
 export type Operation =
   | KeyOperation
   | StringOperation
+  | Inspect
   | CounterOperation
   | RedisCall
   | ReadMembers
@@ -60,6 +61,21 @@ interface Get {
 }
 
 export type StringOperation = Get | Put | Append;
+
+/**
+ * What `inspect` returns of a string: nothing, its length as Redis shows it, its stored size, or
+ * the bytes from `start` to `end`. Those are inclusive, and count from the end if negative.
+ */
+export const FACTS = ["type", "length", "size", "range"] as const;
+
+/** Like `get`, but a value other than metadata is replaced by a fact about it. */
+export interface Inspect {
+  readonly do: "inspect";
+  readonly key: string;
+  readonly fact: (typeof FACTS)[number];
+  readonly start?: number | undefined;
+  readonly end?: number | undefined;
+}
 
 export type CounterOperation =
   /** Adds within ±2^53, or aborts the transaction. Without `ttlMs`, the TTL is kept. */

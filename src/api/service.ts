@@ -181,6 +181,8 @@ export interface KvService {
   databaseStats(database: number): DatabaseStats;
   /** The backup format that this node's replicas need. */
   backupFormat(): number;
+  /** How many keys and members there are. A worker estimates it from its own replicas. */
+  backupLines(): number;
   /**
    * Leader only (else `not_leader`). Returns the last write trace, if any, and enables tracing for
    * the next write. Workers of a partitioned cluster do not implement it.

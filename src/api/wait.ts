@@ -17,12 +17,20 @@ export interface Wait {
   readonly attempt?: Attempt | undefined;
 }
 
-/** Identifies a wait that may be sent several times, to one leader or to several. */
-export interface Attempt {
-  /** Names the record of its outcome. A node uses a slot for one wait at a time. */
+/** Identifies a request that may be sent several times, to one leader or to several. */
+export interface SlotUse {
+  /** Names the record of its outcome. A node uses a slot for one request at a time. */
   readonly slot: string;
-  /** Grows with each wait of the node. */
+  /** Grows with each such request of the node. */
   readonly serial: number;
+}
+
+/** Confirms that a node will never ask for the outcome of this request again. */
+export interface Receipt extends SlotUse {
+  readonly partition: number;
+}
+
+export interface Attempt extends SlotUse {
   /** Whether it may have been blocked before, so that a key of another type is no error. */
   readonly resumes: boolean;
   /** Set if an earlier attempt may have taken an element: at most this long ago. */

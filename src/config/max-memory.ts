@@ -61,7 +61,12 @@ function limitFiles(root: string): string[] {
     .flatMap((line) => {
       const [, controllers, path] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
       if (controllers === undefined || path === undefined) return [];
-      if (controllers === "") return ancestors(path).map((at) => `/sys/fs/cgroup${at}/memory.max`);
+      if (controllers === "") {
+        // Above `memory.high` the kernel throttles the process, which its peers see as a failure.
+        const files = (at: string) =>
+          ["max", "high"].map((it) => `/sys/fs/cgroup${at}/memory.${it}`);
+        return ancestors(path).flatMap(files);
+      }
       if (!controllers.split(",").includes("memory")) return [];
       return ancestors(path).map((at) => `/sys/fs/cgroup/memory${at}/memory.limit_in_bytes`);
     });

@@ -18,6 +18,7 @@ import { PendingMembers } from "./collections/pending-members.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { checkOldFeatures } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
+import type { Receipts } from "./receipts.ts";
 import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
@@ -46,6 +47,7 @@ export interface BatchParts {
   readonly interpreter: Interpreter;
   readonly cleanup: Cleanup;
   readonly waiters: Waiters;
+  readonly receipts: Receipts;
 }
 
 export class Batch implements Waiter, KeyFilter, OpenBatch {
@@ -197,7 +199,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   #take(request: Request, view: View): void {
     const leader = this.#leader;
     const evictBytes = leader.memory.tight
-      ? this.#parts.guard.admit(request, view.writes.items, this.#writes)
+      ? this.#parts.guard.admit(request, view, this.#writes)
       : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
@@ -210,6 +212,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     this.#evictBytes += evictBytes;
     this.#pending?.endRequest(true);
     this.#parts.waiters.written(view.writes.items);
+    this.#parts.receipts.written(view.writes.items);
     if (this.#writes === undefined) {
       this.#writes = view.writes;
     } else {

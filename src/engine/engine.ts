@@ -14,7 +14,7 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../api/transaction.ts";
-import type { Wait, Waiting } from "../api/wait.ts";
+import type { SlotUse, Wait, Waiting } from "../api/wait.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";
@@ -26,6 +26,7 @@ import { Expiry } from "./expiry.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { needsUpgrade } from "./legacy/old-features.ts";
 import { MemoryGuard } from "./memory-guard.ts";
+import { Receipts } from "./receipts.ts";
 import type { Request } from "./request.ts";
 import { Serving } from "./serving.ts";
 import { SettleRequest } from "./settle-request.ts";
@@ -55,10 +56,11 @@ class LeaderEngine implements Engine {
     const queues = this.#queues;
     this.evictor = new Eviction(leader, queues);
     const clock = new StoredClock(leader);
-    const guard = new MemoryGuard(leader, this.evictor);
+    const receipts = new Receipts(leader, clock);
+    const guard = new MemoryGuard(leader, this.evictor, receipts);
     const waiters = new Waiters(leader, (request) => this.#submit(request));
     const cleanup = new Cleanup(leader);
-    this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters };
+    this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters, receipts };
     this.#expiry = new Expiry(this.#parts);
     this.#serving = new Serving(this.#parts, this.#advance);
   }
@@ -80,6 +82,10 @@ class LeaderEngine implements Engine {
   block(wait: Wait): Waiting {
     if (this.#leader.featureLevel < 1) throw needsUpgrade("Blocking commands");
     return this.#parts.waiters.start(wait);
+  }
+
+  received(receipt: SlotUse): void {
+    this.#parts.receipts.add(receipt);
   }
 
   settle(inDoubt: InDoubtRequest, timing?: Timing): Promise<Settled> {
@@ -107,6 +113,7 @@ class LeaderEngine implements Engine {
   }
 
   tick(): void {
+    this.#parts.receipts.release();
     this.#expiry.sweep();
     this.#parts.cleanup.step();
     // The request for which a key is held may have timed out.

@@ -37,7 +37,7 @@ export class Eviction implements Evictor {
     for (const key of this.#soonestFirst()) {
       if (!this.#mayEvict(key)) continue;
       tombstones.push({ key, value: undefined });
-      freed += bytesOf(leader.replica.get(key));
+      freed += bytesOf(leader.replica.outline(key));
       if (freed >= bytes) break;
     }
     if (tombstones.length > 0) {

@@ -7,8 +7,8 @@
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Cancel } from "../base/clock.ts";
 import type { Write } from "../entries/entry.ts";
+import { Quota } from "../entries/quota.ts";
 import type { BatchParts } from "./batch.ts";
-import { isPopKey, popCutoffFor } from "./blocking/pop-record.ts";
 import {
   isRecordKey,
   REMEMBERED_MAX,
@@ -17,8 +17,9 @@ import {
   recordedMs,
   requestClockMs,
 } from "./request-record.ts";
+import { isSlotKey, slotCutoffFor } from "./slot-record.ts";
 
-/** How many keys one sweep deletes, which takes about 20 ms. */
+/** How many keys one sweep deletes unless clients write more, which takes about 20 ms. */
 const REMOVED_AT_ONCE = 2_000;
 /** Delay before the next sweep if more keys have expired. */
 const NEXT_AFTER_MS = 20;
@@ -28,6 +29,7 @@ const FULL = 0.75;
 export class Expiry {
   readonly #parts: BatchParts;
   readonly #startedAtMs: number;
+  readonly #quota = new Quota();
   #cancelNext: Cancel | undefined;
 
   constructor(parts: BatchParts) {
@@ -45,9 +47,10 @@ export class Expiry {
     const clockMs = leader.clockMs();
     const forgetUpTo = this.#forgetUpTo(requestClockMs(clockMs, leader.downtime));
     const internal = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, REMOVED_AT_ONCE));
-    const records = internal.filter(({ key }) => !isPopKey(key));
-    const pops = this.#forgetPops(internal.filter(({ key }) => isPopKey(key)));
-    const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, REMOVED_AT_ONCE));
+    const records = internal.filter(({ key }) => !isSlotKey(key));
+    const slots = this.#forgetSlots(internal.filter(({ key }) => isSlotKey(key)));
+    const limit = Math.max(REMOVED_AT_ONCE, this.#quota.take(replica));
+    const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, limit));
     if (INJECTED_BUG === "cutoff-apart" && records.length > 0) {
       leader.propose([clock.store(this.#forgottenMs(records))], undefined);
       leader.propose(records, undefined);
@@ -58,7 +61,7 @@ export class Expiry {
     for (const tombstone of keys) {
       leader.propose([tombstone], undefined);
     }
-    if (records.length + pops + keys.length >= REMOVED_AT_ONCE) {
+    if (records.length + slots + keys.length >= REMOVED_AT_ONCE) {
       this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
         this.#cancelNext = undefined;
         this.sweep();
@@ -71,11 +74,12 @@ export class Expiry {
   }
 
   /** A new leader first lets the nodes repeat their waits, however long there was no leader. */
-  #forgetPops(tombstones: readonly Write[]): number {
+  #forgetSlots(tombstones: readonly Write[]): number {
     const { leader } = this.#parts;
     const isNew = leader.monotonicMs() - this.#startedAtMs < REMEMBERED_MS_MIN;
     if (tombstones.length === 0 || isNew) return 0;
-    leader.propose([popCutoffFor(tombstones, leader.replica), ...tombstones], undefined);
+    this.#parts.receipts.written(tombstones);
+    leader.propose([slotCutoffFor(tombstones, leader.replica), ...tombstones], undefined);
     return tombstones.length;
   }
 

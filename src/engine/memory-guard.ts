@@ -5,6 +5,9 @@
  * and keys of the same size are evicted right after its batch is proposed. Eviction thus follows
  * the writes and not the memory, which tombstones and lagging followers keep high for a while. So
  * it can never run away, and an idle group evicts nothing.
+ *
+ * A command or script that starts with a removal may add data within an *overdraft* above the
+ * limit. Otherwise no worker could take a job from the queue that has filled the memory.
  */
 
 import type { Evictor } from "../api/memory.ts";
@@ -12,13 +15,15 @@ import type { Proposer } from "../api/proposer.ts";
 import { bodyLength } from "../entries/body.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import { memoryOfMembers } from "../entries/collections/metadata.ts";
-import type { Write } from "../entries/entry.ts";
+import type { Outline, Write } from "../entries/entry.ts";
 import { isInternal } from "../entries/internal-keys.ts";
 import { ENTRY_BYTES, type Replica } from "../entries/replica.ts";
 import { isCollection } from "../entries/value.ts";
-import { isPopKey } from "./blocking/pop-record.ts";
 import type { ByKey } from "./by-key.ts";
+import type { Receipts } from "./receipts.ts";
 import type { Request } from "./request.ts";
+import { isSlotKey } from "./slot-record.ts";
+import type { View } from "./view.ts";
 
 /** The size of an idempotency record without values, for each key of its request. */
 const RECORD_BYTES_PER_KEY = 256;
@@ -27,16 +32,20 @@ const CHUNK_SHARE = 1 / 1_024;
 const CHUNK_BYTES_MAX = 64 * 1024;
 /** Well above the limit, each write evicts this many times its size, so that memory falls. */
 const OVERFULL_FACTOR = 2;
+/** A script whose removal found nothing gets this share of the overdraft. Workers get the rest. */
+const UNEARNED_SHARE = 1 / 2;
 
 export class MemoryGuard {
   readonly #leader: Proposer;
   readonly #eviction: Evictor;
+  readonly #receipts: Receipts;
   /** The bytes that were accepted but not evicted yet. It is negative after evicting ahead. */
   #owedBytes = 0;
   /** Set if the last eviction fell short. Until more is committed, another one would too. */
   #fellShort = false;
 
-  constructor(leader: Proposer, eviction: Evictor) {
+  constructor(leader: Proposer, eviction: Evictor, receipts: Receipts) {
+    this.#receipts = receipts;
     this.#leader = leader;
     this.#eviction = eviction;
   }
@@ -45,10 +54,11 @@ export class MemoryGuard {
    * Called for a request's writes while memory is tight. Throws `out_of_memory`, or returns how
    * many bytes to pass to `charge`. `earlier` holds the other writes of its batch.
    */
-  admit(request: Request, writes: readonly Write[], earlier: ByKey<Write> | undefined): number {
+  admit(request: Request, view: View, earlier: ByKey<Write> | undefined): number {
     const { memory, replica } = this.#leader;
-    const growth = growthOf(writes, replica, earlier);
-    if (memory.full && this.#addsData(request, growth) && !this.#mayOwe()) throw memory.refuse();
+    const growth = growthOf(view.writes.items, replica, earlier);
+    const needsRoom = memory.full && this.#addsData(request, growth) && !this.#mayOwe();
+    if (needsRoom && !this.#hasRoom(view, growth)) throw memory.refuse();
     const evicts = memory.eviction !== "none" && growth.stores;
     return evicts ? Math.max(0, growth.dataBytes + growth.recordBytes) : 0;
   }
@@ -78,6 +88,14 @@ export class MemoryGuard {
       ? 0
       : request.keys().reduce((sum, key) => sum + RECORD_BYTES_PER_KEY + key.length, 0);
     return dataBytes + recordBytes > freeBytes;
+  }
+
+  #hasRoom({ addsFirst, writes }: View, { dataBytes }: Growth): boolean {
+    const { memory } = this.#leader;
+    const { creditBytes } = this.#receipts;
+    if (memory.fits(-creditBytes, 0)) return true;
+    const share = writes.items.some(({ value }) => value === undefined) ? 1 : UNEARNED_SHARE;
+    return !addsFirst && memory.fits(dataBytes - creditBytes, share);
   }
 
   /** Whether eviction is likely to make room for another write. */
@@ -130,23 +148,24 @@ function growthOf(
     // Members are counted through their collection's metadata.
     if (isMemberKey(write.key)) continue;
     // The record of a pop is no larger than what the pop removes.
-    if (isPopKey(write.key)) continue;
+    if (isSlotKey(write.key)) continue;
     if (isInternal(write.key)) {
       recordBytes += bytesOf(write);
     } else if (write.clientVersion === undefined) {
       // Only a change of the TTL keeps the version.
       stores ||= write.value !== undefined;
-      dataBytes += bytesOf(write) - bytesOf(earlier?.get(write.key) ?? replica.get(write.key));
+      dataBytes += bytesOf(write) - bytesOf(earlier?.get(write.key) ?? replica.outline(write.key));
     }
   }
   return { dataBytes, recordBytes, stores };
 }
 
 /** The memory that a key counts for, or 0 if it does not exist. */
-export function bytesOf(write: Write | undefined): number {
+export function bytesOf(write: Outline | undefined): number {
   if (write?.value === undefined) return 0;
-  const { key, value, type } = write;
+  const { key, value, type, valueBytes = 0 } = write;
   if (isCollection(type))
     return ENTRY_BYTES + key.length + VALUE_BYTES_MIN + memoryOfMembers(value);
-  return ENTRY_BYTES + key.length + Math.max(VALUE_BYTES_MIN, bodyLength({ key, value, type }));
+  const bodyBytes = bodyLength({ key, value, type }) + valueBytes;
+  return ENTRY_BYTES + key.length + Math.max(VALUE_BYTES_MIN, bodyBytes);
 }

@@ -2,6 +2,7 @@
 
 import type { Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
+import type { Operation } from "../api/operations.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Timing } from "../api/timing.ts";
 import {
@@ -125,6 +126,7 @@ export class TransactionRequest implements Request {
     const results = runOperations(operations, view);
     const collection = valuesOnly && results.find(({ type }) => isCollection(type));
     if (collection) throw wrongType(collection.key);
+    if (!this.versioned) dropRenewedValues(operations, results);
     this.#results = results;
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);
@@ -162,5 +164,12 @@ export class TransactionRequest implements Request {
       required,
       span: { from: this.#from, to: { epoch: leader.epoch, sequence: leader.sequence } },
     };
+  }
+}
+
+/** Unlike HTTP, no Redis command replies with the value of a key whose TTL it sets. */
+function dropRenewedValues(operations: readonly Operation[], results: DraftResult[]): void {
+  for (let at = 0; at < results.length; at++) {
+    if (operations[at]?.do === "renew") (results[at] as DraftResult).value = undefined;
   }
 }

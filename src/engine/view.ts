@@ -7,13 +7,20 @@ import type { RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
-import { utf8Length } from "../base/utf8.ts";
+import { type TextBytes, utf8Length } from "../base/utf8.ts";
+import { type BodyBytes, plainBytesIn } from "../entries/body.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
-import { type Entry, versionOf, type Write } from "../entries/entry.ts";
+import {
+  type Entry,
+  type Outline,
+  versionOf,
+  type WalkedEntry,
+  type Write,
+} from "../entries/entry.ts";
 import { covers } from "../entries/internal-keys.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
-import type { PresentValue } from "../entries/value.ts";
+import { bytesOf, type PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
@@ -27,7 +34,7 @@ export const MEMBERS_WRITTEN_MAX = 50_000;
 const MEASURED_ABOVE = 24;
 
 /** A key that exists. It has no client version yet if this batch wrote its value. */
-export interface Item extends Write {
+export interface Item extends Outline {
   readonly value: string;
 }
 
@@ -93,6 +100,10 @@ export class View {
   addedDigits = 0;
   /** How many of the following operations are skipped. */
   skipped = 0;
+  /** Set while a command or script runs that has started with a removal; see MemoryGuard. */
+  isRemoving = false;
+  /** Whether a value was stored while `isRemoving` was not set. */
+  addsFirst = false;
   #membersRead = 0;
   #membersWritten = 0;
 
@@ -160,9 +171,18 @@ export class View {
    * What is stored for the key, even if that is a tombstone or has expired. A value other than
    * metadata may be empty, because decoding thousands of large ones would block the node.
    */
-  outline(key: string): Write | undefined {
+  outline(key: string): Outline | undefined {
     if (this.hidden?.has(key)) return undefined;
     return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key));
+  }
+
+  /** The bytes of an outlined string, valid until the next write. Only escapes force a copy. */
+  bytesOf(item: Item): string | TextBytes {
+    if (item.valueBytes === undefined) return bytesOf(item);
+    const plain = plainBytesIn(this.#source.replica.peek(item.key) as BodyBytes);
+    if (plain !== undefined) return plain;
+    this.touchedBytes += item.valueBytes;
+    return bytesOf(this.get(item.key) ?? {});
   }
 
   /** Returns undefined for a tombstone or a key that has expired. */
@@ -182,6 +202,7 @@ export class View {
     const item = { key, value, type, expiresAtMs, clientVersion };
     this.#writes.set(item);
     this.touch(item);
+    this.addsFirst ||= !this.isRemoving;
     this.writtenBytes += ENTRY_BYTES + key.length + value.length;
     return item;
   }
@@ -219,6 +240,10 @@ export class View {
 
   getMember(key: string): string | undefined {
     return (this.#written(key) ?? this.#source.replica.get(key))?.value;
+  }
+
+  outlineMember(key: string): Outline | undefined {
+    return this.#written(key) ?? this.#source.replica.outline(key);
   }
 
   /** Stores or deletes a member's entry. Throws `too_large` after too many. */
@@ -273,11 +298,12 @@ export class View {
     return read;
   }
 
-  #asRead(entry: Entry | undefined): Entry | undefined {
+  #asRead(entry: WalkedEntry | undefined): WalkedEntry | undefined {
     if (entry === undefined || isHidden(entry, this.#source)) return undefined;
-    const { key, value, type, expiresAtMs, epoch, sequence } = entry;
+    const { key, value, type, valueBytes, expiresAtMs, epoch, sequence } = entry;
     if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
-    return { key, value, type, expiresAtMs, clientVersion: versionOf(entry), epoch, sequence };
+    const clientVersion = versionOf(entry);
+    return { key, value, type, valueBytes, expiresAtMs, clientVersion, epoch, sequence };
   }
 }
 

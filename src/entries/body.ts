@@ -107,6 +107,13 @@ export function valueIn({ bytes, bodyStart, bodyEnd }: BodyBytes): string | unde
   return type === JSON_TYPE ? bytes.utf8Slice(start, bodyEnd) : bytes.latin1Slice(start, bodyEnd);
 }
 
+/** A string's bytes as Redis shows them, without a copy. Undefined for JSON with escapes. */
+export function plainBytesIn({ bytes, bodyStart, bodyEnd }: BodyBytes): TextBytes | undefined {
+  const value = bytes.subarray(valueStartAt(bytes, bodyStart), bodyEnd) as TextBytes;
+  if (bytes[bodyStart] !== JSON_TYPE || value[0] !== '"'.charCodeAt(0)) return value;
+  return value.includes("\\") ? undefined : (value.subarray(1, -1) as TextBytes);
+}
+
 export function typeAt(bytes: TextBytes, start: number): ValueType | undefined {
   return TYPES[bytes[start] as number];
 }

@@ -31,8 +31,11 @@ export function versionOf({ clientVersion, epoch, sequence }: Entry): Version {
   return clientVersion ?? { epoch, sequence };
 }
 
-/** An entry from a walk in key order. */
-export interface WalkedEntry extends Entry {
-  /** The size of the stored value, if the walk left it out. */
+/** A write or entry whose value may have been left out, and is then empty. */
+export interface Outline extends Write {
+  /** The size of the stored value, if it was left out. */
   readonly valueBytes?: number | undefined;
 }
+
+/** An entry from a walk in key order. */
+export interface WalkedEntry extends Entry, Outline {}

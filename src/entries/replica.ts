@@ -9,7 +9,7 @@
  * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
  */
 
-import { type BodyBytes, isCollectionAt, readBody, valueStartAt } from "./body.ts";
+import type { BodyBytes } from "./body.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
 import type { DatabaseStats } from "./database-counts.ts";
 import { type Digest, DigestWalk } from "./digest.ts";
@@ -44,6 +44,7 @@ export class Replica {
   readonly #tombstones = new VersionIndex();
   #tombstoneBytes = 0;
   #horizon = 0;
+  #stored = 0;
   readonly #live = new LiveKeys(this.#store);
   readonly #collections = new CollectionIndex(this.#store);
   readonly #walks = new Set<DigestWalk>();
@@ -70,6 +71,12 @@ export class Replica {
     const expiring = this.#live.expiring;
     const indexBytes = INDEX_BYTES * this.#store.size + EXPIRY_INDEX_BYTES * expiring;
     return this.#store.liveBytes + indexBytes + MEMBER_INDEX_BYTES * this.#collections.members;
+  }
+
+  /** How many values were ever stored, including those that replaced others. */
+  get stored(): number {
+    this.flush();
+    return this.#stored;
   }
 
   /** The highest sequence number ever stored, or 0. */
@@ -204,21 +211,10 @@ export class Replica {
   }
 
   /** Like `get`, but a value other than metadata is empty, so its size costs no time. */
-  outline(key: string): Entry | undefined {
+  outline(key: string): WalkedEntry | undefined {
     this.flush();
     const number = this.#store.find(key);
-    if (number === NO_RECORD) {
-      return undefined;
-    }
-    const { bytes, bodyStart } = this.#records.body(number);
-    if (isCollectionAt(bytes, bodyStart)) {
-      return this.#records.entry(number, key);
-    }
-    const version = {
-      epoch: this.#records.epoch(number),
-      sequence: this.#records.sequence(number),
-    };
-    return readBody({ bytes, bodyStart, bodyEnd: valueStartAt(bytes, bodyStart) }, key, version);
+    return number === NO_RECORD ? undefined : this.#records.withoutValue(number, key);
   }
 
   /** Like `get`, without decoding the entry. The bytes are valid only until the next write. */
@@ -340,16 +336,18 @@ export class Replica {
   /**
    * A page of catch-up: the replicated entries, including tombstones, with sequence < s ≤ upTo,
    * oldest first. The page ends with the entry that exceeds `budget` UTF-16 units, plus any others
-   * with the same sequence number, so that a batch is never split.
+   * with the same sequence number, so that a batch is never split. With a `quota`, it goes on
+   * until it has that many entries or has exceeded that budget too.
    */
-  above(sequence: number, upTo: number, budget: number): Entry[] {
+  above(sequence: number, upTo: number, budget: number, quota = NO_QUOTA): Entry[] {
     this.flush();
     const page: Entry[] = [];
     let spent = 0;
     let last = 0;
     for (const number of this.#byVersion.above(sequence)) {
       const at = this.#records.sequence(number);
-      if ((spent >= budget && at !== last) || at > upTo) {
+      const isFull = spent >= budget && (page.length >= quota.entries || spent >= quota.budget);
+      if ((isFull && at !== last) || at > upTo) {
         break;
       }
       last = at;
@@ -361,15 +359,15 @@ export class Replica {
   }
 
   /**
-   * Drops up to DROPPED_AT_ONCE tombstones up to this sequence number, oldest first, and returns
+   * Drops up to `limit` tombstones up to this sequence number, oldest first, and returns
    * their keys. Unless `raisesHorizon` is set, every member must have them.
    */
-  dropTombstones(upTo: number, raisesHorizon = false): string[] {
+  dropTombstones(upTo: number, raisesHorizon = false, limit = DROPPED_AT_ONCE): string[] {
     this.flush();
     const dropped: string[] = [];
     let last = 0;
     for (const number of this.#tombstones.above(0)) {
-      if (dropped.length === DROPPED_AT_ONCE || this.#records.sequence(number) > upTo) {
+      if (dropped.length === limit || this.#records.sequence(number) > upTo) {
         break;
       }
       const tombstone = this.#records.entry(number);
@@ -482,6 +480,7 @@ export class Replica {
       this.#tombstoneBytes += TOMBSTONE_BYTES + this.#records.keyBytes(number);
       return;
     }
+    this.#stored += 1;
     this.#live.add(number, expiresAtMs);
   }
 
@@ -513,6 +512,7 @@ const MEMBER_INDEX_BYTES = 6;
 export const ENTRY_BYTES = 28 + INDEX_BYTES;
 /** The size counted for an entry on top of its strings, which limits pages of tiny entries. */
 const ENTRY_OVERHEAD = 24;
+const NO_QUOTA = { entries: 0, budget: 0 };
 /** The record header and the indexes of a tombstone. */
 const TOMBSTONE_BYTES = 76;
 /** How many tombstones one call drops. Their keys are short, so this takes a few milliseconds. */

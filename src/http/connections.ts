@@ -85,9 +85,9 @@ export class Connections {
     clearInterval(this.#timer);
   }
 
-  /** Whether any request other than the caller's is in progress. */
-  get busy(): boolean {
-    return this.#underWay() > 1;
+  /** Whether any request is in progress besides the caller's and this many that only wait. */
+  isBusy(waiting: number): boolean {
+    return this.#underWay() > 1 + waiting;
   }
 
   /** Disables the idle timeout for this request. */

@@ -17,7 +17,8 @@ import {
 } from "../api/transaction.ts";
 import { minOf } from "../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";
-import { mayWrite } from "../engine/operations/table.ts";
+import { narrowed } from "../engine/operations/inspect.ts";
+import { mayWrite, runOperations } from "../engine/operations/table.ts";
 import { View } from "../engine/view.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { ListOptions } from "../entries/replica.ts";
@@ -75,11 +76,15 @@ export class Keyspace {
   /** Reads from the local replica. Returns undefined if the read must go to the leader. */
   readHere(operations: readonly Operation[]): Found[] | undefined {
     if (!this.#reads.servesLocally()) return undefined;
+    const inspects = operations[0]?.do === "inspect";
+    const view = inspects ? this.viewHere(operations.map(({ key }) => key)) : undefined;
+    if (view !== undefined) return runOperations(operations, view);
     const results: Found[] = [];
     let units = 0;
-    for (const { key } of operations) {
+    for (const operation of operations) {
       // Only a worker's `readLocal` can be asynchronous.
-      const found = (this.service.readLocal(key) as Found | undefined) ?? NOTHING;
+      const whole = this.service.readLocal(operation.key) as Found | undefined;
+      const found = narrowed(operation, whole ?? NOTHING);
       units += found.value?.length ?? 0;
       if (units > TOUCHED_BYTES_MAX) throw touchesTooMuch();
       results.push(found);

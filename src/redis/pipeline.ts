@@ -78,4 +78,4 @@ export class Pipeline implements Plan {
   }
 }
 
-const BRING_VALUES: ReadonlySet<string> = new Set(["get", "append", "renew"]);
+const BRING_VALUES: ReadonlySet<string> = new Set(["get", "inspect", "append", "renew"]);

@@ -306,6 +306,7 @@ export class GroupState {
 
   /** Called when more entries may be held or committed. */
   committed: () => void = () => {};
+  countMemory: () => void = () => {};
 
   /** Warns that acknowledged writes may be lost; see PossibleLosses.raise. */
   possibleLoss(sentence: string, absent?: readonly number[]): void {

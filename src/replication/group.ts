@@ -70,6 +70,7 @@ export class Group implements Participant {
     this.roster = this.#state.roster;
     this.sightings = this.#state.sightings;
     this.#state.committed = () => this.#notifyWaiters();
+    this.#state.countMemory = () => this.#countMemory();
     this.#waiters = new Waiters(options.clock);
     this.#contact = new Contact(this.#state);
     this.#loader = new SnapshotLoader(this.#state);

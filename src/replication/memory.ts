@@ -18,6 +18,8 @@ const DATA_FACTOR = 1.2;
 const SLACK = { share: 0.2, bytesMax: 32 * MIB };
 /** The share of the data limit by which a node may exceed it before it counts as overfull. */
 const MARGIN_SHARE = 1 / 16;
+/** The overdraft ends at this multiple of the limit. The rest up to 1.25 is left for requests. */
+const OVERDRAFT_FACTOR = 1.1;
 /** Limits this close count as equal, because the defaults of similar machines differ a little. */
 const SIMILAR_SHARE = 1 / 20;
 
@@ -43,6 +45,11 @@ export function limitFor(dataBytes: number): number {
 /** By how many `Replica.bytes` a node with this MAX_MEMORY may exceed it in normal operation. */
 export function marginOf(limitBytes: number): number {
   return MARGIN_SHARE * dataLimitOf(limitBytes);
+}
+
+/** By how many `Replica.bytes` the workers of a queue may take a node above this MAX_MEMORY. */
+export function overdraftOf(limitBytes: number): number {
+  return dataLimitOf(OVERDRAFT_FACTOR * limitBytes) - dataLimitOf(limitBytes);
 }
 
 export class Memory {

@@ -1,4 +1,5 @@
 /** Drops the tombstones that a heartbeat allows, a few thousand in each turn. */
+import { Quota } from "../entries/quota.ts";
 import { DROPPED_AT_ONCE, type Replica } from "../entries/replica.ts";
 
 /** See HeartbeatMessage. */
@@ -10,6 +11,7 @@ export interface Allowance {
 const NONE: readonly string[] = [];
 
 export class TombstoneDropper {
+  readonly #quota = new Quota();
   #allowance: Allowance | undefined;
 
   /** Whether `drop` may have work left. */
@@ -28,8 +30,9 @@ export class TombstoneDropper {
       return NONE;
     }
     const { stableWatermark, raisesHorizon } = this.#allowance;
-    const keys = replica.dropTombstones(stableWatermark, raisesHorizon);
-    if (keys.length < DROPPED_AT_ONCE) {
+    const limit = Math.max(DROPPED_AT_ONCE, this.#quota.take(replica));
+    const keys = replica.dropTombstones(stableWatermark, raisesHorizon, limit);
+    if (keys.length < limit) {
       this.#allowance = undefined;
     }
     return keys;

@@ -6,6 +6,7 @@ import type { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
+import { Slots } from "./slots.ts";
 import type { Route, Topology } from "./topology.ts";
 
 export interface RouterParts {
@@ -15,10 +16,14 @@ export interface RouterParts {
   readonly clock: Clock;
 }
 
+/** This node's leadership, or the URL of another node. */
+export type Target = GroupLeader | string;
+
 export class Router {
   readonly parts: RouterParts;
   /** How many requests have been forwarded. */
   sentOn = 0;
+  readonly slots: Slots = new Slots(this);
   onWake: (partition: number) => void = () => {};
   /** Leaders learned from refusals that are newer than the topology's, by partition. */
   readonly #hints = new Map<number, Route>();
@@ -56,6 +61,15 @@ export class Router {
   isReplaced(partition: number, leader: GroupLeader): boolean {
     const { generation = 0, primary } = this.route(partition);
     return generationOf(leader.epoch) < generation && primary !== this.parts.node.settings.address;
+  }
+
+  /** Where to send a request now. Undefined if no leader is known. */
+  target(partition: number): Target | undefined {
+    const { groups, settings } = this.parts.node;
+    const leader = groups.get(partition)?.leader;
+    if (leader !== undefined && !this.isReplaced(partition, leader)) return leader;
+    const { primary } = this.route(partition);
+    return primary === settings.address ? undefined : primary;
   }
 
   /** The partition's leader, as far as this node knows. */

@@ -22,10 +22,11 @@ import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
 import { blockHere } from "./blocking/routed-wait.ts";
 import { RoutedWaits } from "./blocking/routed-waits.ts";
+import { executeWidened } from "./legacy/widened.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions } from "./refusals.ts";
-import { backupFormatOf, databaseStatsOf, entriesOf } from "./replicas.ts";
+import { backupFormatOf, databaseStatsOf, entriesOf, sumOver } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
 import type { Topology } from "./topology.ts";
@@ -80,7 +81,10 @@ export class Service {
       // The leader may change during the pause, so the request is routed again.
       return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
     },
-    there: (port, to, transaction) => port.execute(to, transaction),
+    there: (port, to, transaction) =>
+      this.#node.featureLevel >= 2
+        ? port.execute(to, transaction)
+        : executeWidened(port, to, transaction),
   };
 
   block(wait: Wait): Waiting {
@@ -174,6 +178,11 @@ export class Service {
 
   backupFormat(): number {
     return backupFormatOf(this.#node);
+  }
+
+  backupLines(): number {
+    const lines = sumOver(this.#node, ({ replica }) => replica.keys + replica.collections.members);
+    return (lines * this.#topology.partitionsWith("").length) / Math.max(1, this.#node.groups.size);
   }
 
   databaseStats(database: number): DatabaseStats {

@@ -21,6 +21,7 @@ export function createForward(node: Node, network: Network): LeaderForward {
     ...createHttpForward(http),
     execute: (to, transaction) => caller.execute(to, transaction),
     block: (to, wait) => caller.block(to, wait),
+    confirm: (to, receipt) => caller.confirm(to, receipt),
     settle: (to, request) => caller.settle(to, request),
     read: (to, key, level) => caller.read(to, key, level),
     close() {

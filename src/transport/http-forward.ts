@@ -18,7 +18,7 @@ import { readEntry } from "./read-entry.ts";
 
 export function createHttpForward(
   http: HttpSender,
-): Omit<LeaderForward, keyof KeyForward | "block" | "close"> {
+): Omit<LeaderForward, keyof KeyForward | "block" | "confirm" | "close"> {
   const post = (to: string, path: string, call: object) =>
     http.sendIfSupported(to, { method: "POST", path, body: JSON.stringify(call) }, JSON.parse);
   return {

@@ -46,6 +46,8 @@ export interface FeedSource {
 
 /** Approximate size of one page of a scan, in UTF-16 code units. */
 const PAGE_BUDGET = 64 * 1024;
+/** The same for a backup that must gain on writes. */
+const PAGE_BUDGET_MAX = 4 * 1024 * 1024;
 
 export class Feed implements WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
@@ -144,7 +146,8 @@ export class Feed implements WatchedFeed {
   }
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
-  scan(position: number, { prefix, wake: retry, dropped }: Scanner): Page | undefined {
+  scan(position: number, scanner: Scanner): Page | undefined {
+    const { prefix, wake: retry, dropped } = scanner;
     const replica = this.#replica;
     if (replica === undefined || !this.started) {
       return undefined;
@@ -157,7 +160,8 @@ export class Feed implements WatchedFeed {
     if (position < upTo && !this.#slice.admits(retry)) {
       return undefined;
     }
-    const page = replica.above(position, upTo, PAGE_BUDGET);
+    const quota = { entries: scanner.quotaIn(replica), budget: PAGE_BUDGET_MAX };
+    const page = replica.above(position, upTo, PAGE_BUDGET, quota);
     const last = page[page.length - 1]?.sequence ?? upTo;
     const live = replica.above(last, upTo, 1).length === 0;
     const end = live ? upTo : last;

@@ -7,7 +7,9 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { NOW, type Watch, type WatchEvent, type WatchOptions } from "../api/watch.ts";
 import type { Entry } from "../entries/entry.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
+import { Quota } from "../entries/quota.ts";
 import type { ReadEntry } from "../entries/reading.ts";
+import type { Replica } from "../entries/replica.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";
 import { BEGUN, readToken, shorten } from "./token.ts";
@@ -31,7 +33,7 @@ export interface Page {
   readonly live: boolean;
 }
 
-export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped">;
+export type Scanner = Pick<GroupWatch, "prefix" | "wake" | "dropped" | "quotaIn">;
 
 /** What a watcher needs from its feed. */
 export interface Feed {
@@ -93,6 +95,9 @@ export class GroupWatch implements Watch {
   readonly #exact: boolean;
   /** Set to start at the feed's position at the time of the first read. */
   #fromNow: boolean;
+  readonly #quota = new Quota();
+  /** The feed's position at the first scan. What lies beyond it was written since. */
+  #firstEnd: number | undefined;
 
   /** Throws `invalid_request` for a malformed token. */
   constructor(feed: Feed, options: WatchOptions) {
@@ -169,6 +174,14 @@ export class GroupWatch implements Watch {
       this.#leaveLive();
     }
     this.onWake();
+  }
+
+  /** How many entries the next page needs, so that a backup gains on the writes that follow it. */
+  quotaIn(replica: Replica): number {
+    if (this.dropped === undefined) return 0;
+    this.#firstEnd ??= this.#feed.position;
+    const quota = this.#quota.take(replica);
+    return this.#position < this.#firstEnd ? 0 : quota;
   }
 
   noteDropped(tombstone: Entry): void {

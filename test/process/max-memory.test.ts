@@ -73,6 +73,35 @@ test("a full node refuses growth in every API, and nothing else", async () => {
   await expectRoomAfterDeletes(node);
 });
 
+test("workers at a follower drain the queue that has filled the group", async () => {
+  const { leader, follower } = await nodes.pair(SMALL);
+  using wire = dial(follower);
+  const fillQueue = async () => {
+    for (let count = 0; ; count++) {
+      if (OOM.test(await wire.ask(["RPUSH", "jobs", VALUE]))) return count;
+    }
+  };
+  const run = (...calls: string[]) => {
+    const script = calls.map((call) => `redis.call(${call})`).join(" ");
+    return wire.ask(["EVAL", script, "2", "jobs", "reserved", VALUE]);
+  };
+  const [pop, add] = ["'LPOP', KEYS[1]", "'RPUSH', KEYS[2], ARGV[1], ARGV[1]"];
+  const count = await fillQueue();
+  expect(await run(add, pop)).toMatch(/^-OOM/);
+  expect(await run(pop, add)).toBe("$-1\r\n");
+  expect(await wire.pipelined(["LLEN jobs", "DEL reserved"])).toEqual([
+    `:${count - 1}\r\n`,
+    ":1\r\n",
+  ]);
+
+  // The leader's record of this pop is as large as the queue, until the follower confirms it.
+  const full = (await statusOf(leader)).memory.usedBytes;
+  await wire.ask("BLMPOP 1 1 jobs LEFT COUNT 1000");
+  const isReleased = async () => (await statusOf(leader)).memory.usedBytes < full - 10 * MIB;
+  await waitUntil(isReleased, { what: "the release of the reply" });
+  expect(await fillQueue()).toBeGreaterThan(count / 2);
+});
+
 test("a full group with eviction accepts every SET EX", async () => {
   const { leader, follower } = await nodes.pair({ ...SMALL, EVICTION: "expiring" });
   using wire = dial(follower);

@@ -30,6 +30,23 @@ test("with TLS, tokens and a peer secret, a follower forwards over a link", asyn
   ]);
 });
 
+test("commands that return no value are not limited by the size of the values", async () => {
+  const { leader, follower } = await nodes.pair();
+  const value = `${"v".repeat(1_000_000)}end`;
+  using writer = dial(leader);
+  await writer.ask(["SET", "page", value]);
+  const exists = ["EXISTS", ...times(100, () => "page")];
+  const facts = times(100, () => ["STRLEN page", "TYPE page", "TTL page", "GETRANGE page -3 -1"]);
+  const replies = times(100, () => `:${value.length}\r\n+string\r\n:-1\r\n$3\r\nend\r\n`);
+  for (const node of [leader, follower]) {
+    using wire = dial(node);
+    expect(await wire.ask(exists)).toBe(":100\r\n");
+    // A follower forwards a transaction with a write.
+    const all = await wire.pipelined(["MULTI", "SET a 1", exists, ...facts.flat(), "EXEC"]);
+    expect(all.at(-1)).toBe(`*402\r\n${OK}:100\r\n${replies.join("")}`);
+  }
+});
+
 describe("in a group with automatic failover", () => {
   let group: [GroupNode, GroupNode, GroupNode];
 

@@ -88,6 +88,9 @@ const COLLECTION_BUGS = {
   "collection-id-reused": "a new collection gets the ID of a deleted one, and with it its members",
   "cleaned-early": "the members of a collection are deleted before its deletion is committed",
   "pop-unconfirmed": "a command that removes a member is answered before it is committed",
+  "receipt-outdated": "the receipt for an earlier pop releases the reply of a later one",
+  "release-overwrites": "the delayed release of a pop's reply replaces the record of a later pop",
+  "release-deletes": "a receipt deletes the record of a pop, so that a late attempt pops again",
   "read-with-gaps": "a follower reads a collection although it lacks an earlier command",
   "command-split": "a follower reads a collection between the catch-up pages of one command",
 } as const;

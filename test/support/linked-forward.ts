@@ -13,6 +13,7 @@ export function linkedForward(options: Omit<CallerOptions, "fallback">) {
   return {
     execute: caller.execute.bind(caller),
     block: caller.block.bind(caller),
+    confirm: caller.confirm.bind(caller),
     settle: caller.settle.bind(caller),
     read: caller.read.bind(caller),
     close: () => caller.close(),

@@ -13,8 +13,8 @@ import { KvError } from "../../base/errors.ts";
 import type { KeyFilter, Outcome, Request } from "../request.ts";
 import { REMEMBERED_MS, requestClockMs } from "../request-record.ts";
 import { absent } from "../results.ts";
+import { decodeSlot, encodeSlot, slotCutoffMs, slotKeyOf, storedSerial } from "../slot-record.ts";
 import type { View } from "../view.ts";
-import { decodePop, encodePop, popCutoffMs, popKeyOf } from "./pop-record.ts";
 
 /** A timer with a longer delay would fire at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
@@ -55,7 +55,7 @@ export class WaitRequest implements Request, Waiting {
     this.wait = wait;
     this.#leader = leader;
     this.#lists = lists;
-    this.#recordKey = wait.attempt && wait.call.writes ? popKeyOf(wait.attempt) : undefined;
+    this.#recordKey = wait.attempt && wait.call.writes ? slotKeyOf(wait.attempt) : undefined;
     this.#from = leader.commitWatermark;
     this.#deadlineMs = leader.monotonicMs() + wait.timeoutMs;
     this.#timedOut = wait.timeoutMs === 0;
@@ -80,7 +80,8 @@ export class WaitRequest implements Request, Waiting {
   }
 
   readsOnly(test: KeyFilter): boolean {
-    return this.#state === "ended" || this.keys().every((key) => test.passes(key));
+    const passes = (key: string) => test.passes(key) || this.#isOlderRecord(key);
+    return this.#state === "ended" || this.keys().every(passes);
   }
 
   isPlain(): boolean {
@@ -148,6 +149,12 @@ export class WaitRequest implements Request, Waiting {
     return this.#recordKey !== undefined && this.wait.attempt?.doubtMs !== undefined;
   }
 
+  /** Its serial number only rises, so a wait need not wait for the release of an earlier reply. */
+  #isOlderRecord(key: string): boolean {
+    const stored = key === this.#recordKey ? storedSerial(this.#leader.replica, key) : undefined;
+    return stored !== undefined && stored < (this.wait.attempt as Attempt).serial;
+  }
+
   #isIgnored(key: string): boolean {
     const { awaited } = this.wait;
     return key !== this.readyKey && awaited.includes(key);
@@ -158,13 +165,13 @@ export class WaitRequest implements Request, Waiting {
     if (this.#recordKey === undefined) return undefined;
     const { serial, doubtMs } = this.wait.attempt as Attempt;
     const value = view.getMember(this.#recordKey);
-    const record = value === undefined ? undefined : decodePop(value);
+    const record = value === undefined ? undefined : decodeSlot(value);
     if (record?.serial === serial) return record.reply;
     if (record !== undefined && record.serial > serial) throw WAIT_CANCELED;
     // An older record shows that this wait has never overwritten it.
     if (record !== undefined || doubtMs === undefined) return undefined;
     const { replica, downtime } = this.#leader;
-    if (requestClockMs(view.clockMs, downtime) - doubtMs > popCutoffMs(replica)) return undefined;
+    if (requestClockMs(view.clockMs, downtime) - doubtMs > slotCutoffMs(replica)) return undefined;
     throw forgotten();
   }
 
@@ -183,9 +190,12 @@ export class WaitRequest implements Request, Waiting {
 
   #record(view: View): void {
     if (this.#recordKey === undefined) return;
-    const value = encodePop({ serial: (this.wait.attempt as Attempt).serial, reply: this.#reply });
+    const value = encodeSlot({ serial: (this.wait.attempt as Attempt).serial, reply: this.#reply });
     const nowMs = requestClockMs(view.clockMs, this.#leader.downtime);
-    view.put(this.#recordKey, { value, type: "bytes" }, Math.ceil(nowMs + REMEMBERED_MS));
+    const expiresAtMs = Math.ceil(nowMs + REMEMBERED_MS);
+    const record = { key: this.#recordKey, value, type: "bytes", expiresAtMs } as const;
+    view.putMetadata(record);
+    view.touch(record);
   }
 
   #decide(reply: string): void {

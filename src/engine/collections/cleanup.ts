@@ -11,6 +11,7 @@ import type { Proposer } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
 import { prefixOf } from "../../entries/collections/member-entry.ts";
 import type { Write } from "../../entries/entry.ts";
+import { Quota } from "../../entries/quota.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 
 /** How many IDs one step checks, and how many members it deletes. Each takes about 10 ms. */
@@ -22,6 +23,7 @@ const SUSPECTS_MAX = 50_000;
 
 export class Cleanup {
   readonly #leader: Proposer;
+  readonly #quotas = { checked: new Quota(), deleted: new Quota() };
   /** IDs that may have lost their key. */
   #suspects: string[] = [];
   /** Where the check of all IDs continues, and whether another must follow it. */
@@ -68,8 +70,10 @@ export class Cleanup {
   }
 
   #findOrphans(): void {
-    const { collections } = this.#leader.replica;
-    const ids = this.#suspects.splice(-CHECKED_AT_ONCE);
+    const { replica } = this.#leader;
+    const { collections } = replica;
+    const limit = Math.max(CHECKED_AT_ONCE, this.#quotas.checked.take(replica));
+    const ids = this.#suspects.splice(-limit);
     if (this.#sweepFrom === undefined && this.#sweepsAgain) {
       [this.#sweepFrom, this.#sweepsAgain] = ["", false];
     }
@@ -85,13 +89,15 @@ export class Cleanup {
   }
 
   #deleteMembers(): void {
-    const { collections } = this.#leader.replica;
+    const { replica } = this.#leader;
+    const { collections } = replica;
+    const limit = Math.max(DELETED_AT_ONCE, this.#quotas.deleted.take(replica));
     const tombstones: Write[] = [];
-    while (this.#orphans.length > 0 && tombstones.length < DELETED_AT_ONCE) {
+    while (this.#orphans.length > 0 && tombstones.length < limit) {
       const prefix = prefixOf(this.#orphans.at(-1) as string);
       const end = collections.rank(prefix + AFTER_ALL);
       let rank = collections.rank(prefix);
-      for (; rank < end && tombstones.length < DELETED_AT_ONCE; rank++) {
+      for (; rank < end && tombstones.length < limit; rank++) {
         tombstones.push({ key: collections.keyAt(rank), value: undefined });
       }
       if (rank === end) this.#orphans.pop();

@@ -47,7 +47,7 @@ export class MemberOrder {
   }
 
   /** The member with this rank, which must be below `size`. */
-  at(rank: number): CollectionMember {
+  at(rank: number, values = true): CollectionMember {
     const [added, removed] = [this.#added, this.#removed];
     const before = added.length && countWhile(added.length, (at) => this.#rankOfAdded(at) < rank);
     if (before < added.length && this.#rankOfAdded(before) === rank) {
@@ -56,7 +56,7 @@ export class MemberOrder {
     const kept = rank - before;
     const skipped =
       removed.length && countWhile(removed.length, (at) => (removed[at] as number) - at <= kept);
-    return this.#index.memberAt(this.#start + kept + skipped);
+    return this.#index.memberAt(this.#start + kept + skipped, values);
   }
 
   apply({ sortKey, member }: MemberChange): void {

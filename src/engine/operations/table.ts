@@ -6,6 +6,7 @@ import type { View } from "../view.ts";
 import { CALL_HANDLERS } from "./calls.ts";
 import { COUNTER_HANDLERS } from "./counters.ts";
 import type { Handler, Handlers } from "./handler.ts";
+import { INSPECT_HANDLERS } from "./inspect.ts";
 import { KEY_HANDLERS } from "./keys.ts";
 import { LOAD_HANDLERS } from "./load.ts";
 import { MEMBER_HANDLERS } from "./members.ts";
@@ -18,6 +19,7 @@ const HANDLERS: Handlers<Operation> = {
   ...CALL_HANDLERS,
   ...MEMBER_HANDLERS,
   ...LOAD_HANDLERS,
+  ...INSPECT_HANDLERS,
 };
 
 /** A name's position is its byte on the wire, so only append. */
@@ -35,6 +37,7 @@ export const OPERATION_NAMES = [
   "call",
   "members",
   "load",
+  "inspect",
 ] as const satisfies readonly Operation["do"][];
 
 export function handlerOf(name: (typeof OPERATION_NAMES)[number]): Handler<Operation> {

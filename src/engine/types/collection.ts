@@ -10,7 +10,9 @@
 import { type CollectionType, hasIds } from "../../base/collection-types.ts";
 import {
   type CollectionMember,
+  isNamedByKey,
   isScored,
+  type MemberOutline,
   memberKey,
   memberOf,
   PREFIX_LENGTH,
@@ -18,6 +20,7 @@ import {
   SLOT_LENGTH,
   sortKeyOf,
   storedValue,
+  valueLengthOf,
 } from "../../entries/collections/member-entry.ts";
 import {
   formatMetadata,
@@ -99,17 +102,23 @@ export class Collection {
     return this.#prefix === "" ? undefined : this.#read(memberKey(this.#prefix, name))?.value;
   }
 
+  /** The length of a member's value, which is not copied. */
+  lengthOf(name: string): number | undefined {
+    const member = this.#prefix && this.#outline(memberKey(this.#prefix, name), name);
+    return member ? valueLengthOf(member) : undefined;
+  }
+
   /** Returns true if the member is new. */
   set(name: string, value: string): boolean {
     if (this.#prefix === "") this.#create();
     const key = memberKey(this.#prefix, name);
-    const old = this.#read(key);
+    const old = this.#outline(key, name);
     if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
     const member = { name, value };
     this.#view.putMember(key, storedValue(this.#prefix, member));
     this.#record(key, member, member);
     if (old === undefined) this.#size += 1;
-    this.#bytes += value.length + (old === undefined ? name.length : -old.value.length);
+    this.#bytes += value.length + (old === undefined ? name.length : -valueLengthOf(old));
     this.#save();
     return old === undefined;
   }
@@ -118,12 +127,12 @@ export class Collection {
   delete(name: string): boolean {
     if (this.#prefix === "") return false;
     const key = memberKey(this.#prefix, name);
-    const old = this.#read(key);
+    const old = this.#outline(key, name);
     if (old === undefined) return false;
     this.#view.putMember(key, undefined);
     this.#record(key, old, undefined);
     this.#size = this.#size > 1 ? this.#size - 1 : this.length;
-    this.#bytes = Math.max(0, this.#bytes - name.length - old.value.length);
+    this.#bytes = Math.max(0, this.#bytes - name.length - valueLengthOf(old));
     this.#save();
     return true;
   }
@@ -136,18 +145,18 @@ export class Collection {
     return this.#prefix === "" ? 0 : this.#order.rank(this.#prefix + position);
   }
 
-  /** The member with this rank, from 0 to `length` − 1. */
-  at(rank: number): CollectionMember {
-    const member = this.#order.at(rank);
+  /** The member with this rank, from 0 to `length` − 1. Without `values`, it may have none. */
+  at(rank: number, values = true): CollectionMember {
+    const member = this.#order.at(rank, values);
     this.#view.countRead(member);
     return member;
   }
 
   /** The members from rank `start` up to but not including `end`. */
-  slice(start = 0, end = this.length): CollectionMember[] {
+  slice(start = 0, end = this.length, values = true): CollectionMember[] {
     this.#view.checkReads(end - start);
     const members: CollectionMember[] = [];
-    for (let rank = start; rank < end; rank++) members.push(this.at(rank));
+    for (let rank = start; rank < end; rank++) members.push(this.at(rank, values));
     return members;
   }
 
@@ -155,7 +164,7 @@ export class Collection {
   deleteSlice(start: number, end: number): void {
     const { length } = this;
     if (end - start <= Math.max(COPIED_ABOVE, length / 2)) {
-      for (const { name } of this.slice(start, end)) this.delete(name);
+      for (const { name } of this.slice(start, end, false)) this.delete(name);
     } else this.replace([...this.slice(0, start), ...this.slice(end, length)]);
   }
 
@@ -166,7 +175,8 @@ export class Collection {
       this.replace(this.slice(start, end));
       return;
     }
-    for (const { name } of [...this.slice(0, start), ...this.slice(end, length)]) this.delete(name);
+    const outside = [...this.slice(0, start, false), ...this.slice(end, length, false)];
+    for (const { name } of outside) this.delete(name);
   }
 
   /** Removes up to `count` members at one end, and returns them from that end inward. */
@@ -221,6 +231,14 @@ export class Collection {
   #read(key: string): CollectionMember | undefined {
     const stored = this.#view.getMember(key);
     const member = stored === undefined ? undefined : memberOf(key, stored);
+    this.#view.countRead(member);
+    return member;
+  }
+
+  #outline(key: string, name: string): MemberOutline | undefined {
+    if (!isNamedByKey(key)) return this.#read(key);
+    const { value, valueBytes } = this.#view.outlineMember(key) ?? {};
+    const member = value === undefined ? undefined : { name, value, valueBytes };
     this.#view.countRead(member);
     return member;
   }

@@ -73,7 +73,7 @@ export class List extends Collection {
   }
 
   #positionAt(index: number): number {
-    return fromSortable(this.at(index).name);
+    return fromSortable(this.at(index, false).name);
   }
 }
 

@@ -46,7 +46,7 @@ export class Stream extends Collection {
   /** The ID of the newest entry. It is below the last ID after XDEL or XSETID. */
   get topId(): StreamId | undefined {
     const { length } = this;
-    return length === 0 ? undefined : idOfName(this.at(length - 1).name);
+    return length === 0 ? undefined : idOfName(this.at(length - 1, false).name);
   }
 
   /** The ID for an entry added now, even if the clock is behind. Undefined if none is left. */

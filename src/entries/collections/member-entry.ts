@@ -24,6 +24,11 @@ export interface CollectionMember {
   readonly value: string;
 }
 
+export interface MemberOutline extends CollectionMember {
+  /** The size of the value, if a read has left it out. */
+  readonly valueBytes?: number | undefined;
+}
+
 export const KIND_AT = INTERNAL_PREFIX.length;
 /** The code at KIND_AT for a sorted set. It is the highest of the kinds. */
 export const SCORED_KIND = DESCRIPTORS.zset.code.charCodeAt(0);
@@ -92,6 +97,15 @@ export function memberOf(key: string, stored: string): CollectionMember {
   const length = start > 0 ? Number(stored.slice(0, start - 1)) : isScored(key) ? SCORE_LENGTH : 0;
   const name = key.slice(NAME_AT, NAME_AT + INLINE_LENGTH) + stored.slice(start + length);
   return { name, value: stored.slice(start, start + length) };
+}
+
+/** Whether the key alone gives the member's name and its place in the order. */
+export function isNamedByKey(key: string): boolean {
+  return !isScored(key) && key.length <= NAME_AT + INLINE_LENGTH;
+}
+
+export function valueLengthOf({ value, valueBytes = 0 }: MemberOutline): number {
+  return value.length + valueBytes;
 }
 
 /** A string that sorts like the member among those of all collections. */

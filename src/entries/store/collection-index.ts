@@ -7,6 +7,7 @@ import { valueIn, valueStartAt } from "../body.ts";
 import {
   type CollectionMember,
   idOfMember,
+  isNamedByKey,
   isScored,
   memberOf,
   prefixOf,
@@ -86,9 +87,11 @@ export class CollectionIndex {
     }
   }
 
-  memberAt(rank: number): CollectionMember {
+  memberAt(rank: number, values = true): CollectionMember {
     const number = this.#members.at(rank);
-    return memberOf(this.#records.key(number), valueIn(this.#records.body(number)) as string);
+    const key = this.#records.key(number);
+    const stored = values || !isNamedByKey(key) ? valueIn(this.#records.body(number)) : "";
+    return memberOf(key, stored as string);
   }
 
   /** The lowest ID from this one on that has members. */

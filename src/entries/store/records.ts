@@ -20,6 +20,7 @@ import {
   isCollectionAt,
   readBody,
   TOMBSTONE_TYPE,
+  typeAt,
   valueIn,
   valueStartAt,
 } from "../body.ts";
@@ -132,12 +133,13 @@ export class Records {
   }
 
   /** Decodes the record with an empty value, unless that is a collection's metadata. */
-  withoutValue(number: number): WalkedEntry {
+  withoutValue(number: number, key = this.key(number)): WalkedEntry {
     const { bytes, bodyStart, bodyEnd } = this.body(number);
-    if (isCollectionAt(bytes, bodyStart)) return this.entry(number);
+    if (isCollectionAt(bytes, bodyStart)) return this.entry(number, key);
     return {
-      key: this.key(number),
+      key,
       value: bytes[bodyStart] === TOMBSTONE_TYPE ? undefined : "",
+      type: typeAt(bytes, bodyStart),
       valueBytes: bodyEnd - valueStartAt(bytes, bodyStart),
       expiresAtMs: expiryAt(bytes, bodyStart),
       clientVersion: clientVersionAt(bytes, bodyStart),

@@ -8,7 +8,7 @@ import { choice } from "../../api/schema.ts";
 import type { PartitionedService } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { SLICE_MS, TimeSlice } from "../../base/time-slice.ts";
 import { isMemberKey } from "../../entries/collections/member-entry.ts";
 import { databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
@@ -30,10 +30,12 @@ import { databasesInUse, FIRST_KEY } from "./list.ts";
 const PAUSE = { times: 20, msMax: 250 };
 /** In a partitioned cluster, other workers do most of a page's work in advance, so pause longer. */
 const CLUSTER_PAUSE = { times: 80, msMax: 1_000 };
+/** The longest that a backup runs at a time while it catches up with writes. */
+const CHASE_MS_MAX = 50;
 
 const encoder = new TextEncoder();
 
-export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
+export function backup({ service, connections, watches, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
 
@@ -45,7 +47,8 @@ export function backup({ service, connections, forwardTimeoutMs }: HttpParts) {
     }
     request.signal.addEventListener("abort", () => moment.close());
     const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
-    const text = new BackupText(moment, () => (connections?.busy ? pause : undefined));
+    const currentPause = () => (connections?.isBusy(watches.size) ? pause : undefined);
+    const text = new BackupText(moment, service.backupLines(), currentPause);
     return new Response(text.stream(format, stale), { headers });
   }
 
@@ -101,6 +104,9 @@ class BackupText {
   readonly #beganAtMs = performance.now();
   /** Returns undefined if no other requests are active. */
   readonly #currentPause: () => typeof PAUSE | undefined;
+  /** Any lines beyond these are what clients have written since the start. */
+  readonly #firstLines: number;
+  #slice = new TimeSlice(systemClock);
   #entries = 0;
   #others = 0;
   #members = 0;
@@ -108,7 +114,12 @@ class BackupText {
   /** How long the last page took to produce. */
   #pageMs = 0;
 
-  constructor(moment: Source["watch"], currentPause: () => typeof PAUSE | undefined) {
+  constructor(
+    moment: Source["watch"],
+    firstLines: number,
+    currentPause: () => typeof PAUSE | undefined,
+  ) {
+    this.#firstLines = firstLines;
     this.#moment = moment;
     this.#currentPause = currentPause;
   }
@@ -120,7 +131,8 @@ class BackupText {
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
-        await this.#pause();
+        const isChasing = this.#entries + this.#others + this.#members > this.#firstLines;
+        await (isChasing ? this.#keepUp() : this.#pause());
         const beganAtMs = performance.now();
         const events = await this.#moment.next();
         if (events.length === 0) {
@@ -146,6 +158,15 @@ class BackupText {
     if (pause === undefined) return new TimeSlice(systemClock).next();
     const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
+  }
+
+  /** Takes twice as much time as the clients, because it ends only if it gains on them. */
+  async #keepUp(): Promise<void> {
+    if (!this.#slice.over) return;
+    const fromMs = performance.now();
+    await this.#slice.next();
+    const lengthMs = SLICE_MS + 2 * (performance.now() - fromMs);
+    this.#slice = new TimeSlice(systemClock, Math.min(CHASE_MS_MAX, lengthMs));
   }
 
   #bytes(text: string): Uint8Array {

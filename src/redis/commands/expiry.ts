@@ -34,7 +34,7 @@ function timeLeft(unitMs: number): Command {
   const command = planRead(({ value, ttlMs }) => {
     if (value === undefined) return integer(-2);
     return integer(ttlMs === undefined ? -1 : Math.round(Math.floor(ttlMs) / unitMs));
-  });
+  }, "type");
   // A follower's clock lags, so it would report too long a TTL, even longer than the one set.
   return { ...command, local: false };
 }

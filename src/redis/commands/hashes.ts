@@ -26,10 +26,12 @@ export const HASHES: Commands = {
   hmget: reading(open, -3, (hash, args, session) =>
     array(args.slice(2).map((field) => bulkOrNil(hash.get(field), session))),
   ),
-  hexists: reading(open, 3, (hash, [, , field = ""]) => integer(hash.get(field) !== undefined)),
-  hstrlen: reading(open, 3, (hash, [, , field = ""]) => integer(hash.get(field)?.length ?? 0)),
+  hexists: reading(open, 3, (hash, [, , field = ""]) =>
+    integer(hash.lengthOf(field) !== undefined),
+  ),
+  hstrlen: reading(open, 3, (hash, [, , field = ""]) => integer(hash.lengthOf(field) ?? 0)),
   hlen: reading(open, 2, (hash) => integer(hash.size)),
-  hkeys: reading(open, 2, (hash) => listOf(allOf(hash).map(nameOf))),
+  hkeys: reading(open, 2, (hash) => listOf(allOf(hash, false).map(nameOf))),
   hvals: reading(open, 2, (hash) => listOf(allOf(hash).map(({ value }) => value))),
   hgetall: reading(open, 2, getAll),
   hrandfield: reads(-2, randomFields),
@@ -40,7 +42,7 @@ export const HASHES: Commands = {
     return OK;
   }),
   hsetnx: writes(4, (args, session, view) => {
-    const isAbsent = open(args[1], session, view).get(args[2] ?? "") === undefined;
+    const isAbsent = open(args[1], session, view).lengthOf(args[2] ?? "") === undefined;
     return integer(isAbsent ? setAll(args, session, view) : 0);
   }),
   hdel: deleting(open),
@@ -60,13 +62,13 @@ function getAll(hash: Collection, _: Args, { protocol }: Session): Reply {
 
 function randomFields(args: Args, session: Session, view: View): Reply {
   if (args.length === 2) {
-    const [member] = randomMembers(open(args[1], session, view), -1);
+    const [member] = randomMembers(open(args[1], session, view), -1, false);
     return member === undefined ? nil(session.protocol) : echoed(member.name);
   }
   const count = toInteger(args[2]);
   const withValues = args.length === 4 && args[3]?.toUpperCase() === "WITHVALUES";
   if (args.length > 3 && !withValues) throw syntaxError();
-  const members = randomMembers(open(args[1], session, view), count);
+  const members = randomMembers(open(args[1], session, view), count, withValues);
   if (!withValues) return listOf(members.map(nameOf));
   const pairs = members.map(({ name, value }) => [name, value]);
   return session.protocol === 3 ? array(pairs.map(listOf)) : listOf(pairs.flat());

@@ -28,30 +28,30 @@ export const MEMORY: Commands = {
 };
 
 function rename(args: Args, session: Session, view: View): Reply {
-  const [item, to] = renamed(args, session, view);
-  if (item.key !== to) move(item, to, view);
+  const [from, to] = renamed(args, session, view);
+  if (from !== to) move(from, to, view);
   return OK;
 }
 
 function renameIfAbsent(args: Args, session: Session, view: View): Reply {
-  const [item, to] = renamed(args, session, view);
-  return integer(!view.has(to) && move(item, to, view));
+  const [from, to] = renamed(args, session, view);
+  return integer(!view.has(to) && move(from, to, view));
 }
 
-function renamed([, from, to]: Args, session: Session, view: View): [Item, string] {
-  const item = view.get(toKey(from, session));
-  if (item === undefined) throw new ReplyError("ERR no such key");
-  return [item, toKey(to, session)];
+function renamed([, from, to]: Args, session: Session, view: View): [string, string] {
+  const key = toKey(from, session);
+  if (!view.has(key)) throw new ReplyError("ERR no such key");
+  return [key, toKey(to, session)];
 }
 
 function moveToDatabase(args: Args, session: Session, view: View): Reply {
   const [from, to] = moved(args, session);
   if (from === to) throw new ReplyError(SAME);
-  const item = view.get(from);
-  return integer(item !== undefined && !view.has(to) && move(item, to, view));
+  return integer(view.has(from) && !view.has(to) && move(from, to, view));
 }
 
-function move(item: Item, to: string, view: View): true {
+function move(from: string, to: string, view: View): true {
+  const item = view.get(from) as Item;
   view.put(to, item, item.expiresAtMs);
   view.delete(item.key);
   return true;
@@ -60,10 +60,8 @@ function move(item: Item, to: string, view: View): true {
 function copy(args: Args, session: Session, view: View): Reply {
   const [from, to] = copied(args, session);
   if (from === to) throw new ReplyError(SAME);
-  const item = view.get(from);
-  if (item === undefined || (view.has(to) && !copyOptions(args, session).replaces)) {
-    return integer(0);
-  }
+  if (!view.has(from) || (view.has(to) && !copyOptions(args, session).replaces)) return integer(0);
+  const item = view.get(from) as Item;
   if (isCollection(item.type)) {
     const members = new Collection(view, from, item.type).slice();
     // The copy starts from the same metadata and TTL, and then gets its own ID.
@@ -102,14 +100,14 @@ function usage(args: Args, session: Session): Plan {
   }
   const key = toKey(args[2], session);
   return {
-    operations: [{ do: "get", key }],
+    operations: [{ do: "inspect", key, fact: "size" }],
     reply([{ value, type, ttlMs } = {}]) {
       if (value === undefined) return nil(session.protocol);
       const expires = ttlMs !== undefined;
-      const body = bodyLength({ key, value, type, ...(expires && { expiresAtMs: ttlMs }) });
-      const members = isCollection(type) ? memoryOfMembers(value) : 0;
+      const header = bodyLength({ key, value: "", ...(expires && { expiresAtMs: ttlMs }) });
+      const data = isCollection(type) ? value.length + memoryOfMembers(value) : Number(value);
       return integer(
-        ENTRY_BYTES + utf8Length(key) + body + members + (expires ? EXPIRY_INDEX_BYTES : 0),
+        ENTRY_BYTES + utf8Length(key) + header + data + (expires ? EXPIRY_INDEX_BYTES : 0),
       );
     },
   };

@@ -35,7 +35,7 @@ export const LISTS: Commands = {
     if (!list.exists) throw new ReplyError("ERR no such key");
     const index = indexIn(list, args[2]);
     if (index === undefined) throw new ReplyError("ERR index out of range");
-    list.set(list.at(index).name, toValue(args[3], session.server.maxValueBytes));
+    list.set(list.at(index, false).name, toValue(args[3], session.server.maxValueBytes));
     return OK;
   }),
   linsert: writes(5, insert),

@@ -100,8 +100,8 @@ export function lookedUp<C extends Collection>(collection: C, { server }: Sessio
 }
 
 /** The stored order of a hash or set looks random, so a small one is sorted by name. */
-export function allOf(collection: Collection): CollectionMember[] {
-  const members = collection.slice();
+export function allOf(collection: Collection, values = true): CollectionMember[] {
+  const members = collection.slice(0, collection.length, values);
   if (hasScores(collection.type) || members.length > SMALL_SIZE) return members;
   return members.sort((one, other) => (one.name < other.name ? -1 : 1));
 }
@@ -110,19 +110,23 @@ export function allOf(collection: Collection): CollectionMember[] {
  * Picks `count` different members, or for a negative count that many with repetitions, as
  * `SRANDMEMBER` does.
  */
-export function randomMembers(collection: Collection, count: number): CollectionMember[] {
+export function randomMembers(
+  collection: Collection,
+  count: number,
+  values = true,
+): CollectionMember[] {
   const { length } = collection;
   if (length === 0) return [];
-  if (count >= length) return allOf(collection);
+  if (count >= length) return allOf(collection, values);
   if (Math.abs(count) > MEMBERS_READ_MAX) throw tooManyMembers("reads");
   const below = (limit: number) => Math.floor(Math.random() * limit);
-  if (count < 0) return Array.from({ length: -count }, () => collection.at(below(length)));
+  if (count < 0) return Array.from({ length: -count }, () => collection.at(below(length), values));
   // A Fisher–Yates shuffle of the ranks, of which only the moved ones are kept.
   const moved = new Map<number, number>();
   return Array.from({ length: count }, (_, taken) => {
     const at = taken + below(length - taken);
     const rank = moved.get(at) ?? at;
     moved.set(at, moved.get(taken) ?? taken);
-    return collection.at(rank);
+    return collection.at(rank, values);
   });
 }

@@ -11,7 +11,7 @@ import { bulk, integer, joined, joinedInSlices, type Reply, ReplyError } from ".
 import type { Rewind } from "../rewind.ts";
 import { atNode, typeNameOf } from "./shapes.ts";
 
-/** Pages are small because the store's list includes the values. */
+/** A page takes well under one time slice. */
 const PAGE_MAX = 250;
 
 interface Range {
@@ -117,7 +117,12 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   let { after } = range;
   for (let left = range.limit; ; ) {
     const limit = Math.min(left, PAGE_MAX);
-    const page = await client.keyspace.list(client.database, { prefix, after, limit });
+    const page = await client.keyspace.list(client.database, {
+      prefix,
+      after,
+      limit,
+      values: false,
+    });
     const items = page.items.filter((item) => type === undefined || typeNameOf(item) === type);
     const listed = items.map(({ key }) => key);
     after = page.next;

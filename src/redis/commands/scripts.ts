@@ -5,7 +5,7 @@ import { toInteger, toKey } from "../arguments.ts";
 import type { Client, Commands, Plan, Session } from "../client.ts";
 import type { Found } from "../keyspace.ts";
 import type { Script } from "../lua/run.ts";
-import { shebangOf } from "../lua/shebang.ts";
+import { hasFlag } from "../lua/shebang.ts";
 import type { Args } from "../parser.ts";
 import { prefixOf } from "../pubsub/channels.ts";
 import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
@@ -69,7 +69,7 @@ function scriptPlan(
 ): Plan {
   const { protocol, database, token: grant } = session;
   const keys = declaredKeys(args, session);
-  const writes = mayWrite && grant?.role !== "read" && !promisesNoWrites(script);
+  const writes = mayWrite && grant?.role !== "read" && !hasFlag(script.source, "no-writes");
   const call = {
     do: "call",
     key: keys[0] ?? "",
@@ -82,11 +82,6 @@ function scriptPlan(
     grant,
   } as const;
   return { operations: [call], reply: publishAndReply };
-}
-
-function promisesNoWrites({ source }: Script): boolean {
-  const shebang = shebangOf(source);
-  return shebang !== undefined && "flags" in shebang && shebang.flags.includes("no-writes");
 }
 
 function declaredKeys(args: Args, session: Session): string[] {

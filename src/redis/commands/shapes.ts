@@ -1,6 +1,6 @@
 /** Building blocks for the commands. */
 
-import type { KeyTest, Operation } from "../../api/operations.ts";
+import type { Inspect, KeyTest, Operation } from "../../api/operations.ts";
 import { bytesOf, isCollection, type Value } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
 import type {
@@ -26,13 +26,21 @@ export function counted(found: Found | undefined, { server: { counts } }: Sessio
   return found ?? {};
 }
 
-export function planRead(replyTo: (found: Found, session: Session) => Reply): PlannedCommand {
+/** With a `fact`, that is all it reads of the value. */
+export function planRead(
+  replyTo: (found: Found, session: Session) => Reply,
+  fact?: Inspect["fact"],
+): PlannedCommand {
   const reply: Plan["reply"] = (results, session) => replyTo(counted(results[0], session), session);
   const plan = (args: Args, session: Session): Plan => ({
-    operations: [{ do: "get", key: toKey(args[1], session) }],
+    operations: [readOf(toKey(args[1], session), fact)],
     reply,
   });
   return { kind: "plan", arity: 2, needs: "read", keys: ONE_KEY, local: true, plan };
+}
+
+function readOf(key: string, fact?: Inspect["fact"]): Operation {
+  return fact === undefined ? { do: "get", key } : { do: "inspect", key, fact };
 }
 
 export function planWrite(

@@ -34,7 +34,7 @@ import {
 
 const done = () => OK;
 const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) => existed).length));
-const exists = forEachKey("get", (all, session) =>
+const exists = forEachKey("inspect", (all, session) =>
   integer(all.filter((one) => counted(one, session).value !== undefined).length),
 );
 const getRange: Command = {
@@ -55,8 +55,8 @@ export const STRINGS: Commands = {
   ),
   exists,
   touch: exists,
-  type: planRead((found) => `+${typeNameOf(found)}\r\n`),
-  strlen: planRead((found) => integer(stringIn(found).length)),
+  type: planRead((found) => `+${typeNameOf(found)}\r\n`, "type"),
+  strlen: planRead((found) => integer(Number(stringIn(found))), "length"),
   getrange: getRange,
   substr: getRange,
   set: planWrite(-3, set),
@@ -85,18 +85,11 @@ function getStored(args: Args, client: Client): Reply | undefined {
   return reply;
 }
 
-/** Offsets are inclusive, and negative ones count from the end. */
 function range(args: Args, session: Session): Plan {
   const [start, end] = [toInteger(args[2]), toInteger(args[3])];
   return {
-    operations: [{ do: "get", key: toKey(args[1], session) }],
-    reply([found]) {
-      const bytes = stringIn(counted(found, session));
-      // Otherwise two offsets before the start would both select the first byte.
-      if (start < 0 && end < 0 && start > end) return echoed("");
-      const from = (offset: number) => (offset < 0 ? Math.max(0, bytes.length + offset) : offset);
-      return echoed(bytes.slice(from(start), from(end) + 1));
-    },
+    operations: [{ do: "inspect", key: toKey(args[1], session), fact: "range", start, end }],
+    reply: ([found]) => echoed(stringIn(counted(found, session))),
   };
 }
 
@@ -204,16 +197,22 @@ function ttlMsOf(arg: string | undefined, unit: TimeUnit, command: string): numb
   return toTtlMs(amount, unit, command);
 }
 
-function forEachKey(does: "get" | "delete", reply: Plan["reply"], item?: Plan["item"]): Command {
+function forEachKey(
+  does: "get" | "inspect" | "delete",
+  reply: Plan["reply"],
+  item?: Plan["item"],
+): Command {
+  const operationOf = (key: string): Operation =>
+    does === "inspect" ? { do: does, key, fact: "type" } : { do: does, key };
   return {
     kind: "plan",
     arity: -2,
-    needs: does === "get" ? "read" : "write",
+    needs: does === "delete" ? "write" : "read",
     keys: [1, -1, 1],
     divisible: true,
-    local: does === "get",
+    local: does !== "delete",
     plan: (args, session) => ({
-      operations: args.slice(1).map((arg) => ({ do: does, key: toKey(arg, session) })),
+      operations: args.slice(1).map((arg) => operationOf(toKey(arg, session))),
       reply,
       item,
     }),

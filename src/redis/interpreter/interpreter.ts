@@ -6,16 +6,22 @@ import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
+import { hasFlag } from "../lua/shebang.ts";
 import { prefixOf } from "../pubsub/channels.ts";
 import { isNil, type Reply, toBytes } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";
+import { REMOVALS } from "./removals.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
   return {
     admitsScript: (retry) => parts.server.scripts.pacer.admits(retry),
-    run: (call, view) => (call.script ? runScript(call, view, parts) : evaluate(call, view, parts)),
+    run(call, view) {
+      const result = call.script ? runScript(call, view, parts) : evaluate(call, view, parts);
+      view.isRemoving = false;
+      return result;
+    },
   };
 }
 
@@ -32,6 +38,7 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
       const pinned = command.blocking?.pinned?.(args, session, view) ?? args;
       return { reply: JSON.stringify(pinned), messages: undefined };
     }
+    view.isRemoving = REMOVALS.has(command.typed);
     reply = command.evaluate(args, session, view);
   } catch (error) {
     if (!failsOneCommand(error)) throw error;
@@ -48,6 +55,7 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   // The scripts of one MULTI share the budget, because nothing can run between them.
   const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - view.scriptMs;
   const host = new ScriptSession({ call, view, script, deadlineMs }, parts);
+  view.isRemoving = hasFlag(script.source, "allow-oom");
   const keysEnd = 1 + Number(call.args[0]);
   const [keys, args] = [call.args.slice(1, keysEnd), call.args.slice(keysEnd)];
   try {

@@ -12,6 +12,7 @@ import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import type { Args } from "../parser.ts";
 import { keysUsedBy } from "../plans.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
+import { REMOVALS } from "./removals.ts";
 import { type InScript, SCRIPT_COMMANDS } from "./script-commands.ts";
 
 /** What applying and replicating a script's writes will cost. It counts toward the time budget. */
@@ -117,6 +118,7 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 
   #execute(command: NamedCommand, args: Args): Reply {
+    this.view.isRemoving ||= REMOVALS.has(command.typed);
     switch (command.kind) {
       case "view":
         for (const key of keysUsedBy(command, args, this)) this.#use(key);

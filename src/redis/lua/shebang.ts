@@ -40,6 +40,11 @@ export function shebangOf(source: string): Shebang | undefined {
   return { flags: [...flags] };
 }
 
+export function hasFlag(source: string, flag: ScriptFlag): boolean {
+  const shebang = shebangOf(source);
+  return shebang !== undefined && "flags" in shebang && shebang.flags.includes(flag);
+}
+
 function invalid(message: string): Shebang {
   return { error: errorReply(`ERR ${message}`) };
 }

@@ -6,7 +6,7 @@
  */
 
 import type { MemoryMessage } from "../../api/messages.ts";
-import { dataLimitOf, marginOf } from "../memory.ts";
+import { dataLimitOf, marginOf, overdraftOf } from "../memory.ts";
 
 export type Report = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
 
@@ -48,5 +48,9 @@ export function mustPause(report: Report, input: PauseInput): boolean {
   }
   const unneeded = learner || refuses ? MARGINS.returning : MARGINS.growing;
   const margins = needed ? MARGINS.needed : unneeded - (paused ? RESUME_MARGINS : 0);
-  return -roomAt(report, leaderBytes) > excessBytes + margins * marginOf(report.limitBytes);
+  const marginBytes = marginOf(report.limitBytes);
+  // Pausing it within the overdraft would stop the workers that use it, and all deletes.
+  const overdrawnBytes = needed ? overdraftOf(report.limitBytes) + marginBytes : 0;
+  const allowedBytes = Math.max(overdrawnBytes, excessBytes + margins * marginBytes);
+  return -roomAt(report, leaderBytes) > allowedBytes;
 }

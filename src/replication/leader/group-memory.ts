@@ -9,7 +9,7 @@
 import type { Eviction, Evictor, MemoryPressure } from "../../api/memory.ts";
 import { roundBytes } from "../../base/bytes.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
-import { dataLimitOf, limitFor, type Memory, marginOf } from "../memory.ts";
+import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../memory.ts";
 import { mustPause, type Report, roomAt } from "./follower-room.ts";
 import type { SendingParts } from "./sender.ts";
 
@@ -34,7 +34,7 @@ export class GroupMemory implements MemoryPressure {
   readonly #own: Memory;
   #reporters: Reporter[] = [];
   /** The full follower that the quorum needs, if there is one. */
-  #needed: FullNode | undefined;
+  #neededReporter: Reporter | undefined;
   /** Whether a follower's memory makes the engine refuse or evict. */
   #followerTight = false;
   #evictor: Evictor | undefined;
@@ -49,7 +49,7 @@ export class GroupMemory implements MemoryPressure {
   }
 
   get full(): boolean {
-    return this.#own.full || this.#needed !== undefined;
+    return this.#own.full || this.#neededReporter !== undefined;
   }
 
   get overfull(): boolean {
@@ -58,6 +58,14 @@ export class GroupMemory implements MemoryPressure {
 
   get eviction(): Eviction {
     return this.#own.eviction;
+  }
+
+  fits(bytes: number, overdraftShare: number): boolean {
+    // Memory is counted once a turn, in which scripts can add far more than the overdraft.
+    this.#parts.host.countMemory();
+    const fitsAt = ({ roomBytes, limitBytes }: Omit<FullNode, "name">) =>
+      bytes < roomBytes + overdraftShare * overdraftOf(limitBytes);
+    return fitsAt(this.#own) && (this.#needed === undefined || fitsAt(this.#needed));
   }
 
   refuse(): KvError {
@@ -145,11 +153,18 @@ export class GroupMemory implements MemoryPressure {
     for (const reporter of this.#reporters) {
       isCalm &&= !reporter.paused && this.#roomOf(reporter) > 0;
     }
-    this.#needed = undefined;
+    this.#neededReporter = undefined;
     this.#followerTight = false;
     if (!isCalm) {
       this.#reviewFull();
     }
+  }
+
+  get #needed(): FullNode | undefined {
+    const it = this.#neededReporter;
+    if (it === undefined) return undefined;
+    const { limitBytes } = it.report;
+    return { name: this.#nameOf(it), limitBytes, roomBytes: this.#roomOf(it) };
   }
 
   #reviewFull(): void {
@@ -165,11 +180,7 @@ export class GroupMemory implements MemoryPressure {
     // After an election nobody is synced yet, and writes should wait for the others, not fail.
     const othersSuffice = others.length >= leader.writeQuorum;
     const last = needed.findLast(({ index }) => !othersSuffice || leader.followers[index]?.synced);
-    this.#needed = last && {
-      name: this.#nameOf(last),
-      limitBytes: last.report.limitBytes,
-      roomBytes: this.#roomOf(last),
-    };
+    this.#neededReporter = last;
     // Workers fill unevenly, so a primary evicts for any of them to keep all replicas up to date.
     const evictsForAll = leader.assigned && this.eviction !== "none";
     this.#followerTight =

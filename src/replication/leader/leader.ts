@@ -354,15 +354,20 @@ export class Leader<Waiter> {
     this.#progress(follower).catchUp(this.#sequence);
   }
 
-  /** Returns the next page to send to this follower, if any. Each page is returned once. */
-  nextPage(follower: number): CatchUpPage | undefined {
+  /**
+   * Returns the next page to send to this follower, if any. Each page is returned once.
+   * It may grow to `budgetMax` if it must gain on new entries.
+   */
+  nextPage(follower: number, budgetMax = 0): CatchUpPage | undefined {
     const progress = this.#progress(follower);
     const range = progress.nextRange(this.#sequence);
     if (range === undefined) {
       return undefined;
     }
     const { from, until, reset } = range;
-    const page = this.#replica.above(from, until, this.#pageBudget);
+    const owed = progress.behind ? progress.quota.take(this.#replica) : 0;
+    const quota = { entries: owed, budget: budgetMax };
+    const page = this.#replica.above(from, until, this.#pageBudget, quota);
     const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
     const newest = entries[entries.length - 1]?.sequence ?? until;
     const last = this.#replica.above(newest, until, 1).length === 0;

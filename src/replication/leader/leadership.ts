@@ -48,6 +48,8 @@ export interface LeaderHost {
   /** Warns the operator that acknowledged writes may be lost. */
   possibleLoss(sentence: string): void;
   readonly losses: Pick<PossibleLosses, "onForeignData">;
+  /** Brings the process's `Memory` up to date with this group's replica. */
+  countMemory(): void;
   /** Reports that more writes are committed. */
   committed(): void;
   readonly tombstoneLimits: TombstoneLimits;

@@ -68,8 +68,8 @@ export class PageSender {
 
   /** Returns the approximate number of bytes sent. */
   #sendNow(follower: number): number {
-    const { group, leader, links, host } = this.#parts;
-    const page = leader.nextPage(follower);
+    const { group, leader, links, host, linkQueueBytes } = this.#parts;
+    const page = leader.nextPage(follower, linkQueueBytes / 4);
     if (page === undefined) {
       return 0;
     }

@@ -14,6 +14,7 @@
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Acknowledgement } from "../../api/replica-state.ts";
+import { Quota } from "../../entries/quota.ts";
 
 /** What a follower has of this leader's epoch when it connects. */
 export interface Held {
@@ -80,6 +81,8 @@ export class Progress {
   outgoing = false;
   /** See PendingWrites; -1 if it has none. */
   readonly lane: number;
+  /** For its pages while it is sent no new entries. */
+  readonly quota = new Quota();
   /** The incarnation that the fields below describe; "" until a node has replied. */
   incarnation = "";
   /** The last watermark it reported; 0 if it came back empty. */

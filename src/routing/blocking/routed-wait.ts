@@ -3,10 +3,16 @@
  * leaders, and is sent again even if it may have been applied: the leader has a record of that.
  */
 import type { SentWait } from "../../api/forward-port.ts";
-import { WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../api/wait.ts";
+import {
+  type SlotUse,
+  WAIT_CANCELED,
+  type Wait,
+  type WaitAnswer,
+  type Waiting,
+} from "../../api/wait.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
-import type { Router } from "../router.ts";
+import type { Router, Target } from "../router.ts";
 import type { Topology } from "../topology.ts";
 
 /** A leader evaluates or refuses an attempt within REPLICATION_TIMEOUT. This is added to it. */
@@ -18,15 +24,11 @@ export interface WaitRoom {
   readonly partition: number;
   /** Calls `proceed` after a pause, or when there is a new leader. */
   pause(wait: RoutedWait): void;
-  ended(wait: RoutedWait): void;
+  ended(wait: RoutedWait, mayBeRecorded: boolean): void;
 }
 
-/** This node's leadership, or the URL of another node. */
-export type Target = GroupLeader | string;
-
 export class RoutedWait implements Waiting {
-  readonly slot: string;
-  readonly #serial: number;
+  readonly use: SlotUse;
   readonly #wait: Wait;
   readonly #room: WaitRoom;
   readonly #answer = Promise.withResolvers<WaitAnswer>();
@@ -41,9 +43,8 @@ export class RoutedWait implements Waiting {
   #canceled = false;
   #ended = false;
 
-  constructor(wait: Wait, id: { slot: string; serial: number }, room: WaitRoom) {
-    this.slot = id.slot;
-    this.#serial = id.serial;
+  constructor(wait: Wait, use: SlotUse, room: WaitRoom) {
+    this.use = use;
     this.#wait = wait;
     this.#room = room;
     this.#deadlineMs = this.#nowMs() + wait.timeoutMs;
@@ -76,8 +77,8 @@ export class RoutedWait implements Waiting {
       ...this.#wait,
       timeoutMs: Math.max(0, this.#deadlineMs - sentAtMs),
       attempt: {
-        slot: this.slot,
-        serial: this.#serial,
+        slot: this.use.slot,
+        serial: this.use.serial,
         resumes: this.#resumes,
         doubtMs: since === undefined ? undefined : sentAtMs - since,
       },
@@ -175,19 +176,19 @@ export class RoutedWait implements Waiting {
   }
 
   #end(answer: WaitAnswer): void {
-    this.#leave();
+    this.#leave(answer !== undefined && this.#wait.call.writes);
     this.#answer.resolve(answer);
   }
 
   #fail(error: unknown): void {
-    this.#leave();
+    this.#leave(this.#doubtSinceMs !== undefined);
     this.#answer.reject(error);
   }
 
-  #leave(): void {
+  #leave(mayBeRecorded: boolean): void {
     this.#ended = true;
     this.#attempt = undefined;
-    this.#room.ended(this);
+    this.#room.ended(this, mayBeRecorded);
   }
 
   #nowMs(): number {

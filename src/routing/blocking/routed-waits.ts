@@ -1,8 +1,8 @@
-/** The blocking commands of this node's clients. It names them, and moves them between leaders. */
+/** The blocking commands of this node's clients. It moves them between leaders. */
 import type { Wait, Waiting } from "../../api/wait.ts";
 import type { Cancel } from "../../base/clock.ts";
-import type { Router } from "../router.ts";
-import { RoutedWait, type Target, type WaitRoom } from "./routed-wait.ts";
+import type { Router, Target } from "../router.ts";
+import { RoutedWait, type WaitRoom } from "./routed-wait.ts";
 
 /** The pause between attempts starts here, and doubles while they keep failing. */
 const FIRST_PAUSE_MS = 4;
@@ -13,10 +13,6 @@ const PAUSE_MS_PER_WAIT = 0.2;
 export class RoutedWaits {
   readonly #router: Router;
   readonly #rooms = new Map<number, Room>();
-  /** A slot is reused, so that a node has as many records as it had waits at one time. */
-  readonly #freeSlots: string[] = [];
-  #slots = 0;
-  #serial = 0;
 
   constructor(router: Router) {
     this.#router = router;
@@ -25,10 +21,9 @@ export class RoutedWaits {
 
   start(partition: number, wait: Wait): Waiting {
     const router = this.#router;
-    const room = this.#rooms.get(partition) ?? new Room(router, partition, this.#freeSlots);
+    const room = this.#rooms.get(partition) ?? new Room(router, partition);
     this.#rooms.set(partition, room);
-    const slot = this.#freeSlots.pop() ?? `${router.parts.node.hello.instance}/${this.#slots++}`;
-    return room.start(new RoutedWait(wait, { slot, serial: ++this.#serial }, room));
+    return room.start(new RoutedWait(wait, router.slots.take(), room));
   }
 }
 
@@ -36,7 +31,6 @@ export class RoutedWaits {
 class Room implements WaitRoom {
   readonly router: Router;
   readonly partition: number;
-  readonly #freeSlots: string[];
   /** In order of arrival, which is also the order in which they are sent again. */
   readonly #waits = new Set<RoutedWait>();
   readonly #paused = new Set<RoutedWait>();
@@ -46,27 +40,27 @@ class Room implements WaitRoom {
   #retriedAtMs = Number.NEGATIVE_INFINITY;
   #cancelTimer: Cancel | undefined;
 
-  constructor(router: Router, partition: number, freeSlots: string[]) {
+  constructor(router: Router, partition: number) {
     this.router = router;
     this.partition = partition;
-    this.#freeSlots = freeSlots;
   }
 
   start(wait: RoutedWait): Waiting {
     this.#waits.add(wait);
     // It does not overtake those that are waiting for a leader.
     if (this.#paused.size > 0) this.pause(wait);
-    else wait.proceed(this.#currentTarget());
+    else wait.proceed(this.router.target(this.partition));
     return wait;
   }
 
   /** Called when the partition's leader may have changed. */
   wake(): void {
-    const target = this.#currentTarget();
+    const target = this.router.target(this.partition);
     if (target === this.#target) return;
     this.#target = target;
     if (target === undefined) return;
     for (const wait of this.#waits) wait.leaveUnless(target);
+    this.router.slots.confirmAgain(this.partition);
     this.#pauseMs = FIRST_PAUSE_MS;
     if (this.#paused.size > 0) this.#retryAfter(0);
   }
@@ -81,9 +75,10 @@ class Room implements WaitRoom {
     this.#retryAfter(this.#pauseMs);
   }
 
-  ended(wait: RoutedWait): void {
+  ended(wait: RoutedWait, mayBeRecorded: boolean): void {
     this.#paused.delete(wait);
-    if (this.#waits.delete(wait)) this.#freeSlots.push(wait.slot);
+    if (this.#waits.delete(wait))
+      this.router.slots.giveBack(wait.use, this.partition, mayBeRecorded);
   }
 
   #retryAfter(pauseMs: number): void {
@@ -93,21 +88,12 @@ class Room implements WaitRoom {
 
   #retry(): void {
     const due = [...this.#waits].filter((wait) => this.#paused.has(wait));
-    const target = this.#currentTarget();
+    const target = this.router.target(this.partition);
     const longestMs = PAUSE_MS_MAX + (target === undefined ? 0 : PAUSE_MS_PER_WAIT * due.length);
     this.#paused.clear();
     this.#cancelTimer = undefined;
     this.#retriedAtMs = this.router.parts.clock.nowMs();
     this.#pauseMs = Math.min(2 * this.#pauseMs, Math.ceil(longestMs));
     for (const wait of due) wait.proceed(target);
-  }
-
-  #currentTarget(): Target | undefined {
-    const { router, partition } = this;
-    const { groups, settings } = router.parts.node;
-    const leader = groups.get(partition)?.leader;
-    if (leader !== undefined && !router.isReplaced(partition, leader)) return leader;
-    const { primary } = router.route(partition);
-    return primary === settings.address ? undefined : primary;
   }
 }

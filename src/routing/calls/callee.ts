@@ -17,7 +17,7 @@ export const HELD_BYTES_MAX = 512 * 1024 * 1024;
 
 export interface CalleeOptions extends Target {
   /** The node whose call links are served. */
-  readonly node: Pick<Node, "acceptors">;
+  readonly node: Pick<Node, "acceptors" | "groups">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly slowLog?: SlowLog;
@@ -68,6 +68,7 @@ export class Callee {
       slowLog: options.slowLog,
       run: (method, request, timing) => method.run(options, request, timing),
       block: (wait) => options.service.block(wait),
+      received: (it) => options.node.groups.get(it.partition)?.leader?.engine.received(it),
       errorOf: (thrown, method) =>
         thrown instanceof KvError ? thrown : this.#unexpected(thrown, method),
       held: () => {

@@ -11,7 +11,7 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../../api/transaction.ts";
-import type { Wait } from "../../api/wait.ts";
+import type { Receipt, Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
@@ -53,6 +53,10 @@ export class Caller implements KeyForward {
     const forwarded = link.block(wait);
     if (this.#closed) link.retire();
     return forwarded;
+  }
+
+  confirm(to: string, receipt: Receipt): void {
+    if (!this.#closed) (this.#links.get(to) ?? this.#dial(to)).confirm(receipt);
   }
 
   settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>> {

@@ -1,5 +1,5 @@
 /** The blocking commands on the serving end of one link. None outlives the link. */
-import type { Wait, Waiting } from "../../api/wait.ts";
+import type { Receipt, Wait, Waiting } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
@@ -12,6 +12,7 @@ export interface IncomingWaitsOptions {
   readonly clock: Clock;
   /** It may throw synchronously. */
   block(wait: Wait): Waiting;
+  received(receipt: Receipt): void;
   errorOf(thrown: unknown): KvError;
   reply(reply: WaitReply): void;
 }
@@ -35,8 +36,9 @@ export class IncomingWaits {
 
   read(record: WaitRecord): void {
     const { id } = record;
-    if (record.kind === "cancel") {
-      this.#waits.get(id)?.cancel();
+    if (record.kind !== "wait") {
+      if (record.kind === "cancel") this.#waits.get(id)?.cancel();
+      else this.#options.received(record.receipt);
       return;
     }
     // The caller no longer counts those that it has abandoned.

@@ -6,7 +6,7 @@
 import type { ForwardedWait, Sent } from "../../api/forward-port.ts";
 import type { HelloMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
-import type { Wait } from "../../api/wait.ts";
+import type { Receipt, Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
@@ -15,7 +15,7 @@ import type { Link, Network } from "../../links/network.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
 import { BatchStream } from "./batch-stream.ts";
 import { OutgoingWaits } from "./outgoing-waits.ts";
-import { type Invocation, readReply, UNANSWERED_MAX, writeCall } from "./records.ts";
+import { type Invocation, readReply, UNANSWERED_MAX, writeCall, writeReceipt } from "./records.ts";
 
 /** An unused link is closed after this time, well before the callee would close it. */
 export const IDLE_MS = 30_000;
@@ -55,6 +55,7 @@ export class OutgoingCalls {
   readonly #dialedAtMs: number;
   /** The calls without a result, by number. Their deadlines are in the same order. */
   readonly #calls = new SequenceWindow<Call>(0);
+  readonly #receipts: Receipt[] = [];
   /** The number of the last call that the peer may have run. */
   #lastSent = 0;
   /** How many sent calls have no reply, including those that have timed out. */
@@ -97,6 +98,11 @@ export class OutgoingCalls {
 
   block(wait: Wait): ForwardedWait {
     return this.#blocked.add(wait);
+  }
+
+  confirm(receipt: Receipt): void {
+    this.#receipts.push(receipt);
+    this.#stream.flushSoon();
   }
 
   /** Takes no more calls, cancels its waits, and closes the link when all are finished. */
@@ -149,6 +155,12 @@ export class OutgoingCalls {
     const id = Math.max(this.#lastSent + 1, this.#calls.first);
     const call = this.#calls.get(id);
     if (this.#waits) return false;
+    // These go first, because the next write may need the memory that they release.
+    const receipt = this.#receipts.pop();
+    if (receipt !== undefined) {
+      writeReceipt(to, receipt);
+      return true;
+    }
     if (call === undefined || this.#unanswered === UNANSWERED_MAX) return this.#blocked.write(to);
     this.#lastSent = id;
     this.#unanswered += 1;

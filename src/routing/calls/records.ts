@@ -4,8 +4,16 @@
  * numbers and tags of their own.
  */
 
-import type { Wait, WaitAnswer } from "../../api/wait.ts";
-import { type ByteReader, type ByteWriter, FrameError, optional } from "../../base/codec.ts";
+import type { Receipt, Wait, WaitAnswer } from "../../api/wait.ts";
+import {
+  type ByteReader,
+  type ByteWriter,
+  COUNT,
+  FrameError,
+  fields,
+  NAME,
+  optional,
+} from "../../base/codec.ts";
 import { errorIn, type KvError } from "../../base/errors.ts";
 import { tryParse } from "../../base/json-text.ts";
 import { ANSWER, WAIT } from "../../engine/wire.ts";
@@ -22,7 +30,10 @@ export const PINGS_MISSED_MAX = 4;
 const SILENCE_MS = { min: 100, max: 3_600_000 };
 
 const WAIT_ANSWER = optional(ANSWER);
+const RECEIPT = fields<Receipt>({ partition: COUNT, slot: NAME, serial: COUNT });
 
+/** A receipt, from feature level 2 on. It has no number and no reply. */
+const RECEIVED = 251;
 /** A wait, or its answer. */
 const WAITS = 252;
 /** The cancellation of a wait, or its error. */
@@ -39,6 +50,7 @@ export interface Invocation {
 export type WaitRecord = { readonly id: number } & (
   | { readonly kind: "wait"; readonly wait: Wait; readonly silenceMs: number }
   | { readonly kind: "cancel" }
+  | { readonly kind: "receipt"; readonly receipt: Receipt }
 );
 
 export type WaitReply = { readonly id: number } & (
@@ -74,11 +86,18 @@ export function writeCancel(to: ByteWriter, id: number): void {
   to.byte(WAIT_ENDS);
 }
 
+export function writeReceipt(to: ByteWriter, receipt: Receipt): void {
+  to.count(0);
+  to.byte(RECEIVED);
+  RECEIPT.write(to, receipt);
+}
+
 /** Throws FrameError if the bytes are not a caller's record. */
 export function readCall(from: ByteReader): (Invocation & { readonly id: number }) | WaitRecord {
   const id = from.count();
   const tag = from.byte();
   if (tag === WAIT_ENDS) return { kind: "cancel", id };
+  if (tag === RECEIVED) return { kind: "receipt", id, receipt: RECEIPT.read(from) };
   if (tag === WAITS) {
     const wait = WAIT.read(from);
     const silenceMs = Math.min(Math.max(from.number(), SILENCE_MS.min), SILENCE_MS.max);

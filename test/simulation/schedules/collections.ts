@@ -3,6 +3,7 @@
  * schedules.ts.
  */
 import { call } from "../collections/workload.ts";
+import { RemoteWaiter } from "./remote-waiter.ts";
 import type { Stage } from "./stage.ts";
 
 const JOBS = "jobs";
@@ -26,6 +27,38 @@ export function poppedTwice(stage: Stage): void {
   stage.pass(20);
   failOver(stage, 1, 2);
   stage.until("the pop is acknowledged", stage.command(1, call("LPOP", JOBS, "1")));
+}
+
+/** The reply of a pop is lost, and then the receipt for the slot's previous pop arrives. */
+export function lateReceipt(stage: Stage): void {
+  const node = new RemoteWaiter(stage);
+  node.pop(1);
+  node.pop(2, "reply lost");
+  node.confirm(1);
+  node.awaitRelease();
+  node.pop(2);
+  node.checkElements();
+}
+
+/** A slot is used again before its last reply is released, and the new reply is lost. */
+export function slotReused(stage: Stage): void {
+  const node = new RemoteWaiter(stage);
+  node.pop(1);
+  node.confirm(1);
+  node.pop(2, "reply lost");
+  node.awaitRelease();
+  node.pop(2);
+  node.checkElements();
+}
+
+/** An abandoned attempt reaches the leader after its repetition has been answered and released. */
+export function lateAttempt(stage: Stage): void {
+  const node = new RemoteWaiter(stage);
+  node.pop(1);
+  node.confirm(1);
+  node.awaitRelease();
+  node.pop(1, "reply lost");
+  node.checkElements();
 }
 
 /** A deletion reaches no follower, but the leader's later writes do. */

@@ -210,6 +210,9 @@ export const SCHEDULES = {
     play: members.slotGivenTwice,
   },
   "popped-twice": { finds: "pop-unconfirmed", needs: THREE, play: collections.poppedTwice },
+  "late-receipt": { finds: "receipt-outdated", needs: THREE, play: collections.lateReceipt },
+  "slot-reused": { finds: "release-overwrites", needs: THREE, play: collections.slotReused },
+  "late-attempt": { finds: "release-deletes", needs: THREE, play: collections.lateAttempt },
   "deletion-lost": { finds: "cleaned-early", needs: THREE, play: collections.deletionLost },
   "cleanup-overtakes": {
     finds: "read-with-gaps",

@@ -36,7 +36,10 @@ const PARTIAL = ["half-inherited"];
 /** The story about a batch that reads too early stands for a script that does. */
 const SCRIPTED = ["undeclared-unchecked"];
 /** A story's diagram shows no members of collections. */
-const MEMBERS = ["pop-unconfirmed", "cleaned-early", "read-with-gaps", "command-split"];
+const MEMBERS = [
+  ...["pop-unconfirmed", "cleaned-early", "read-with-gaps", "command-split"],
+  ...["receipt-outdated", "release-overwrites", "release-deletes"],
+];
 const UNTOLD = [...MEMBERS, ...SCRIPTED, ...DISTURBING, ...TIMED, ...SIMILAR, ...STALE, ...PARTIAL];
 
 /** Readers do not finish longer stories. */

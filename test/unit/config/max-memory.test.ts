@@ -15,6 +15,7 @@ describe("the default of MAX_MEMORY", () => {
     ["physical memory without cgroups", "", {}, 7_000],
     ["physical memory without a limit", "0::/a", { "a/memory.max": "max" }, 7_000],
     ["a container's limit", "0::/", { "memory.max": `${1_000 * MIB}` }, 700],
+    ["a throttling limit", "0::/", { "memory.max": "max", "memory.high": `${1_000 * MIB}` }, 700],
     [
       "the lowest limit of nested cgroups",
       "0::/a/b/c",

@@ -32,6 +32,7 @@ export class ManualLeader implements Proposer {
     full: false,
     overfull: false,
     eviction: "none",
+    fits: () => false,
     refuse: () => refusal("out_of_memory", "The group is full."),
     evicted: () => {},
     otherEvictors: () => [],

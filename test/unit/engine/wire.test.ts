@@ -27,6 +27,7 @@ const TRANSACTION_EXAMPLE: Transaction = {
     { do: "increment", key, by: "-9223372036854775808", safe: false },
     { do: "addDecimal", key, by: "0.1" },
     { do: "watch", key },
+    { do: "inspect", key, fact: "range", start: 1, end: -2 },
     {
       do: "load",
       key,

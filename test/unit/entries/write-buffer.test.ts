@@ -13,6 +13,7 @@ const RANGE = { prefix: "", after: null };
 const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = {
   collections: (it: Replica) => it.collections.members,
   expiringKeys: (it) => it.expiringKeys,
+  stored: (it) => it.stored,
   bytes: (it) => it.bytes,
   keys: (it) => it.keys,
   newest: (it) => it.newest,

@@ -477,6 +477,7 @@ describe("a worker that answers at another worker's address", () => {
         gather() {},
         recordIncarnation() {},
         possibleLoss() {},
+        countMemory() {},
         clock: { read: () => 0 },
         committed() {},
         losses: { onForeignData() {} },

@@ -92,9 +92,10 @@ describe("a group", () => {
   });
 
   test("pauses a follower that the data has outgrown, until it fits again", async () => {
-    const { cluster, logged, at } = await groupOf([roomFor(900), roomFor(100), roomFor(900)]);
+    const { cluster, logged, at } = await groupOf([roomFor(9_000), roomFor(100), roomFor(9_000)]);
     const small = cluster.follower(0);
-    expect(await write(at, [0, 200])).toEqual([]);
+    // A follower that the quorum needs may use the overdraft, which holds about 850 more keys.
+    expect(await write(at, [0, 1_000])).toEqual([]);
     await cluster.clock.runUntil(() => false, 10_000);
     expect(small.service.status().keys).toBeWithin(100, 110);
     expect(small.service.readiness()).toMatchObject({
@@ -105,13 +106,13 @@ describe("a group", () => {
 
     cluster.follower(1).stop();
     await cluster.untilHolds(() => cluster.synced === 1);
-    expect((await write(at, [200, 201]))[0]?.code).toBe("out_of_memory");
+    expect((await write(at, [1_000, 1_001]))[0]?.code).toBe("out_of_memory");
     const error = await kvErrorOf(() => deleteAt(cluster.leader.service, "k0"));
     expect(error.message).toStartWith("The write quorum needs follower1, which cannot catch up");
 
     cluster.follower(1).start();
     await cluster.untilHolds(() => cluster.leader.service.readiness().ready);
-    await remove(at, 150);
+    await remove(at, 950);
     await cluster.untilEqual();
     await cluster.untilHolds(() => small.service.readiness().ready);
     expect(small.service.status().keys).toBe(50);

@@ -85,6 +85,19 @@ test("a backup has the members of a collection until its removal is committed", 
   expect(store.saved.size).toBe(0);
 });
 
+test("a backup ends although clients write several pages between any two of its own", async () => {
+  const store = new Store(0);
+  const overwrite = () => {
+    for (let at = 0; at < 500; at++) store.commit({ key: `k${at}`, value: "1".repeat(1_000) });
+  };
+  overwrite();
+  const watch = store.feed.watch({ prefix: EVERY_DATABASE, after: undefined });
+  for (let pages = 1; !(await watch.next()).some(({ type }) => type === "caught-up"); pages++) {
+    expect(pages).toBeLessThan(20);
+    overwrite();
+  }
+});
+
 test("a backup without a leader ends with what changed while it was read", () => {
   const store = new Store(100);
   let seen = 0;

@@ -1,0 +1,58 @@
+/** Reads a fact about a string, or a part of it, without copying the rest. */
+
+import { FACTS, type Inspect, type Operation, type Result } from "../../api/operations.ts";
+import { constant, fields, NUMBER, oneOf, optional } from "../../base/codec.ts";
+import type { TextBytes } from "../../base/utf8.ts";
+import { bodyLength } from "../../entries/body.ts";
+import type { Outline } from "../../entries/entry.ts";
+import { bytesOf, isCollection } from "../../entries/value.ts";
+import { absent, shown } from "../results.ts";
+import { type Handlers, KEY } from "./handler.ts";
+
+export const INSPECT_HANDLERS: Handlers<Inspect> = {
+  inspect: {
+    readOnly: true,
+    run(inspect, view) {
+      const item = view.live(view.outline(inspect.key));
+      if (item === undefined) return absent(inspect.key);
+      const result = shown(item, view);
+      if (isCollection(item.type)) return result;
+      result.value = factOf(inspect, item, () => view.bytesOf(item));
+      result.type = "string";
+      view.touchedBytes += result.value.length;
+      return result;
+    },
+    codec: fields({
+      do: constant("inspect"),
+      key: KEY,
+      fact: oneOf(FACTS),
+      start: optional(NUMBER),
+      end: optional(NUMBER),
+    }),
+  },
+};
+
+/** The result of an operation, given that of a `get` in its place if it is an `inspect`. */
+export function narrowed<Found extends Partial<Result>>(operation: Operation, found: Found): Found {
+  const { value, type } = found;
+  if (operation.do !== "inspect" || value === undefined || isCollection(type)) return found;
+  const whole = { key: operation.key, value, type };
+  return { ...found, value: factOf(operation, whole, () => bytesOf(whole)), type: "string" };
+}
+
+function factOf(inspect: Inspect, stored: Outline, read: () => string | TextBytes): string {
+  const { fact, start = 0, end = -1 } = inspect;
+  if (fact === "type") return "";
+  if (fact === "size") {
+    const { key, value, type, valueBytes = 0 } = stored;
+    return String(bodyLength({ key, value, type }) - bodyLength({ key, value: "" }) + valueBytes);
+  }
+  const bytes = read();
+  const { length } = bytes;
+  if (fact === "length") return String(length);
+  const placeOf = (offset: number) => (offset < 0 ? Math.max(0, length + offset) : offset);
+  const [from, to] = [placeOf(start), Math.min(length, placeOf(end) + 1)];
+  // Without the second test, two offsets before the start would both select the first byte.
+  if (from >= to || (end < start && start < 0)) return "";
+  return typeof bytes === "string" ? bytes.slice(from, to) : bytes.latin1Slice(from, to);
+}

@@ -1,0 +1,20 @@
+/** A leader below feature level 2 cannot inspect a value, so it is asked for all of it. */
+import type { ForwardPort, Sent } from "../../api/forward-port.ts";
+import type { Operation } from "../../api/operations.ts";
+import type { Transaction, TransactionAnswer } from "../../api/transaction.ts";
+import { narrowed } from "../../engine/operations/inspect.ts";
+
+export async function executeWidened(
+  port: ForwardPort,
+  to: string,
+  transaction: Transaction,
+): Promise<Sent<TransactionAnswer>> {
+  const asked = transaction.operations;
+  const operations = asked.map(
+    (it): Operation => (it.do === "inspect" ? { do: "get", key: it.key } : it),
+  );
+  const sent = await port.execute(to, { ...transaction, operations });
+  if (sent.kind !== "answer") return sent;
+  const results = sent.answer.results.map((found, at) => narrowed(asked[at] as Operation, found));
+  return { ...sent, answer: { ...sent.answer, results } };
+}
