@@ -34,8 +34,10 @@ export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<
         here: anyKey.here,
         service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,
-        prepare() {
+        prepare(closeLast) {
           membership.start();
+          // If the start fails, the check's timer must not keep the process alive.
+          closeLast({ close: () => membership.stop() });
           // No group knows a port that the system has just chosen.
           return configured.port === 0 ? undefined : membership.listen();
         },

@@ -52,7 +52,7 @@ export interface Served {
   /** The service for the Redis port. It forwards to the leader even if `service` would refuse. */
   readonly anyKey: KvService;
   /** Resolves when the node may start. Links are accepted in the meantime, and requests wait. */
-  prepare?(): Promise<void> | undefined;
+  prepare?(closeLast: (part: { close(): void }) => void): Promise<void> | undefined;
   start(): void;
   /** Shuts down gracefully, finishing the requests in progress. */
   end(): Promise<void>;
@@ -127,7 +127,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
           durable: directory !== undefined,
           received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
-      await served.prepare?.();
+      await served.prepare?.(closeLast);
       const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
       if (redis !== undefined) {
         closeLast(redis);
