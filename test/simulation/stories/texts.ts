@@ -138,7 +138,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
       "Node 0 is catching up in two pages. If it confirms new writes after the first page, " +
       "it counts toward the quorum, although its data would not survive an election.",
     slip: "Node 0 confirms a write while it is still missing older ones.",
-    slipAt: "k0 = w4 to nodes 0 and 2. Node 0 confirms",
+    slipAt: "Node 0 confirms receipt",
     takeaway: "A follower confirms nothing until it has caught up.",
   },
   "overwritten-in-catch-up": {
