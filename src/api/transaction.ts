@@ -3,7 +3,7 @@
  * and the client library all use this model.
  */
 
-import { type KvError, refusal } from "../base/errors.ts";
+import { KvError, refusal } from "../base/errors.ts";
 import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
 import type { Operation, Result } from "./operations.ts";
@@ -24,8 +24,13 @@ export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
 export const BATCH_TOUCHED_BYTES_MAX = 128 * 1024 * 1024;
 
 export function touchesTooMuch(bytesMax = TOUCHED_BYTES_MAX): KvError {
-  const limit = `${bytesMax / 1024 ** 2} MiB`;
+  const limit = `${Math.floor(bytesMax / 1024 ** 2)} MiB`;
   return refusal("too_large", `These values exceed ${limit} in total; request fewer at once.`);
+}
+
+/** The error has no field of its own, because a leader of release 0.3 would not send it. */
+export function isTouchesTooMuch(error: unknown): boolean {
+  return error instanceof KvError && error.message.startsWith("These values exceed");
 }
 
 export function valueTooLarge(maxValueBytes: number): KvError {

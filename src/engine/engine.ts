@@ -158,7 +158,10 @@ class LeaderEngine implements Engine {
 
   #isReady(request: Request, batch: Batch): boolean {
     if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
-    return !request.runsScript || this.#parts.interpreter.admitsScript(this.#advance);
+    if (!request.mayBeExpensive) return true;
+    const { interpreter } = this.#parts;
+    if (request.runsScript) return interpreter.admitsScript(this.#advance);
+    return interpreter.admitsCommand?.(this.#advance) ?? true;
   }
 
   /** A request that is first in all its queues is one that can't run yet. */
@@ -197,8 +200,8 @@ class LeaderEngine implements Engine {
       this.#queues.remove(ticket, first);
       this.#serving.serve(batch);
       if (isDone) continue;
-      const isPaused = isLate && request.runsScript && request.readsOnly(batch);
-      if (isLate) request.reject(isPaused ? scriptsBusy() : undecided());
+      const isPaused = isLate && request.mayBeExpensive && request.readsOnly(batch);
+      if (isLate) request.reject(isPaused ? leaderBusy() : undecided());
       // Moving to the end of all its queues keeps two requests from waiting for each other.
       else this.#enqueue(request, deadlineMs);
     }
@@ -206,10 +209,10 @@ class LeaderEngine implements Engine {
   }
 }
 
-function scriptsBusy(): KvError {
+function leaderBusy(): KvError {
   return refusal(
     "overloaded",
-    "The leader is busy with slow scripts, so this one did not run; try again, and see SLOWLOG.",
+    "The leader is busy with slow requests, so this one did not run; try again, and see SLOWLOG.",
   );
 }
 

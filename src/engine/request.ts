@@ -21,6 +21,8 @@ export interface Request {
   keys(): readonly string[];
   /** Whether it may take long, so that it must wait while the node recovers from another such. */
   readonly runsScript?: boolean;
+  /** Whether it may read or write many entries, so that it must wait for a turn with time left. */
+  readonly mayBeExpensive?: boolean;
   /** Adds keys that its scripts used without declaring them to those that it reads. */
   readsAlso?(keys: readonly string[]): void;
   /** Whether every key that it reads passes the test. */

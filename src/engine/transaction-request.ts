@@ -64,6 +64,11 @@ export class TransactionRequest implements Request {
     return once === undefined ? keys : [...keys, ...recordKeysOf(once)];
   }
 
+  get mayBeExpensive(): boolean {
+    const { operations } = this.#transaction;
+    return operations.length > 1 || operations[0]?.do === "call";
+  }
+
   get runsScript(): boolean {
     return runsScript(this.#transaction.operations);
   }

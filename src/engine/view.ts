@@ -62,6 +62,8 @@ export interface Interpreter {
   run(call: RedisCall, view: View): Interpreted;
   /** Whether a script may start now. If not, `retry` is called once when it may. */
   admitsScript(retry: () => void): boolean;
+  /** The same for any other request that may be expensive. By default, it may. */
+  admitsCommand?(retry: () => void): boolean;
 }
 
 export interface Interpreted {

@@ -3,6 +3,7 @@
 import type { Grant, Operation } from "../api/operations.ts";
 import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
 import type { CollectionType } from "../base/collection-types.ts";
+import { Account } from "../base/scheduler.ts";
 import type { View } from "../engine/view.ts";
 import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
@@ -14,12 +15,14 @@ import type { RedisParts } from "./parts.ts";
 import type { Mailbox } from "./pubsub/mailbox.ts";
 import { Subscriber } from "./pubsub/subscriber.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
+import { type ReplyMemory, ReplyRoom } from "./reply-memory.ts";
 import type { Rewind } from "./rewind.ts";
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
+  readonly replyMemory: ReplyMemory;
 }
 
 /** What a command on keys may know about its caller, which is a connection or a script. */
@@ -37,7 +40,7 @@ export interface Plan {
   /** Set if the reply is an array with an item for each result. It can then be built in slices. */
   readonly item?: ((found: Found, session: Session) => Reply) | undefined;
   /** Builds the reply if the transaction failed. By default that is one error. */
-  replyToError?(error: unknown): Promise<Reply>;
+  replyToError?(error: unknown): Reply;
 }
 
 /** The kinds differ in where a command runs, and in what it can use there; see DESIGN.md. */
@@ -140,6 +143,7 @@ export interface Queue {
 interface Remote {
   readonly remoteAddress: string;
   readonly remotePort: number;
+  terminate(): void;
 }
 
 export class Client implements Session {
@@ -148,6 +152,8 @@ export class Client implements Session {
   readonly ip: string;
   readonly port: number;
   readonly reads: FreshReads;
+  readonly room: ReplyRoom;
+  readonly account = new Account();
   readonly keyspace: Keyspace;
   readonly connectedAtMs = performance.now();
   /** When its latest command started. */
@@ -169,6 +175,10 @@ export class Client implements Session {
   quits = false;
   /** The client has stopped sending, and may have disconnected. */
   ended = false;
+  /** No reply can reach it any more, so only its writes are run. */
+  closed = false;
+  /** How many of its next commands must not be merged, because they have failed together. */
+  unmerged = 0;
   /** Set while it is blocked on keys. Cancels the wait. */
   unblock: (() => void) | undefined;
   /** Set by its first SUBSCRIBE or related command. */
@@ -182,7 +192,8 @@ export class Client implements Session {
     this.ip = peer.remoteAddress;
     this.port = peer.remotePort;
     this.reads = new FreshReads(server.service, input);
-    this.keyspace = new Keyspace(server, this.reads);
+    this.room = new ReplyRoom(server.replyMemory, () => peer.terminate());
+    this.keyspace = new Keyspace(server, this);
   }
 
   get address(): string {

@@ -1,12 +1,12 @@
 /**
- * Flow control for one connection. Commands run only while their replies can be sent, so a client
- * that never reads uses limited memory and is not disconnected.
+ * Flow control for one connection. Commands run only when the scheduler has time for them and their
+ * replies can be sent, so a client that never reads uses limited memory.
  */
 
 import type { Socket } from "bun";
 import { systemClock } from "../base/clock.ts";
 import { InvariantError } from "../base/invariant.ts";
-import { inOwnTurn, SLICE_MS } from "../base/time-slice.ts";
+import { Scheduler } from "../base/scheduler.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import { Client, type Plan, type Server } from "./client.ts";
 import { CommandTimer } from "./command-timer.ts";
@@ -14,6 +14,7 @@ import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
 import type { Waiter } from "./keyspace.ts";
 import { Outbox, type Output } from "./outbox.ts";
+import { Overflow } from "./overflow.ts";
 import { Parser } from "./parser.ts";
 import { Mailbox } from "./pubsub/mailbox.ts";
 import type { Reply } from "./reply.ts";
@@ -22,6 +23,18 @@ import type { Reply } from "./reply.ts";
 const GATHERED_UNITS_MAX = 64 * 1024;
 /** This much input may always be buffered. */
 const READ_AHEAD_BYTES = 256 * 1024;
+/** The share of MAX_MEMORY for the input of all clients that do not read their replies yet. */
+const BACKLOG = { share: 1 / 16, bytesMax: 512 * 1024 * 1024 };
+/** A client that can't send, and has read nothing for this long, is waiting for the node. */
+const DEADLOCK_MS = 3_000;
+/** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
+const LINGER_MS = 250;
+/** A reply is built as a string, flattened and encoded. */
+const REPLY_COPIES = 3;
+
+const EVAL = /^eval/i;
+
+const scheduler = Scheduler.of(systemClock);
 
 export class Connection {
   /** The connections that received data in this event loop turn, and those with replies to send. */
@@ -64,10 +77,13 @@ export class Connection {
   #plan: Plan | undefined;
   #busy = false;
   #paused = false;
-  #closed = false;
   #finished = false;
-  /** This connection's share of the server's `heldBytes`. */
+  /** This connection's shares of the server's counts of the same names. */
   #heldBytes = 0;
+  #backlogBytes = 0;
+  #overflow: Overflow | undefined;
+  /** Runs while neither side makes progress. */
+  #deadlock: Timer | undefined;
 
   /** `done` is called when nothing is left to do. */
   constructor(socket: Socket<unknown>, server: Server, done: () => void) {
@@ -98,6 +114,8 @@ export class Connection {
 
   /** Called when the socket can accept more data. */
   drained(): void {
+    this.client.room.readAtMs = performance.now();
+    this.#deadlock?.refresh();
     this.#outbox.drain();
     this.#resume();
   }
@@ -110,7 +128,7 @@ export class Connection {
   }
 
   closed(): void {
-    this.#closed = true;
+    this.client.closed = true;
     this.#outbox.close();
     this.ended();
   }
@@ -130,7 +148,7 @@ export class Connection {
       ledger: client.server.channels.deliveries,
       isListening: () => !client.quits && !client.ended && client.subscriber?.count !== 0,
     });
-    if (this.#closed) mailbox.close();
+    if (this.client.closed) mailbox.close();
     this.#outbox = mailbox;
     return mailbox;
   }
@@ -142,30 +160,44 @@ export class Connection {
   }
 
   /** Takes and returns the current time, so that one reading ends a command and starts the next. */
-  #execute(startedAtMs: number): number {
-    if (this.#finished) return startedAtMs;
+  #execute(startedAtMs: number, gatheredUnits = 0): number {
+    if (this.#finished || this.#busy) return startedAtMs;
+    const nowMs = this.#overflow
+      ? this.#refuseAll(this.#overflow)
+      : this.#runCommands(startedAtMs, gatheredUnits);
+    scheduler.charge(nowMs - startedAtMs, this.client.account, nowMs);
+    return nowMs;
+  }
+
+  #refuseAll(overflow: Overflow): number {
+    do this.#busy = !scheduler.admits(this.#proceed, this.client.account);
+    while (!this.#busy && overflow.step(this.#parser, this.#outbox));
+    return performance.now();
+  }
+
+  #runCommands(startedAtMs: number, gatheredUnits: number): number {
     const { client } = this;
-    let units = 0;
+    let units = gatheredUnits;
     let nowMs = startedAtMs;
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {
-      // A short reply can be expensive too, such as that of STRLEN on a large value.
-      if (units > 0 && nowMs > startedAtMs + SLICE_MS) {
-        this.#busy = true;
-        inOwnTurn(systemClock, this.#proceed);
-        break;
-      }
+      const next = this.#parser.peek();
+      if (next === undefined) break;
       if (units > GATHERED_UNITS_MAX) {
         this.#busy = true;
-        setImmediate(this.#answered, "");
+        setImmediate(this.#proceed);
+        break;
+      }
+      // A script that waited in the engine instead would keep its place ahead of cheaper ones.
+      const isScript = scheduler.isPaused && !(next instanceof Error) && EVAL.test(next[0] ?? "");
+      if (!scheduler.admits(this.#proceed, client.account, isScript, nowMs)) {
+        this.#busy = true;
         break;
       }
       const reply = this.#next(nowMs);
       if (reply === undefined) break;
       if (typeof reply === "string" || reply instanceof Uint8Array) {
         units += reply.length;
-        this.#outbox.add(reply);
-        nowMs = performance.now();
-        this.#timer.end(reply, nowMs);
+        nowMs = this.#add(reply);
         continue;
       }
       this.#busy = true;
@@ -185,6 +217,9 @@ export class Connection {
   #afterReplies(): void {
     if (this.#finished) return;
     const { client } = this;
+    if (!this.#outbox.blocked) client.room.sent();
+    // A command that must first wait for the client does not keep its reservation meanwhile.
+    else if (!this.#busy) client.room.answered(0);
     const isIdle = !this.#busy && !this.#outbox.blocked;
     if (isIdle && (client.quits || client.ended)) this.#finish();
     else this.#throttle(isIdle);
@@ -207,18 +242,25 @@ export class Connection {
     }
   }
 
-  readonly #answered = (reply: Reply): void => {
-    const nowMs = performance.now();
+  /** Returns the current time. */
+  #add(reply: Reply): number {
+    const { room, server } = this.client;
     this.#outbox.add(reply);
+    // An empty reply is that of a command that runs again, for which it keeps its room.
+    if (reply.length > 0 || this.client.closed) room.answered(reply.length);
+    if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);
+    const nowMs = performance.now();
     this.#timer.end(reply, nowMs);
-    this.#proceedAt(nowMs);
-  };
+    return nowMs;
+  }
 
-  readonly #proceed = (): void => this.#proceedAt(performance.now());
+  readonly #answered = (reply: Reply): void => this.#proceedAt(this.#add(reply), reply.length);
 
-  #proceedAt(nowMs: number): void {
+  readonly #proceed = (): void => this.#proceedAt(performance.now(), 0);
+
+  #proceedAt(nowMs: number, gatheredUnits: number): void {
     this.#busy = false;
-    this.#execute(nowMs);
+    this.#execute(nowMs, gatheredUnits);
     // Flush after the other writes that the same acknowledgement completed.
     if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
   }
@@ -235,7 +277,8 @@ export class Connection {
       this.#answered(reply);
     },
     reject: (error) => {
-      const reply = this.#takePlan().replyToError?.(error) ?? Promise.try(errorReply, error);
+      const plan = this.#takePlan();
+      const reply = Promise.try(() => plan.replyToError?.(error) ?? errorReply(error));
       reply.then(this.#answered, this.#failed);
     },
   };
@@ -260,32 +303,57 @@ export class Connection {
 
   /**
    * Pauses reading while enough input is buffered. Many libraries send a whole pipeline before they
-   * read any reply, so those clients may buffer more, up to half of the shared budget.
+   * read any reply, so those clients may buffer more, up to a budget that they share.
    */
   #throttle(isIdle: boolean): void {
     const { client } = this;
-    const { counts, pendingBytes } = client.server;
+    const { counts, pendingBytes, maxMemoryBytes } = client.server;
     const waitingBytes = this.#parser.heldBytes;
-    this.#hold(waitingBytes + client.heldBytes);
+    const backlogBytes = isIdle ? 0 : Math.max(0, waitingBytes - READ_AHEAD_BYTES);
+    this.#hold(waitingBytes - backlogBytes + client.heldBytes, backlogBytes);
     // A paused socket would not report that a blocked client has disconnected.
     const isHeldUp = this.#outbox.blocked || client.unblock !== undefined;
-    const mayBorrow = isHeldUp && client.admitted && counts.heldBytes < pendingBytes / 2;
-    const pauses = !isIdle && waitingBytes > READ_AHEAD_BYTES && !mayBorrow;
-    if (pauses === this.#paused || this.#closed) return;
+    const budget = Math.min(BACKLOG.bytesMax, BACKLOG.share * maxMemoryBytes);
+    const hasBudget = counts.backlogBytes < Math.max(budget, pendingBytes / 2);
+    const mayBorrow = isHeldUp && client.admitted && hasBudget;
+    const refusesAll = this.#overflow !== undefined;
+    const pauses = backlogBytes > 0 && !mayBorrow && (this.#busy || !refusesAll);
+    this.#watchForDeadlock(refusesAll ? isIdle : pauses && this.#outbox.blocked);
+    if (pauses === this.#paused || client.closed) return;
     this.#paused = pauses;
     if (pauses) this.#socket.pause();
     else this.#socket.resume();
   }
 
-  #hold(bytes: number): void {
-    this.client.server.counts.heldBytes += bytes - this.#heldBytes;
-    this.#heldBytes = bytes;
+  /** A deadlock starts the refusals. Once all of them are sent, the connection is closed. */
+  #watchForDeadlock(isStuck: boolean): void {
+    if (isStuck === (this.#deadlock !== undefined)) return;
+    clearTimeout(this.#deadlock);
+    const end = () => {
+      this.#deadlock = undefined;
+      this.client.quits ||= this.#overflow !== undefined;
+      this.#overflow ??= new Overflow();
+      this.#resume();
+    };
+    const delayMs = this.#overflow ? LINGER_MS : DEADLOCK_MS;
+    this.#deadlock = isStuck ? setTimeout(end, delayMs).unref() : undefined;
+  }
+
+  #hold(heldBytes: number, backlogBytes: number): void {
+    const { counts } = this.client.server;
+    counts.heldBytes += heldBytes - this.#heldBytes;
+    counts.backlogBytes += backlogBytes - this.#backlogBytes;
+    this.#heldBytes = heldBytes;
+    this.#backlogBytes = backlogBytes;
   }
 
   #finish(): void {
     if (this.#finished) return;
     this.#finished = true;
-    this.#hold(0);
+    this.#hold(0, 0);
+    this.#watchForDeadlock(false);
+    this.client.room.answered(0);
+    this.client.room.sent();
     this.client.subscriber?.close();
     // With unread input, the OS would reset the connection and the last replies would be lost.
     if (this.#paused) this.#socket.resume();

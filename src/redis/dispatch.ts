@@ -3,6 +3,7 @@
  * effect in order.
  */
 
+import { isTouchesTooMuch } from "../api/transaction.ts";
 import { beyondPrefix, checkRole, checkScope } from "../security/scope.ts";
 import { toKey } from "./arguments.ts";
 import { block } from "./blocked.ts";
@@ -51,6 +52,7 @@ export function dispatch(
   } catch (error) {
     return refuse(args, client, error);
   }
+  if (isPointless(command, client)) return "";
   try {
     switch (command.kind) {
       case "plan": {
@@ -85,8 +87,20 @@ export function dispatch(
       }
     }
   } catch (error) {
-    return errorReply(error);
+    if (!(isTouchesTooMuch(error) && client.room.mayGrow)) return errorReply(error);
+    return client.room.grow().then(() => dispatchAgain(args, client, following), errorReply);
   }
+}
+
+function dispatchAgain(args: Args, client: Client, following: Parser): Reply {
+  client.server.counts.commands -= 1;
+  following.putBack(args);
+  return "";
+}
+
+/** Whether it is a read whose reply nobody can receive. */
+function isPointless(command: Command, client: Client): boolean {
+  return client.closed && command.needs === "read" && command.kind !== "node";
 }
 
 function waitsForBarrier(client: Client, resume: () => void): boolean {
@@ -122,12 +136,16 @@ function refuse(args: Args | Error, client: Client, error: unknown): Reply {
 
 /** Merges this command with those that follow. Returns undefined if the next can't be merged. */
 function merge(first: Plan, args: Args, client: Client, following: Parser): Pipeline | undefined {
+  if (client.unmerged > 0) {
+    client.unmerged -= 1;
+    return undefined;
+  }
   let pipeline: Pipeline | undefined;
   let merged = 0;
   for (let next = following.peek(); next && !(next instanceof Error); next = following.peek()) {
     const plan = mergeablePlanOf(next, client);
     if (plan === undefined) break;
-    pipeline ??= new Pipeline(client);
+    pipeline ??= new Pipeline(client, following);
     if ((merged === 0 && !pipeline.add(first, args)) || !pipeline.add(plan, next)) break;
     following.take();
     merged += 1;
@@ -141,7 +159,8 @@ function mergeablePlanOf(args: Args, client: Client): Plan | undefined {
     const command = commandOf(args);
     admit(command, args, client);
     const blocks = command.kind === "view" && command.blocking?.timeoutMs(args) !== undefined;
-    return command.kind === "node" || blocks ? undefined : planOf(command, args, client);
+    if (command.kind === "node" || blocks || isPointless(command, client)) return undefined;
+    return planOf(command, args, client);
   } catch {
     // The command fails again when its turn comes, and gets its error reply then.
     return undefined;

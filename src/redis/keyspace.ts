@@ -9,6 +9,7 @@ import type { KeyService, ListPage } from "../api/service.ts";
 import { Timing } from "../api/timing.ts";
 import {
   type Condition,
+  isTouchesTooMuch,
   runsScript,
   TOUCHED_BYTES_MAX,
   type Transaction,
@@ -17,6 +18,7 @@ import {
 } from "../api/transaction.ts";
 import { minOf } from "../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../base/errors.ts";
+import type { Account } from "../base/scheduler.ts";
 import { narrowed } from "../engine/operations/inspect.ts";
 import { mayWrite, runOperations } from "../engine/operations/table.ts";
 import { View } from "../engine/view.ts";
@@ -24,7 +26,9 @@ import type { BodyBytes } from "../entries/body.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { formatVersion } from "../entries/version.ts";
 import type { FreshReads, Position } from "./fresh-reads.ts";
+import { ARG_OVERHEAD_BYTES } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
+import type { ReplyRoom } from "./reply-memory.ts";
 import { amended } from "./scripts/amended.ts";
 
 /** The result of an operation, from which a reply is built. */
@@ -38,6 +42,12 @@ export interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
+interface Owner {
+  readonly reads: FreshReads;
+  readonly room: ReplyRoom;
+  readonly account: Account;
+}
+
 const NO_CONDITIONS: readonly Condition[] = [];
 
 export class Keyspace {
@@ -47,11 +57,15 @@ export class Keyspace {
   readonly timing = new Timing();
   readonly #parts: RedisParts;
   readonly #reads: FreshReads;
+  readonly #room: ReplyRoom;
+  readonly #account: Account;
   /** The connection's last write to each partition, as a sparse array. */
   readonly #written: Position[] = [];
   #acks: number | undefined;
 
-  constructor(parts: RedisParts, reads: FreshReads) {
+  constructor(parts: RedisParts, { reads, room, account }: Owner) {
+    this.#account = account;
+    this.#room = room;
     this.#parts = parts;
     this.#reads = reads;
     this.service = parts.service;
@@ -70,7 +84,8 @@ export class Keyspace {
 
   /** Like `readHere`, for one key. Undefined means that the caller must do a normal read. */
   peek(key: string): BodyBytes | undefined {
-    return this.#reads.servesLocally() ? this.service.peekLocal?.(key) : undefined;
+    const body = this.#reads.servesLocally() ? this.service.peekLocal?.(key) : undefined;
+    return body && body.bodyEnd - body.bodyStart <= this.#room.bytesMax ? body : undefined;
   }
 
   /** Reads from the local replica. Returns undefined if the read must go to the leader. */
@@ -80,13 +95,14 @@ export class Keyspace {
     const view = inspects ? this.viewHere(operations.map(({ key }) => key)) : undefined;
     if (view !== undefined) return runOperations(operations, view);
     const results: Found[] = [];
+    const { bytesMax } = this.#room;
     let units = 0;
     for (const operation of operations) {
       // Only a worker's `readLocal` can be asynchronous.
       const whole = this.service.readLocal(operation.key) as Found | undefined;
       const found = narrowed(operation, whole ?? NOTHING);
       units += found.value?.length ?? 0;
-      if (units > TOUCHED_BYTES_MAX) throw touchesTooMuch();
+      if (units > bytesMax) throw touchesTooMuch(bytesMax);
       results.push(found);
     }
     return results;
@@ -98,7 +114,7 @@ export class Keyspace {
     const source = this.service.readSource?.(keys);
     if (source === undefined) return undefined;
     const view = new View(source);
-    view.touchedBytesMax = TOUCHED_BYTES_MAX;
+    view.touchedBytesMax = this.#room.bytesMax;
     return view;
   }
 
@@ -254,17 +270,33 @@ export class Keyspace {
     );
   }
 
+  /** Sets the transaction's `bytesMax`. Repeats it if it needs more room, or its script's source. */
   #execute(
-    transaction: Transaction,
+    transaction: Transaction & { bytesMax?: number | undefined },
     timing: Timing | undefined,
     service = this.service,
   ): Promise<TransactionAnswer> {
+    const { operations } = transaction;
+    const room = this.#room;
+    const { mayGrow } = room;
+    // What it writes is in memory already, and is no part of the reply.
+    transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, room.bytesMax + writtenBytesOf(operations));
+    const retry = async (error: unknown) => {
+      if (mayGrow && isTouchesTooMuch(error)) {
+        await room.grow();
+        return this.#execute(transaction, timing, service);
+      }
+      if (!runsScript(operations)) throw error;
+      // The script may have run in a later turn or at another node, where nobody was charged.
+      if (error instanceof KvError && error.code === "too_large") {
+        this.#account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
+      }
+      return this.#execute(amended(transaction, error), timing, service);
+    };
     try {
-      const answer = service.execute(transaction, timing);
-      if (!runsScript(transaction.operations)) return answer;
-      return answer.catch((error) => this.#execute(amended(transaction, error), timing, service));
+      return service.execute(transaction, timing).catch(retry);
     } catch (error) {
-      return Promise.reject(error);
+      return retry(error);
     }
   }
 
@@ -320,6 +352,18 @@ export class Keyspace {
 
 function transactionOf(operations: readonly Operation[], conditions = NO_CONDITIONS): Transaction {
   return { conditions, operations, unversioned: true, bytesMax: TOUCHED_BYTES_MAX };
+}
+
+/** An estimate that counts a collection's members with their longer stored keys. */
+function writtenBytesOf(operations: readonly Operation[]): number {
+  let bytes = 0;
+  for (const operation of operations) {
+    if (operation.do === "put" || operation.do === "append") bytes += operation.value.length;
+    else if (operation.do === "call" && operation.writes) {
+      for (const arg of operation.args) bytes += arg.length + ARG_OVERHEAD_BYTES;
+    }
+  }
+  return bytes;
 }
 
 /** Before the connection's first write, every synced follower counts. */

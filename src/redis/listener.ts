@@ -9,6 +9,7 @@ import type { Client, Server } from "./client.ts";
 import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
 import type { RedisParts } from "./parts.ts";
+import { ReplyMemory } from "./reply-memory.ts";
 
 /** How long the listener with the old certificate stays open for handshakes in progress. */
 const DRAIN_MS = 10_000;
@@ -23,8 +24,6 @@ export interface RedisListenerOptions extends RedisParts {
   readonly certificates: Certificates;
   /** How long a connection may stay open without a required TLS handshake or token. */
   readonly idleTimeoutMs: number;
-  /** Called with the size of each chunk of input. */
-  received(bytes: number): void;
 }
 
 export class RedisListener {
@@ -37,7 +36,9 @@ export class RedisListener {
   constructor(options: RedisListenerOptions) {
     const { certificates } = options;
     this.#options = options;
-    this.#server = { ...options, cursors: new Cursors(), clients: new Set() };
+    const clients = new Set<Client>();
+    const replyMemory = new ReplyMemory(options, clients);
+    this.#server = { ...options, cursors: new Cursors(), clients, replyMemory };
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
     certificates.onRenewal((tls) => {
       this.#listeners.replace((shared) => this.#listen(tls, shared), DRAIN_MS);
@@ -51,7 +52,8 @@ export class RedisListener {
   counts(): RedisCounts {
     const { counts, channels } = this.#server;
     const droppedSubscribers = channels.deliveries.dropped;
-    return { ...counts, open: this.#connections.size, droppedSubscribers };
+    const heldBytes = counts.heldBytes + counts.backlogBytes;
+    return { ...counts, heldBytes, open: this.#connections.size, droppedSubscribers };
   }
 
   /** The `limit` most recently active clients. */
@@ -71,7 +73,7 @@ export class RedisListener {
   }
 
   #listen(tls: ServerTls | undefined, reusePort: boolean): TCPSocketListener<Data> {
-    const { host: hostname, port, received } = this.#options;
+    const { host: hostname, port, madeGarbage } = this.#options;
     const { counts } = this.#server;
     const socket: SocketHandler<Data> = {
       open: (opened) => this.#accept(opened, tls === undefined),
@@ -81,7 +83,7 @@ export class RedisListener {
         else if (opened.data.client.admitted) opened.timeout(0);
       },
       data({ data: connection }, bytes) {
-        received(bytes.length);
+        madeGarbage(bytes.length);
         counts.receivedBytes += bytes.length;
         connection?.received(bytes);
       },

@@ -56,6 +56,8 @@ export class Parser {
   #commandBytes = 0;
   #refusal: Error | undefined;
   #next: Args | Error | undefined;
+  /** The commands that were put back and come after `#next`, the last one first. */
+  readonly #returned: (Args | Error)[] = [];
   #receivedBytes = 0;
 
   constructor(refuseSize: RefuseSize) {
@@ -92,7 +94,7 @@ export class Parser {
   /** Returns the next command or its error. Undefined if the command is incomplete. */
   peek(): Args | Error | undefined {
     try {
-      this.#next ??= this.#read();
+      this.#next ??= this.#returned.pop() ?? this.#read();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#next = error;
@@ -107,8 +109,9 @@ export class Parser {
     return next;
   }
 
-  /** Undoes the last `take`. */
+  /** Makes this command the next one. */
   putBack(command: Args | Error): void {
+    if (this.#next !== undefined) this.#returned.push(this.#next);
     this.#next = command;
   }
 

@@ -26,10 +26,13 @@ export interface RedisParts {
   readonly version: string;
   readonly port: number;
   readonly maxValueBytes: number;
+  readonly maxMemoryBytes: number;
   readonly maxConnections: number;
   /** The limit on buffered commands across all clients, in bytes. */
   readonly pendingBytes: number;
   readonly durable: boolean;
+  /** Called with the size of each chunk of input, and of each large reply. */
+  madeGarbage(bytes: number): void;
 }
 
 /** Totals since the start, unless noted. */
@@ -45,4 +48,6 @@ export class Counts {
   blocked = 0;
   /** The bytes currently buffered, which `pendingBytes` limits. */
   heldBytes = 0;
+  /** The further bytes of commands that wait for earlier ones of their connection. */
+  backlogBytes = 0;
 }

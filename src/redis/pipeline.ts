@@ -9,7 +9,7 @@ import { KvError } from "../base/errors.ts";
 import type { Client, Plan } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
-import type { Args } from "./parser.ts";
+import type { Args, Parser } from "./parser.ts";
 import { bytesOf, replyOrError, sharesOf } from "./plans.ts";
 import { joined, type Reply } from "./reply.ts";
 
@@ -24,15 +24,18 @@ const SCRIPTS_MAX = 32;
 export class Pipeline implements Plan {
   readonly operations: Operation[] = [];
   readonly #plans: Plan[] = [];
+  readonly #commands: Args[] = [];
   readonly #client: Client;
+  readonly #parser: Parser;
   #partition: number | undefined;
   #bytes = 0;
   /** How many operations may read a value of the maximum size. */
   #reads = 0;
   #scripts = 0;
 
-  constructor(client: Client) {
+  constructor(client: Client, parser: Parser) {
     this.#client = client;
+    this.#parser = parser;
   }
 
   /** Adds a command. Returns false, and must not be called again, if it does not fit. */
@@ -52,6 +55,7 @@ export class Pipeline implements Plan {
       this.#bytes <= BYTES_MAX && this.#reads * server.maxValueBytes <= TOUCHED_BYTES_MAX / 2;
     if (!isSmall || this.#plans.length === COMMANDS_MAX) return false;
     this.#plans.push(plan);
+    this.#commands.push(args);
     for (const operation of plan.operations) this.operations.push(operation);
     return true;
   }
@@ -63,18 +67,16 @@ export class Pipeline implements Plan {
     );
   }
 
-  async replyToError(error: unknown): Promise<Reply> {
-    const client = this.#client;
+  replyToError(error: unknown): Reply {
     // A group with nodes of 0.1 rejects transactions, but still accepts plain writes. A full one
-    // still accepts reads and deletes.
+    // still accepts reads and deletes. Replies that are too large together may fit one at a time.
     const mayPassAlone =
       error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
-    const replies: Reply[] = [];
-    for (const plan of this.#plans) {
-      const alone = async () => plan.reply(await client.keyspace.run(plan.operations), client);
-      replies.push(mayPassAlone ? await alone().catch(errorReply) : errorReply(error));
-    }
-    return joined(replies);
+    if (!mayPassAlone) return joined(this.#plans.map(() => errorReply(error)));
+    for (const args of this.#commands.toReversed()) this.#parser.putBack(args);
+    this.#client.unmerged = this.#commands.length;
+    this.#client.server.counts.commands -= this.#commands.length;
+    return "";
   }
 }
 

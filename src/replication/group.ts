@@ -13,7 +13,7 @@ import type { ReplicaUpkeep } from "../api/status.ts";
 import type { GroupChange } from "../api/storage.ts";
 import type { WatchOptions } from "../api/watch.ts";
 import type { KvError } from "../base/errors.ts";
-import { SharedSlice } from "../base/time-slice.ts";
+import { Scheduler } from "../base/scheduler.ts";
 import { walkForBackup } from "../entries/backup-walk.ts";
 import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
@@ -239,7 +239,7 @@ export class Group implements Participant {
 
   /** Starts watching committed changes. This works on any member of the group. */
   watch(options: WatchOptions): GroupWatch {
-    this.#feed ??= new Feed(this.#feedSource(), SharedSlice.of(this.#state.options.clock));
+    this.#feed ??= new Feed(this.#feedSource(), Scheduler.of(this.#state.options.clock));
     return this.#feed.watch(options);
   }
 

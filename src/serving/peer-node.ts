@@ -7,6 +7,7 @@ import { SlowLog } from "../api/slow-log.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
 import { systemRandom } from "../base/random.ts";
 import { ResidentLimit } from "../base/resident-limit.ts";
+import { Scheduler } from "../base/scheduler.ts";
 import {
   MESSAGE_GARBAGE_BYTES,
   REQUEST_GARBAGE_BYTES,
@@ -21,6 +22,7 @@ import { answerWhileLoading } from "../http/server/loading.ts";
 import { RedisListener } from "../redis/listener.ts";
 import type { Node, NodeParts } from "../replication/node.ts";
 import { Callee } from "../routing/calls/callee.ts";
+import { PacedCalls } from "../routing/calls/paced-calls.ts";
 import type { Directory } from "../routing/peers/directory.ts";
 import { Mesh } from "../routing/peers/mesh.ts";
 import { filesIn } from "../storage/draft-file.ts";
@@ -104,7 +106,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       closeLast(peers);
       const shared = { ...settings, logger, stalls, slowLog, version };
       const { server, interpreter } = createCommands({ settings, service: anyKey, peers, logger });
-      const callee = new Callee({ ...shared, service: here, node, clock: systemClock });
+      const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs);
+      const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
       connections.callLinks = () => callee.links + peers.links;
       const app = createApp({
         ...shared,
@@ -125,7 +128,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
           port,
           meter: metrics,
           durable: directory !== undefined,
-          received: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
+          madeGarbage: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
       await served.prepare?.(closeLast);
       const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
@@ -137,10 +140,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
       owner?.started({ service: anyKey, port, redisPort: redis?.port });
       return {
-        fetch(request) {
-          garbage.made(REQUEST_GARBAGE_BYTES);
-          return app.fetch(request);
-        },
+        fetch: (request) => fetchInTurn(app, request, garbage),
         end: () => Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]),
       };
     },
@@ -154,6 +154,17 @@ function answerLoading(
 ) {
   const shown = role === "worker" ? "worker" : "follower";
   return answerWhileLoading(request, { node: nodeId, role: shown, progress });
+}
+
+/** Supervisors and load balancers take a late response to these for a failure. */
+const PROBE = /\/(health|ready|metrics|status)(\?|$)/;
+
+/** Serves the request in the time that the scheduler has for clients. */
+function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbage: YoungGarbage) {
+  const scheduler = Scheduler.of(systemClock);
+  garbage.made(REQUEST_GARBAGE_BYTES);
+  if (scheduler.hasTime() || PROBE.test(request.url)) return app.fetch(request);
+  return scheduler.turn().then(() => app.fetch(request));
 }
 
 function createGarbage(limitBytes: number): YoungGarbage {

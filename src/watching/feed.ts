@@ -16,7 +16,7 @@
  */
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { WatchOptions } from "../api/watch.ts";
-import type { SharedSlice } from "../base/time-slice.ts";
+import type { Scheduler } from "../base/scheduler.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -53,7 +53,7 @@ export class Feed implements WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
   position = 0;
   readonly #source: FeedSource;
-  readonly #slice: SharedSlice;
+  readonly #scheduler: Scheduler;
   readonly #watches = new Watches();
   #replica: Replica | undefined;
   #epoch = 0;
@@ -68,9 +68,9 @@ export class Feed implements WatchedFeed {
   #awaited = false;
 
   /** All scans of a process share `slice`. */
-  constructor(source: FeedSource, slice: SharedSlice) {
+  constructor(source: FeedSource, scheduler: Scheduler) {
     this.#source = source;
-    this.#slice = slice;
+    this.#scheduler = scheduler;
   }
 
   get idle(): boolean {
@@ -157,7 +157,7 @@ export class Feed implements WatchedFeed {
       this.#awaited = true;
       return undefined;
     }
-    if (position < upTo && !this.#slice.admits(retry)) {
+    if (position < upTo && !this.#scheduler.admits(retry)) {
       return undefined;
     }
     const quota = { entries: scanner.quotaIn(replica), budget: PAGE_BUDGET_MAX };

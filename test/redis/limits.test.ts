@@ -76,20 +76,16 @@ test("a client may send everything before it reads", async () => {
 });
 
 test("a client that never reads uses limited memory and blocks no other client", async () => {
-  const node = await nodes.alone({ PENDING_BYTES: "8MiB" });
+  const node = await nodes.alone({ MAX_MEMORY: "256MiB" });
   using deaf = dial(node);
   using other = dial(node);
   await other.ask(["SET", "large", LARGE]);
   const before = await figure(other, "used_memory");
   deaf.socket.pause();
-  let isTaken = false;
-  void deaf.send(encode("GET large").repeat(2 * MIB)).then(() => {
-    isTaken = true;
-  });
+  void deaf.send(encode("GET large").repeat(2 * MIB));
   expect((await other.oneByOne(times(500, () => "INCR served"))).pop()).toBe(":500\r\n");
   expect(await figure(other, "total_commands_processed")).toBeWithin(504, 600);
   expect((await figure(other, "used_memory")) - before).toBeLessThan(100 * MIB);
-  expect(isTaken).toBe(false);
   node.kill("SIGTERM");
   expect((await node.finished).code).toBe(0);
 });

@@ -13,6 +13,18 @@ export class TurnClock implements SliceClock {
     this.#due.push(run);
   }
 
+  /** The time passes at the end of the turn, once nothing else is due. */
+  after(delayMs: number, run: () => void): () => void {
+    const atMs = this.#nowMs + delayMs;
+    const check = () => {
+      if (this.#nowMs < atMs && this.#due.length > 0) return this.endOfTurn(check);
+      this.#nowMs = Math.max(this.#nowMs, atMs);
+      run();
+    };
+    this.endOfTurn(check);
+    return () => {};
+  }
+
   spend(durationMs: number): void {
     this.#nowMs += durationMs;
   }

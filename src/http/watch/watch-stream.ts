@@ -1,6 +1,6 @@
 /** Turns a watch into an endless response body that is produced at the client's pace. */
 import { systemClock } from "../../base/clock.ts";
-import { SharedSlice } from "../../base/time-slice.ts";
+import { Scheduler } from "../../base/scheduler.ts";
 
 interface Watching<Event> {
   /** Resolves with an empty array when the watch has ended. */
@@ -20,7 +20,7 @@ export interface WatchStreamOptions<Event> {
 
 const encoder = new TextEncoder();
 /** One write may wake thousands of watchers, and a fast reader never has to wait. */
-const slice = SharedSlice.of(systemClock);
+const scheduler = Scheduler.of(systemClock);
 
 export function streamOf<Event>(
   watching: Watching<Event>,
@@ -52,7 +52,7 @@ export function streamOf<Event>(
       }
       for (;;) {
         const later = Promise.withResolvers<void>();
-        if (slice.admits(later.resolve)) break;
+        if (scheduler.admits(later.resolve)) break;
         await later.promise;
       }
       controller.enqueue(bytesOf(events));

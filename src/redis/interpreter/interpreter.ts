@@ -2,6 +2,7 @@
 
 import type { CalledScript, RedisCall } from "../../api/operations.ts";
 import { refusal } from "../../base/errors.ts";
+import { ANYONE } from "../../base/scheduler.ts";
 import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
@@ -15,8 +16,10 @@ import { REMOVALS } from "./removals.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
+  const { scheduler } = parts.server.scripts;
   return {
-    admitsScript: (retry) => parts.server.scripts.pacer.admits(retry),
+    admitsScript: (retry) => scheduler.admits(retry, ANYONE, true),
+    admitsCommand: (retry) => scheduler.admits(retry, ANYONE),
     run(call, view) {
       const result = call.script ? runScript(call, view, parts) : evaluate(call, view, parts);
       view.isRemoving = false;
@@ -71,7 +74,7 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   } finally {
     const elapsedMs = performance.now() - startedAtMs;
     view.scriptMs += elapsedMs;
-    scripts.pacer.spent(elapsedMs);
+    scripts.scheduler.charge(elapsedMs);
   }
 }
 

@@ -1,14 +1,15 @@
 /** A node's scripts and its Lua state, which all its connections and partitions share. */
+
 import type { Peers } from "../../api/peers.ts";
 import { formatBytes } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
+import { Scheduler } from "../../base/scheduler.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { ScriptCache } from "./cache.ts";
-import { Pacer } from "./pacer.ts";
 
 export interface ScriptsParts {
   readonly scriptTimeoutMs: number;
@@ -22,13 +23,13 @@ export class Scripts {
   readonly parts: ScriptsParts;
   readonly lua: Lua;
   readonly cache: ScriptCache;
-  readonly pacer: Pacer;
+  readonly scheduler: Scheduler;
 
   constructor(parts: ScriptsParts) {
     this.parts = parts;
     this.lua = new Lua({ memoryBytes: parts.scriptMemoryBytes });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
-    this.pacer = new Pacer(parts.clock);
+    this.scheduler = Scheduler.of(parts.clock);
   }
 
   /** Returns the error reply if the script does not compile. */
@@ -39,7 +40,7 @@ export class Scripts {
     } catch (error) {
       throw error instanceof BudgetExceeded ? this.stopped(script, error.budget) : error;
     } finally {
-      this.pacer.spent(performance.now() - startedAtMs);
+      this.scheduler.charge(performance.now() - startedAtMs);
     }
   }
 
@@ -54,7 +55,7 @@ export class Scripts {
     return refusal(
       "too_large",
       `The script ${limit} and was stopped, so nothing was changed; do less in one script, or ` +
-        `raise ${setting}.`,
+        `raise ${setting}. Slow scripts wait behind the requests of other clients.`,
     );
   }
 }

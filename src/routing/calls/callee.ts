@@ -1,4 +1,5 @@
 /** Serves the calls that other nodes forward to this one. It never forwards them again. */
+
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { Clock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
@@ -8,6 +9,7 @@ import type { Link, LinkEvents } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import type { Method, Target } from "./methods.ts";
+import type { PacedCalls } from "./paced-calls.ts";
 import type { CallingNode } from "./slow-calls.ts";
 
 /** Two links from every worker of the largest cluster, as one may be replacing the other. */
@@ -21,6 +23,8 @@ export interface CalleeOptions extends Target {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly slowLog?: SlowLog;
+  /** Without it, calls start as they arrive. */
+  readonly paced?: PacedCalls;
 }
 
 export class Callee {
@@ -66,7 +70,10 @@ export class Callee {
       clock: options.clock,
       from,
       slowLog: options.slowLog,
-      run: (method, request, timing) => method.run(options, request, timing),
+      run(method, request, timing) {
+        const start = () => method.run(options, request, timing);
+        return options.paced ? options.paced.run(request, start) : start();
+      },
       block: (wait) => options.service.block(wait),
       received: (it) => options.node.groups.get(it.partition)?.leader?.engine.received(it),
       errorOf: (thrown, method) =>

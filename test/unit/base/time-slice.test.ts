@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
-import { runInSlices, SharedSlice, SLICE_MS, TimeSlice } from "../../../src/base/time-slice.ts";
+import { Account, Scheduler } from "../../../src/base/scheduler.ts";
+import { runInSlices, SLICE_MS, TimeSlice } from "../../../src/base/time-slice.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
 function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
@@ -59,7 +60,7 @@ test.each([
   const ran: number[] = [];
   for (const job of all) {
     const run = () => {
-      if (!SharedSlice.of(clock).admits(run)) return;
+      if (!Scheduler.of(clock).admits(run)) return;
       clock.spend(jobMs);
       ran.push(job);
     };
@@ -68,4 +69,27 @@ test.each([
   expect(ran).toHaveLength(perTurn);
   expect(await clock.runTurns()).toHaveLength(Math.ceil(all.length / perTurn));
   expect(ran).toEqual(all);
+});
+
+test("a cheap client goes before expensive ones, which pause after a slow job", async () => {
+  const clock = new TurnClock();
+  const scheduler = Scheduler.of(clock);
+  const startedAtMs: Record<string, number> = {};
+  const submit = (name: string, jobMs: number, usedMs: number) => {
+    const account = new Account();
+    account.add(usedMs, clock.nowMs());
+    const run = () => {
+      if (!scheduler.admits(run, account)) return;
+      startedAtMs[name] = clock.nowMs();
+      clock.spend(jobMs);
+      scheduler.charge(jobMs, account);
+    };
+    run();
+  };
+  submit("first", 400, 0);
+  submit("slow", 400, 400);
+  submit("busy", 10, 50);
+  submit("cheap", 1, 0);
+  await clock.runTurns();
+  expect(startedAtMs).toEqual({ first: 0, cheap: 400, busy: 401, slow: 600 });
 });

@@ -1,6 +1,6 @@
 /** The watch behind a backup: members, and deletes whose tombstones are dropped during its scan. */
 import { expect, test } from "bun:test";
-import { SharedSlice } from "../../../src/base/time-slice.ts";
+import { Scheduler } from "../../../src/base/scheduler.ts";
 import { walkForBackup } from "../../../src/entries/backup-walk.ts";
 import { memberKey, prefixOf } from "../../../src/entries/collections/member-entry.ts";
 import { collectionId, formatMetadata } from "../../../src/entries/collections/metadata.ts";
@@ -24,7 +24,7 @@ class Store {
   readonly compactedTo = 0;
   readonly historyId = "life";
   readonly read = <T>(entries: Iterable<T>) => [...entries];
-  readonly feed = new Feed(this, SharedSlice.of(new TurnClock()));
+  readonly feed = new Feed(this, Scheduler.of(new TurnClock()));
   /** The keys that the backup has so far. */
   readonly saved = new Set<string>();
   committed = 0;

@@ -1,7 +1,7 @@
 /** A new watcher receives a snapshot of several pages completely, and only once. */
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "../../../src/api/watch.ts";
-import { SharedSlice } from "../../../src/base/time-slice.ts";
+import { Scheduler } from "../../../src/base/scheduler.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { firstSequence } from "../../../src/entries/epoch.ts";
 import { Replica } from "../../../src/entries/replica.ts";
@@ -37,7 +37,7 @@ test("tombstones that were purged before the watch started do not restart the sc
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed(
     { ...source, read: (entries) => [...entries] },
-    SharedSlice.of(new TurnClock()),
+    Scheduler.of(new TurnClock()),
   );
   const watch = feed.watch({ prefix: "", after: undefined });
   expect(await received(watch)).toEqual([...KEYS, "caught-up"]);
@@ -49,7 +49,7 @@ test("a value that an uncommitted write replaces is sent, whichever page it was 
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed(
     { ...source, read: (entries) => [...entries] },
-    SharedSlice.of(new TurnClock()),
+    Scheduler.of(new TurnClock()),
   );
   const watch = feed.watch({ prefix: "", after: undefined });
   replica.apply({ key: "a", value: "1", epoch: 1, sequence: KEYS.length + 1 });
@@ -62,7 +62,7 @@ test("a write after the numbers that an empty restart skips is sent once it comm
   // A follower that has just synced does not know the commit watermark yet.
   const source = { replica, epoch: 1, committed: 0, compactedTo: 0, historyId: "life" };
   const live = { ...source, read: (entries: Iterable<Entry>) => [...entries] };
-  const feed = new Feed(live, SharedSlice.of(new TurnClock()));
+  const feed = new Feed(live, Scheduler.of(new TurnClock()));
   const watch = feed.watch({ prefix: "", after: undefined });
   expect(await received(watch)).toEqual(["caught-up"]);
   const sequence = firstSequence(Date.UTC(2030, 0)) + 1;

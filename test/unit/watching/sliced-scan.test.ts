@@ -1,7 +1,8 @@
 /** A scan pauses when its time is up, and the replica may change before it continues. */
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "../../../src/api/watch.ts";
-import { SharedSlice, SLICE_MS } from "../../../src/base/time-slice.ts";
+import { Scheduler } from "../../../src/base/scheduler.ts";
+import { SLICE_MS } from "../../../src/base/time-slice.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { Feed } from "../../../src/watching/feed.ts";
@@ -26,7 +27,7 @@ function slowFeed() {
     historyId: "life",
     read: (entries: Iterable<Entry>) => [...entries],
   };
-  const feed = new Feed(source, SharedSlice.of(clock));
+  const feed = new Feed(source, Scheduler.of(clock));
   function write(key: string): void {
     source.committed += 1;
     const value = `"${"x".repeat(70_000)}"`;

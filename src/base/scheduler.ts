@@ -1,0 +1,149 @@
+/**
+ * Shares one time slice in each turn of the event loop among all work for clients: commands of all
+ * connections, HTTP requests, forwarded calls and watchers. The work that does not fit waits for a
+ * later turn, so heartbeats and replication are delayed by at most one job.
+ *
+ * Time stands still within a turn of the simulator, so a slice never ends there.
+ */
+import type { Clock } from "./clock.ts";
+import { SLICE_MS } from "./time-slice.ts";
+
+type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
+
+/** A job without an account writes to a socket afterward, so the clock would admit too many. */
+const UNCHARGED_JOBS_MAX = 256;
+/** After a job this long, those that may be slow too pause for half as long as it took. */
+const SLOW_MS = 100;
+/** The time after which an account's use counts half, and its slow job is forgotten. */
+const HALF_LIFE_MS = 1_000;
+
+/** The time that one client has used lately. */
+export class Account {
+  #usedMs = 0;
+  #chargedAtMs = 0;
+  #slowAtMs = Number.NEGATIVE_INFINITY;
+
+  usedMs(nowMs: number): number {
+    return this.#usedMs / (1 + (nowMs - this.#chargedAtMs) / HALF_LIFE_MS);
+  }
+
+  wasSlow(nowMs: number): boolean {
+    return nowMs - this.#slowAtMs < HALF_LIFE_MS;
+  }
+
+  add(spentMs: number, nowMs: number): void {
+    this.#usedMs = this.usedMs(nowMs) + spentMs;
+    this.#chargedAtMs = nowMs;
+    if (spentMs >= SLOW_MS) this.#slowAtMs = nowMs;
+  }
+}
+
+/** For clients that can't be told apart. It is never charged, so their jobs keep their order. */
+export const ANYONE = new Account();
+
+interface Waiter {
+  readonly sinceMs: number;
+  readonly usedMs: number;
+  mayBeSlow: boolean;
+}
+
+export class Scheduler {
+  static readonly #ofClock = new WeakMap<SchedulerClock, Scheduler>();
+
+  /** The one that everything on this clock shares. */
+  static of(clock: SchedulerClock): Scheduler {
+    const scheduler = Scheduler.#ofClock.get(clock) ?? new Scheduler(clock);
+    Scheduler.#ofClock.set(clock, scheduler);
+    return scheduler;
+  }
+
+  readonly #clock: SchedulerClock;
+  readonly #waiting = new Map<() => void, Waiter>();
+  /** The end of this turn's slice, which the turn's first job starts. */
+  #endsAtMs: number | undefined;
+  #unchargedJobs = 0;
+  #isPaused = false;
+
+  private constructor(clock: SchedulerClock) {
+    this.#clock = clock;
+  }
+
+  /** Whether the jobs that may be slow have to wait, because one has just ended. */
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /**
+   * Whether a job may run now. If not, `retry` is called once in a later turn. A script may be slow
+   * whoever has sent it.
+   */
+  admits(
+    retry: () => void,
+    account?: Account,
+    isScript = false,
+    nowMs = this.#clock.nowMs(),
+  ): boolean {
+    const mayBeSlow = isScript || (account !== undefined && account.wasSlow(nowMs));
+    if (this.hasTime(nowMs) && !(mayBeSlow && this.#isPaused)) {
+      if (account === undefined) this.#unchargedJobs += 1;
+      return true;
+    }
+    const known = this.#waiting.get(retry);
+    const usedMs = account?.usedMs(nowMs) ?? 0;
+    if (known === undefined) this.#waiting.set(retry, { sinceMs: nowMs, usedMs, mayBeSlow });
+    else known.mayBeSlow &&= mayBeSlow;
+    return false;
+  }
+
+  /** Resolves when a job may run. */
+  async turn(isScript = false): Promise<void> {
+    for (;;) {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      if (this.admits(resolve, ANYONE, isScript)) return;
+      await promise;
+    }
+  }
+
+  /** Whether this turn's slice has time left. */
+  hasTime(nowMs = this.#clock.nowMs()): boolean {
+    if (this.#endsAtMs !== undefined) {
+      return nowMs < this.#endsAtMs && this.#unchargedJobs < UNCHARGED_JOBS_MAX;
+    }
+    this.#endsAtMs = nowMs + SLICE_MS;
+    this.#clock.endOfTurn(this.#renew);
+    return true;
+  }
+
+  /** Records a job that has just ended. */
+  charge(spentMs: number, account?: Account, nowMs = this.#clock.nowMs()): void {
+    account?.add(spentMs, nowMs);
+    if (spentMs < SLOW_MS || this.#isPaused) return;
+    // A heartbeat and its acknowledgment need several turns, which must not all be this long.
+    this.#isPaused = true;
+    this.#clock.after(spentMs / 2, () => {
+      this.#isPaused = false;
+      this.hasTime();
+    });
+  }
+
+  readonly #renew = (): void => {
+    this.#endsAtMs = undefined;
+    this.#unchargedJobs = 0;
+    if (this.#waiting.size > 0) void this.#wake();
+  };
+
+  /** Cheap clients go first, but any client's claim grows as it waits, so none starves. */
+  async #wake(): Promise<void> {
+    const nowMs = this.#clock.nowMs();
+    const claimOf = ({ sinceMs, usedMs }: Waiter) => (nowMs - sinceMs + 1) / (usedMs + 1);
+    const inOrder = [...this.#waiting].sort(([, a], [, b]) => claimOf(b) - claimOf(a));
+    for (const [retry, { mayBeSlow }] of inOrder) {
+      if (mayBeSlow && this.#isPaused) continue;
+      if (!this.hasTime()) return;
+      this.#waiting.delete(retry);
+      retry();
+      // A job usually continues in a microtask. Let it use its time before waking the next.
+      await undefined;
+    }
+  }
+}

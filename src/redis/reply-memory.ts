@@ -1,0 +1,147 @@
+/**
+ * Bounds the memory of replies, whose size is unknown until they are built. Every command may use an
+ * equal share of the budget. One that needs more is refused before it has any effect, waits for a
+ * reservation, and runs again. It keeps the reservation until its reply has been sent.
+ */
+import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { type KvError, refusal } from "../base/errors.ts";
+import type { RedisParts } from "./parts.ts";
+
+const MIB = 1024 * 1024;
+/** The share of MAX_MEMORY for the equal shares, and again for the reservations. */
+const BUDGET_SHARE = 1 / 16;
+const EQUAL_SHARE_BYTES_MIN = 128 * 1024;
+/** The first clients leave room for those that connect later. */
+const SHARES_MIN = 8;
+/** Commands wait for a reservation until none has been released for this long. */
+const STUCK_MS = 2_000;
+/** While commands are refused, a client that holds a reservation must read this often. */
+const UNREAD_MS_MAX = 10_000;
+
+/** The reservations of all connections. */
+export class ReplyMemory {
+  /** The size of a reservation, and so the limit for one command or MULTI. */
+  readonly reservationBytes: number;
+  readonly #budgetBytes: number;
+  readonly #clients: { readonly size: number };
+  readonly #holders = new Map<ReplyRoom, number>();
+  readonly #waiting = new Map<ReplyRoom, PromiseWithResolvers<void>>();
+  #reservedBytes = 0;
+  #timer: Timer | undefined;
+
+  constructor(
+    { maxMemoryBytes, maxValueBytes }: Pick<RedisParts, "maxMemoryBytes" | "maxValueBytes">,
+    clients: { readonly size: number },
+  ) {
+    this.#clients = clients;
+    // An overwrite that returns the old value touches two of the largest values.
+    this.#budgetBytes = Math.max(BUDGET_SHARE * maxMemoryBytes, 16 * MIB, 2 * maxValueBytes);
+    this.reservationBytes = Math.min(TOUCHED_BYTES_MAX, Math.floor(this.#budgetBytes / MIB) * MIB);
+  }
+
+  get equalShareBytes(): number {
+    const shares = Math.max(SHARES_MIN, this.#clients.size);
+    const bytes = Math.max(EQUAL_SHARE_BYTES_MIN, this.#budgetBytes / shares);
+    return Math.min(this.reservationBytes, Math.floor(bytes));
+  }
+
+  reserve(room: ReplyRoom): Promise<void> {
+    const waiter = this.#waiting.get(room) ?? Promise.withResolvers<void>();
+    this.#waiting.set(room, waiter);
+    this.#grant();
+    return waiter.promise;
+  }
+
+  /** Reduces a reservation to at most this size. */
+  shrink(room: ReplyRoom, bytes: number): void {
+    const before = this.#holders.get(room) ?? 0;
+    if (bytes >= before) return;
+    this.#reservedBytes -= before - bytes;
+    if (bytes === 0) this.#holders.delete(room);
+    else this.#holders.set(room, bytes);
+    this.#grant();
+  }
+
+  #grant(): void {
+    for (const [room, { resolve }] of this.#waiting) {
+      // The budget is for unsent replies. The one that is being built comes on top of it.
+      if (this.#reservedBytes > this.#budgetBytes) break;
+      this.#waiting.delete(room);
+      this.#holders.set(room, this.reservationBytes);
+      this.#reservedBytes += this.reservationBytes;
+      clearTimeout(this.#timer);
+      this.#timer = undefined;
+      resolve();
+    }
+    if (this.#waiting.size > 0) this.#timer ??= setTimeout(() => this.#giveUp(), STUCK_MS).unref();
+  }
+
+  #giveUp(): void {
+    this.#timer = undefined;
+    // A command that is still running ends by itself. Only unread replies can be there for good.
+    if (this.#holders.keys().some((room) => room.isReserved)) {
+      this.#grant();
+      return;
+    }
+    for (const { reject } of this.#waiting.values()) reject(noRoom());
+    this.#waiting.clear();
+    const unreadSinceMs = performance.now() - UNREAD_MS_MAX;
+    for (const room of this.#holders.keys()) if (room.readAtMs < unreadSinceMs) room.disconnect();
+  }
+}
+
+/** How much one connection's current command may read and write. */
+export class ReplyRoom {
+  /** Whether the current command has a reservation. */
+  isReserved = false;
+  /** When the client last took a part of its replies. */
+  readAtMs = 0;
+  readonly disconnect: () => void;
+  readonly #memory: ReplyMemory;
+  #isSending = false;
+
+  constructor(memory: ReplyMemory, disconnect: () => void) {
+    this.#memory = memory;
+    this.disconnect = disconnect;
+  }
+
+  get bytesMax(): number {
+    return this.isReserved ? this.#memory.reservationBytes : this.#memory.equalShareBytes;
+  }
+
+  get mayGrow(): boolean {
+    return this.bytesMax < this.#memory.reservationBytes;
+  }
+
+  /** Resolves when `bytesMax` is the limit for any command. Rejects if the memory stays in use. */
+  async grow(): Promise<void> {
+    if (this.isReserved) return;
+    this.sent();
+    await this.#memory.reserve(this);
+    this.isReserved = true;
+  }
+
+  /** Called with the size of each reply. */
+  answered(bytes: number): void {
+    if (!this.isReserved) return;
+    this.isReserved = false;
+    this.#isSending = true;
+    this.readAtMs = performance.now();
+    this.#memory.shrink(this, bytes);
+  }
+
+  /** Called when no reply is unsent. */
+  sent(): void {
+    if (!this.#isSending) return;
+    this.#isSending = false;
+    this.#memory.shrink(this, 0);
+  }
+}
+
+function noRoom(): KvError {
+  return refusal(
+    "overloaded",
+    "Large replies that other clients have not read leave no memory for this one; try again, " +
+      "request less at once, or raise MAX_MEMORY.",
+  );
+}

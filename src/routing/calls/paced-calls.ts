@@ -1,0 +1,68 @@
+/**
+ * Runs forwarded calls in the time that the scheduler has for clients. A call does not name its
+ * client, so the time is charged to its script or command, and expensive ones wait behind the others.
+ */
+import { runsScript, type Transaction } from "../../api/transaction.ts";
+import type { Clock } from "../../base/clock.ts";
+import { refusal } from "../../base/errors.ts";
+import { Account, Scheduler } from "../../base/scheduler.ts";
+
+/** Clients may generate any number of scripts. */
+const ACCOUNTS_MAX = 1_000;
+
+export class PacedCalls {
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #waitMsMax: number;
+  readonly #accounts = new Map<string, Account>();
+
+  /** A call that has waited for `waitMsMax` is refused, because its caller is about to give up. */
+  constructor(clock: Clock, waitMsMax: number) {
+    this.#clock = clock;
+    this.#scheduler = Scheduler.of(clock);
+    this.#waitMsMax = waitMsMax;
+  }
+
+  /** Returns what `start` returns, or a promise of it. */
+  run(request: unknown, start: () => unknown): unknown {
+    const { operations = [] } = request as Partial<Transaction>;
+    const account = this.#accountOf(operations);
+    const isScript = runsScript(operations);
+    const arrivedAtMs = this.#clock.nowMs();
+    let waiter: PromiseWithResolvers<unknown> | undefined;
+    const attempt = (nowMs: number): unknown => {
+      if (nowMs - arrivedAtMs > this.#waitMsMax) throw waitedTooLong();
+      if (!this.#scheduler.admits(retry, account, isScript, nowMs)) {
+        waiter = Promise.withResolvers();
+        return waiter.promise;
+      }
+      try {
+        return start();
+      } finally {
+        const endedAtMs = this.#clock.nowMs();
+        this.#scheduler.charge(endedAtMs - nowMs, account, endedAtMs);
+      }
+    };
+    const retry = () => waiter?.resolve(Promise.try(attempt, this.#clock.nowMs()));
+    return attempt(arrivedAtMs);
+  }
+
+  #accountOf(operations: Transaction["operations"]): Account {
+    const last = operations.findLast((operation) => operation.do === "call") ?? operations[0];
+    const kind = (last?.do === "call" ? (last.script?.sha ?? last.args[0]) : last?.do) ?? "";
+    const known = this.#accounts.get(kind);
+    if (known !== undefined) return known;
+    if (this.#accounts.size === ACCOUNTS_MAX) this.#accounts.clear();
+    const account = new Account();
+    this.#accounts.set(kind, account);
+    return account;
+  }
+}
+
+function waitedTooLong() {
+  return refusal(
+    "overloaded",
+    "The leader is busy, and requests that have used the most time lately wait behind the others, " +
+      "so this one did not run; try again, and see SLOWLOG.",
+  );
+}

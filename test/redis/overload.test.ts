@@ -1,0 +1,112 @@
+/** Bursts of expensive requests, large replies, and pipelines that are sent before any is read. */
+import { beforeAll, expect, test } from "bun:test";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { dial, redisNodes } from "./nodes.ts";
+import { bulk, encode, OK, times, type Wire } from "./wire.ts";
+
+const { nodes } = redisNodes();
+const PAGE = "x".repeat(500_000);
+const PAGES = 20;
+const RUNAWAY = ["EVAL", "while true do end", "0"];
+let pair: Record<"leader" | "follower", GroupNode>;
+
+beforeAll(async () => {
+  pair = await nodes.pair({ MAX_MEMORY: "256MiB", SCRIPT_TIMEOUT: "150ms" });
+  using wire = dial(pair.leader);
+  await wire.oneByOne(times(PAGES, () => ["RPUSH", "pages", PAGE]));
+});
+
+async function figure(wire: Wire, name: string): Promise<number> {
+  return Number((await wire.ask("INFO")).match(`${name}:(\\d+)`)?.[1]);
+}
+
+function dialMany(node: GroupNode, count: number): Wire[] & Disposable {
+  const wires = times(count, () => dial(node));
+  const close = () => {
+    for (const wire of wires) wire.socket.resetAndDestroy();
+  };
+  return Object.assign(wires, { [Symbol.dispose]: close });
+}
+
+test.each(["leader", "follower"] as const)(
+  "at the %s, a cheap script goes before those of clients whose script was stopped",
+  async (role) => {
+    using slow = dialMany(pair[role], 6);
+    using cheap = dial(pair[role]);
+    const stopped = await Promise.all(slow.map((wire) => wire.ask(RUNAWAY)));
+    expect(stopped.join("")).toContain("Slow scripts wait behind the requests of other clients.");
+    const order: string[] = [];
+    const asked = slow.map((wire) => wire.ask(RUNAWAY).then(() => order.push("slow")));
+    await Promise.race(asked);
+    expect(await cheap.ask(["EVAL", "return 1", "0"])).toBe(":1\r\n");
+    order.push("cheap");
+    await Promise.all(asked);
+    expect(order.indexOf("cheap")).toBeLessThan(4);
+  },
+);
+
+test.each(["leader", "follower"] as const)(
+  "at the %s, the reads behind a write are answered one at a time",
+  async (role) => {
+    using wire = dial(pair[role]);
+    const replies = await wire.pipelined(["SET seen 1", ...times(3, () => "LRANGE pages 0 -1")]);
+    const length = `*${PAGES}\r\n`.length + PAGES * bulk(PAGE).length;
+    expect(replies.map((reply) => reply.length)).toEqual([OK.length, length, length, length]);
+  },
+);
+
+test("a transaction whose reply can't fit is refused, and applies nothing", async () => {
+  using wire = dial(pair.follower);
+  const reads = times(2, () => "LRANGE pages 0 -1");
+  const replies = await wire.pipelined(["MULTI", "SET refused 1", ...reads, "EXEC"]);
+  expect(replies.pop()?.slice(0, 99)).toStartWith("-ERR These values exceed 16 MiB");
+  expect(await wire.ask("EXISTS refused")).toBe(":0\r\n");
+});
+
+test("unread replies make large ones wait and then fail, until their clients leave", async () => {
+  using wire = dial(pair.leader);
+  const read = async () => (await wire.ask("LRANGE pages 0 -1")).slice(0, 40);
+  {
+    using deaf = dialMany(pair.leader, 8);
+    for (const each of deaf) {
+      each.socket.pause();
+      await each.send(encode("LRANGE pages 0 -1").repeat(3));
+    }
+    const isRefused = async () => (await read()).startsWith("-TRYAGAIN Large replies");
+    await waitUntil(isRefused, { what: "a refusal" });
+    expect(await wire.ask("INCR served")).toBe(":1\r\n");
+  }
+  await waitUntil(async () => (await read()).startsWith(`*${PAGES}`), { what: "the reply" });
+});
+
+test("of the commands that a client left behind, only the writes run", async () => {
+  using wire = dial(pair.leader);
+  await wire.ask(["SET", "page", PAGE]);
+  const hitsBefore = await figure(wire, "keyspace_hits");
+  {
+    using gone = dialMany(pair.leader, 1);
+    gone[0]?.socket.pause();
+    await gone[0]?.send(encode("GET page").repeat(1_000) + encode("SET left 1"));
+    const hasBegun = async () => (await figure(wire, "keyspace_hits")) > hitsBefore;
+    await waitUntil(hasBegun, { what: "the first read" });
+  }
+  await waitUntil(async () => (await wire.ask("EXISTS left")) === ":1\r\n", { what: "the write" });
+  expect((await figure(wire, "keyspace_hits")) - hitsBefore).toBeLessThan(200);
+});
+
+test("a pipeline that does not fit is applied up to a point, and the rest is refused", async () => {
+  using wire = dial(pair.leader);
+  using other = dial(pair.leader);
+  const count = 2_500;
+  wire.socket.pause();
+  await wire.send((encode(["ECHO", "v".repeat(20_000)]) + encode("INCR sent")).repeat(count));
+  wire.socket.resume();
+  const replies = await wire.rest();
+  const refusalsAt = replies.indexOf("-ERR The pipeline does not fit");
+  const refusals = replies.slice(refusalsAt).trimEnd().split("\r\n");
+  const answered = replies.slice(0, refusalsAt).match(/^[$:]\d+\r$/gm) ?? [];
+  expect(new Set(refusals).size).toBe(1);
+  expect(answered.length + refusals.length).toBe(2 * count);
+  expect(await other.ask("GET sent")).toBe(bulk(String(Math.floor(answered.length / 2))));
+});
