@@ -270,7 +270,7 @@ export class Keyspace {
     );
   }
 
-  /** Sets the transaction's `bytesMax`. Repeats it if it needs more room, or its script's source. */
+  /** Sets `bytesMax`. Repeats the transaction if it needs more room or its script's source. */
   #execute(
     transaction: Transaction & { bytesMax?: number | undefined },
     timing: Timing | undefined,

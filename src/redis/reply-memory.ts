@@ -1,7 +1,7 @@
 /**
- * Bounds the memory of replies, whose size is unknown until they are built. Every command may use an
- * equal share of the budget. One that needs more is refused before it has any effect, waits for a
- * reservation, and runs again. It keeps the reservation until its reply has been sent.
+ * Bounds the memory of replies, whose size is unknown until they are built. Every command may use
+ * an equal share of the budget. One that needs more is refused before it has any effect, waits for
+ * a reservation, and runs again. It keeps the reservation until its reply has been sent.
  */
 import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";

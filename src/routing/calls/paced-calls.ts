@@ -1,6 +1,6 @@
 /**
  * Runs forwarded calls in the time that the scheduler has for clients. A call does not name its
- * client, so the time is charged to its script or command, and expensive ones wait behind the others.
+ * client, so the time is charged to its script or command, and expensive ones go last.
  */
 import { runsScript, type Transaction } from "../../api/transaction.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -62,7 +62,7 @@ export class PacedCalls {
 function waitedTooLong() {
   return refusal(
     "overloaded",
-    "The leader is busy, and requests that have used the most time lately wait behind the others, " +
-      "so this one did not run; try again, and see SLOWLOG.",
+    "The leader is busy, and requests that have used the most time lately wait behind the " +
+      "others, so this one did not run; try again, and see SLOWLOG.",
   );
 }
