@@ -13,6 +13,8 @@ import type { Clock } from "./clock.ts";
 const CEILING = 1.1;
 /** Above this multiple, the data itself does not fit, and collecting again would only cost time. */
 const HOPELESS = 1.25;
+/** A burst of requests can explain a few collections in a row that end above that. */
+const ATTEMPTS = 10;
 /** The pause after a collection that did not get below the ceiling, as a multiple of its length. */
 const REST = { near: 4, hopeless: 99 };
 
@@ -26,6 +28,7 @@ export interface ResidentLimitParts {
 export class ResidentLimit {
   readonly #parts: ResidentLimitParts;
   #restUntilMs = Number.NEGATIVE_INFINITY;
+  #failedAttempts = 0;
 
   constructor(parts: ResidentLimitParts) {
     this.#parts = parts;
@@ -39,8 +42,9 @@ export class ResidentLimit {
     if (startedAtMs < this.#restUntilMs || residentBytes() <= ceilingBytes) return;
     (this.#parts.collect ?? collect)();
     const leftBytes = residentBytes();
+    this.#failedAttempts = leftBytes > HOPELESS * limitBytes ? this.#failedAttempts + 1 : 0;
     if (leftBytes > ceilingBytes) {
-      const rest = leftBytes > HOPELESS * limitBytes ? REST.hopeless : REST.near;
+      const rest = this.#failedAttempts >= ATTEMPTS ? REST.hopeless : REST.near;
       const endedAtMs = clock.nowMs();
       this.#restUntilMs = endedAtMs + (endedAtMs - startedAtMs) * rest;
     }

@@ -57,6 +57,8 @@ export class Scheduler {
     return scheduler;
   }
 
+  /** Called after each turn that has used up its slice, with the time that it took. */
+  onBusyTurn: ((spentMs: number) => void) | undefined;
   readonly #clock: SchedulerClock;
   readonly #waiting = new Map<() => void, Waiter>();
   /** The end of this turn's slice, which the turn's first job starts. */
@@ -127,6 +129,8 @@ export class Scheduler {
   }
 
   readonly #renew = (): void => {
+    const overMs = this.#clock.nowMs() - (this.#endsAtMs as number);
+    if (overMs >= 0) this.onBusyTurn?.(SLICE_MS + overMs);
     this.#endsAtMs = undefined;
     this.#unchargedJobs = 0;
     if (this.#waiting.size > 0) void this.#wake();

@@ -22,6 +22,8 @@ const CHECK_EVERY_BYTES = 1_000_000;
 export const REQUEST_GARBAGE_BYTES = 3_000;
 /** The approximate garbage from one message between nodes, excluding its own bytes. */
 export const MESSAGE_GARBAGE_BYTES = 500;
+/** The approximate garbage from a millisecond of work whose size nothing else reports. */
+export const BUSY_MS_GARBAGE_BYTES = 250_000;
 /**
  * The pause after a collection, as a multiple of its duration. This caps them at 5% of the time.
  */

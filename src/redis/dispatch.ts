@@ -26,6 +26,9 @@ import { type Reply, ReplyError } from "./reply.ts";
 
 /** Detects an HTTP request, whose body a web page could fill with commands. */
 const OF_HTTP = /^(post|host:)$/i;
+const MANY_ARGS = 500;
+/** The memory of an argument with its operation, its place in a queue, and its entry. */
+const PLANNED_ARG_BYTES = 256;
 
 /**
  * Returns the reply to this command, or a plan that the caller must start. The plan may include
@@ -53,6 +56,7 @@ export function dispatch(
     return refuse(args, client, error);
   }
   if (isPointless(command, client)) return "";
+  if (needsRoom(command, args, client)) return dispatchWithRoom(args, client, following);
   try {
     switch (command.kind) {
       case "plan": {
@@ -87,15 +91,26 @@ export function dispatch(
       }
     }
   } catch (error) {
-    if (!(isTouchesTooMuch(error) && client.room.mayGrow)) return errorReply(error);
-    return client.room.grow().then(() => dispatchAgain(args, client, following), errorReply);
+    const fitsLater = isTouchesTooMuch(error) && client.room.mayGrow;
+    return fitsLater ? dispatchWithRoom(args, client, following) : errorReply(error);
   }
 }
 
-function dispatchAgain(args: Args, client: Client, following: Parser): Reply {
-  client.server.counts.commands -= 1;
-  following.putBack(args);
-  return "";
+/** Whether planning the command would take more memory than its connection may use. */
+function needsRoom(command: Command, args: Args, { room }: Client): boolean {
+  if (args.length < MANY_ARGS || command.kind === "node") return false;
+  // It could keep the reservation for as long as it waits.
+  if (command.kind === "view" && command.blocking !== undefined) return false;
+  return room.mayGrow && args.length * PLANNED_ARG_BYTES > room.bytesMax;
+}
+
+function dispatchWithRoom(args: Args, client: Client, following: Parser): Promise<Reply> {
+  const again = () => {
+    client.server.counts.commands -= 1;
+    following.putBack(args);
+    return "";
+  };
+  return client.room.grow().then(again, errorReply);
 }
 
 /** Whether it is a read whose reply nobody can receive. */

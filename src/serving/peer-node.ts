@@ -9,6 +9,7 @@ import { systemRandom } from "../base/random.ts";
 import { ResidentLimit } from "../base/resident-limit.ts";
 import { Scheduler } from "../base/scheduler.ts";
 import {
+  BUSY_MS_GARBAGE_BYTES,
   MESSAGE_GARBAGE_BYTES,
   REQUEST_GARBAGE_BYTES,
   YoungGarbage,
@@ -170,6 +171,7 @@ function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbag
 function createGarbage(limitBytes: number): YoungGarbage {
   const garbage = new YoungGarbage(systemClock);
   garbage.limit = new ResidentLimit({ limitBytes, clock: systemClock });
+  Scheduler.of(systemClock).onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
   return garbage;
 }
 

@@ -24,7 +24,7 @@ export function checkConvergence(
 ): Promise<readonly string[]> {
   const equal = async () => {
     const digests = await Promise.all(
-      nodes.map(async (one) => (await one.ask("GET", path)).text()),
+      nodes.map(async (one) => (await one.ask("GET", path, undefined, timeoutMs)).text()),
     );
     if (new Set(digests).size === 1) return true;
     throw new Error(digests.join(", "));

@@ -34,5 +34,6 @@ test("a collection that frees too little is repeated after a short pause", () =>
 
 test("a process whose data exceeds the limit collects only rarely", () => {
   const growTo = processWith(200);
-  expect([growTo(210), growTo(220, 500), growTo(220, 500)]).toEqual([1, 1, 2]);
+  for (let attempt = 1; attempt <= 10; attempt++) expect(growTo(210, 50)).toBe(attempt);
+  expect([growTo(220, 500), growTo(220, 500)]).toEqual([10, 11]);
 });
