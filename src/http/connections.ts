@@ -87,7 +87,7 @@ export class Connections {
 
   /** Whether any request is in progress besides the caller's and this many that only wait. */
   isBusy(waiting: number): boolean {
-    return this.#underWay() > 1 + waiting;
+    return this.underWay() > 1 + waiting;
   }
 
   /** Disables the idle timeout for this request. */
@@ -120,7 +120,7 @@ export class Connections {
 
   /** Returns an error response if too many requests are in progress, or else undefined. */
   refuseRequest(request: Request): Response | undefined {
-    const underWay = this.#underWay();
+    const underWay = this.underWay();
     if (underWay <= this.#openMax || ALWAYS_ANSWERED.test(request.url)) return undefined;
     this.#refused += 1;
     return closing(
@@ -149,7 +149,7 @@ export class Connections {
     return {
       open: this.#open,
       openMax: this.#openMax,
-      underWay: this.#underWay(),
+      underWay: this.underWay(),
       links: this.#links(),
       closed: this.#closed,
       refused: this.#refused,
@@ -160,7 +160,7 @@ export class Connections {
     return this.#servers?.newest.requestIP(this.#originals.get(request) ?? request);
   }
 
-  #underWay(): number {
+  underWay(): number {
     const servers = this.#servers;
     if (servers?.all.size === 1) return servers.newest.pendingRequests;
     return this.#sum((server) => server.pendingRequests);

@@ -29,6 +29,11 @@ const BACKLOG = { share: 1 / 16, bytesMax: 512 * 1024 * 1024 };
 const DEADLOCK_MS = 3_000;
 /** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
 const LINGER_MS = 250;
+/**
+ * How long the commands of a closed connection keep running. Without a limit, clients that time out
+ * and reconnect would pile up work that outlasts the overload.
+ */
+const LEFTOVER_MS = 2_000;
 /** A reply is built as a string, flattened and encoded. */
 const REPLY_COPIES = 3;
 
@@ -82,6 +87,7 @@ export class Connection {
   #heldBytes = 0;
   #backlogBytes = 0;
   #overflow: Overflow | undefined;
+  #abandonAtMs = Number.POSITIVE_INFINITY;
   /** Runs while neither side makes progress. */
   #deadlock: Timer | undefined;
 
@@ -129,6 +135,7 @@ export class Connection {
 
   closed(): void {
     this.client.closed = true;
+    this.#abandonAtMs = performance.now() + LEFTOVER_MS;
     this.#outbox.close();
     this.ended();
   }
@@ -177,6 +184,7 @@ export class Connection {
 
   #runCommands(startedAtMs: number, gatheredUnits: number): number {
     const { client } = this;
+    client.quits ||= startedAtMs > this.#abandonAtMs;
     let units = gatheredUnits;
     let nowMs = startedAtMs;
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {

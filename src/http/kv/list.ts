@@ -25,7 +25,7 @@ import { route } from "../route.ts";
 import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
 
 /** A page ends early after this much text. A thousand values can take a gigabyte. */
-const PAGE_TEXT_BUDGET = 8 * 1024 * 1024;
+const PAGE_TEXT = { max: 8 * 1024 * 1024, min: 256 * 1024 };
 
 export function listKeys(parts: HttpParts) {
   return route("GET /kv", LIST_DOC, async (request, query) => {
@@ -37,7 +37,10 @@ export function listKeys(parts: HttpParts) {
       delimiters: readDelimiters(request.url),
       values: flagOf(query, "values"),
     };
-    return answerPage(await listPastEmptyPages(service, options), options);
+    const page = await listPastEmptyPages(service, options);
+    // A response stays in memory until its client has read it, so concurrent ones share a budget.
+    const share = parts.pendingBytes / (2 * (parts.connections?.underWay() || 1));
+    return answerPage(page, options, Math.min(PAGE_TEXT.max, Math.max(PAGE_TEXT.min, share)));
   });
 }
 
@@ -69,7 +72,11 @@ async function listPastEmptyPages(
   return page;
 }
 
-function answerPage(page: ListPage, { delimiters, values }: ListOptions): Response {
+function answerPage(
+  page: ListPage,
+  { delimiters, values }: ListOptions,
+  textMax: number,
+): Response {
   const items: string[] = [];
   const prefixes: string[] = [];
   let size = 0;
@@ -78,7 +85,7 @@ function answerPage(page: ListPage, { delimiters, values }: ListOptions): Respon
     const text = entry.isPrefix ? quote(entry.key) : itemText(entry, values !== false);
     (entry.isPrefix ? prefixes : items).push(text);
     size += text.length;
-    if (size > PAGE_TEXT_BUDGET && entry !== page.items.at(-1)) {
+    if (size > textMax && entry !== page.items.at(-1)) {
       next = entry.key;
       break;
     }
