@@ -41,10 +41,15 @@ export class Account {
 /** For clients that can't be told apart. It is never charged, so their jobs keep their order. */
 export const ANYONE = new Account();
 
-interface Waiter {
+/** When a client began to wait, and how much time it had used lately. */
+export interface Wait {
   readonly sinceMs: number;
   readonly usedMs: number;
-  mayBeSlow: boolean;
+}
+
+/** Cheap clients go first, but any client's claim grows as it waits, so none starves. */
+export function claimOf({ sinceMs, usedMs }: Wait, nowMs: number): number {
+  return (nowMs - sinceMs + 1) / (usedMs + 1);
 }
 
 export class Scheduler {
@@ -60,7 +65,7 @@ export class Scheduler {
   /** Called after each turn that has used up its slice, with the time that it took. */
   onBusyTurn: ((spentMs: number) => void) | undefined;
   readonly #clock: SchedulerClock;
-  readonly #waiting = new Map<() => void, Waiter>();
+  readonly #waiting = new Map<() => void, Wait & { mayBeSlow: boolean }>();
   /** The end of this turn's slice, which the turn's first job starts. */
   #endsAtMs: number | undefined;
   #unchargedJobs = 0;
@@ -136,11 +141,11 @@ export class Scheduler {
     if (this.#waiting.size > 0) void this.#wake();
   };
 
-  /** Cheap clients go first, but any client's claim grows as it waits, so none starves. */
   async #wake(): Promise<void> {
     const nowMs = this.#clock.nowMs();
-    const claimOf = ({ sinceMs, usedMs }: Waiter) => (nowMs - sinceMs + 1) / (usedMs + 1);
-    const inOrder = [...this.#waiting].sort(([, a], [, b]) => claimOf(b) - claimOf(a));
+    const inOrder = [...this.#waiting].sort(
+      ([, a], [, b]) => claimOf(b, nowMs) - claimOf(a, nowMs),
+    );
     for (const [retry, { mayBeSlow }] of inOrder) {
       if (mayBeSlow && this.#isPaused) continue;
       if (!this.hasTime()) return;

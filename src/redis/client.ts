@@ -192,7 +192,7 @@ export class Client implements Session {
     this.ip = peer.remoteAddress;
     this.port = peer.remotePort;
     this.reads = new FreshReads(server.service, input);
-    this.room = new ReplyRoom(server.replyMemory, () => peer.terminate());
+    this.room = new ReplyRoom(server.replyMemory, this.account, () => peer.terminate());
     this.keyspace = new Keyspace(server, this);
   }
 

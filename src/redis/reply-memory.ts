@@ -3,8 +3,10 @@
  * an equal share of the budget. One that needs more is refused before it has any effect, waits for
  * a reservation, and runs again. It keeps the reservation until its reply has been sent.
  */
+
 import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
+import { type Account, claimOf, type Wait } from "../base/scheduler.ts";
 import type { RedisParts } from "./parts.ts";
 
 const MIB = 1024 * 1024;
@@ -25,7 +27,7 @@ export class ReplyMemory {
   readonly #budgetBytes: number;
   readonly #clients: { readonly size: number };
   readonly #holders = new Map<ReplyRoom, number>();
-  readonly #waiting = new Map<ReplyRoom, PromiseWithResolvers<void>>();
+  readonly #waiting = new Map<ReplyRoom, Wait & PromiseWithResolvers<void>>();
   #reservedBytes = 0;
   #timer: Timer | undefined;
 
@@ -46,7 +48,9 @@ export class ReplyMemory {
   }
 
   reserve(room: ReplyRoom): Promise<void> {
-    const waiter = this.#waiting.get(room) ?? Promise.withResolvers<void>();
+    const sinceMs = performance.now();
+    const wait = { sinceMs, usedMs: room.account.usedMs(sinceMs) };
+    const waiter = this.#waiting.get(room) ?? { ...wait, ...Promise.withResolvers<void>() };
     this.#waiting.set(room, waiter);
     this.#grant();
     return waiter.promise;
@@ -63,9 +67,12 @@ export class ReplyMemory {
   }
 
   #grant(): void {
-    for (const [room, { resolve }] of this.#waiting) {
-      // The budget is for unsent replies. The one that is being built comes on top of it.
-      if (this.#reservedBytes > this.#budgetBytes) break;
+    // The budget is for unsent replies. The one that is being built comes on top of it.
+    while (this.#waiting.size > 0 && this.#reservedBytes <= this.#budgetBytes) {
+      const nowMs = performance.now();
+      const [room, { resolve }] = this.#waiting
+        .entries()
+        .reduce((best, one) => (claimOf(one[1], nowMs) > claimOf(best[1], nowMs) ? one : best));
       this.#waiting.delete(room);
       this.#holders.set(room, this.reservationBytes);
       this.#reservedBytes += this.reservationBytes;
@@ -96,11 +103,13 @@ export class ReplyRoom {
   isReserved = false;
   /** When the client last took a part of its replies. */
   readAtMs = 0;
+  readonly account: Account;
   readonly disconnect: () => void;
   readonly #memory: ReplyMemory;
   #isSending = false;
 
-  constructor(memory: ReplyMemory, disconnect: () => void) {
+  constructor(memory: ReplyMemory, account: Account, disconnect: () => void) {
+    this.account = account;
     this.#memory = memory;
     this.disconnect = disconnect;
   }
