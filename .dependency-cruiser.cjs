@@ -149,6 +149,7 @@ module.exports = {
         PURE_BASE,
         // The slow log formats its times, and the schema of an event lists its types.
         "^src/base/(words|log-events)\\.ts$",
+        "^src/base/default-quorum\\.ts$",
         "^node_modules/@sinclair/typebox/",
       ],
       toTypes: ["^src/base/clock\\.ts$"],

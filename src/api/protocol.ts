@@ -17,3 +17,6 @@ export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
  *   2  release 0.4: node file 5, receipts of blocking pops, and the operation `inspect`
  */
 export const FEATURE_LEVEL_MAX = 2;
+
+/** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
+export const REFUSED = "the connection was refused; start the node, or check the address";

@@ -90,7 +90,7 @@ export class Scheduler {
     isScript = false,
     nowMs = this.#clock.nowMs(),
   ): boolean {
-    const mayBeSlow = isScript || (account !== undefined && account.wasSlow(nowMs));
+    const mayBeSlow = isScript || account?.wasSlow(nowMs) === true;
     if (this.hasTime(nowMs) && !(mayBeSlow && this.#isPaused)) {
       if (account === undefined) this.#unchargedJobs += 1;
       return true;

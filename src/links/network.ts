@@ -32,9 +32,6 @@ export interface ConnectEvents extends LinkEvents {
 
 export type AcceptLink = (link: Link) => LinkEvents;
 
-/** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
-export const REFUSED = "the connection was refused; start the node, or check the address";
-
 export interface Network {
   /**
    * Makes one attempt to connect to the node at this URL. `opened` or `closed` is called later,

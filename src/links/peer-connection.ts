@@ -7,6 +7,7 @@
 
 import type { DiskStatus } from "../api/disk.ts";
 import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../api/messages.ts";
+import { REFUSED } from "../api/protocol.ts";
 import { minOf } from "../base/arrays.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
@@ -15,7 +16,6 @@ import { type Builds, levelMaxOf } from "./builds.ts";
 import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
 import type { Link } from "./network.ts";
-import { REFUSED } from "./network.ts";
 
 export const BACKOFF_FIRST_MS = 50;
 export const BACKOFF_MAX_MS = 2_000;

@@ -3,9 +3,10 @@
  * restarts empty, it thereby learns that its group exists, even without automatic failover.
  */
 import type { HelloMessage } from "../api/messages.ts";
+import { REFUSED } from "../api/protocol.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { dial } from "../links/handshake.ts";
-import { type Network, REFUSED } from "../links/network.ts";
+import type { Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 
 const REDIAL_MS = 100;

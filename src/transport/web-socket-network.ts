@@ -5,12 +5,11 @@
 
 import type { Server, ServerWebSocket } from "bun";
 import type { PeerMessage } from "../api/messages.ts";
-import { OLD_PROTOCOL, type Protocol } from "../api/protocol.ts";
+import { OLD_PROTOCOL, type Protocol, REFUSED } from "../api/protocol.ts";
 import { FrameError } from "../base/codec.ts";
 import { DialError, dialDirectly, whyClosed } from "../base/dial.ts";
 import { seenFrom } from "../base/loopback.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../links/network.ts";
-import { REFUSED } from "../links/network.ts";
 import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 import type { LinkFaults } from "./link-faults.ts";

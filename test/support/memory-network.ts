@@ -4,10 +4,9 @@
  */
 
 import type { PeerMessage } from "../../src/api/messages.ts";
-import { OLD_PROTOCOL, type Protocol } from "../../src/api/protocol.ts";
+import { OLD_PROTOCOL, type Protocol, REFUSED } from "../../src/api/protocol.ts";
 import type { Clock } from "../../src/base/clock.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../../src/links/network.ts";
-import { REFUSED } from "../../src/links/network.ts";
 import { decodeFrame, FrameEncoder } from "../../src/transport/frames.ts";
 
 export interface MemoryNetwork extends Network {

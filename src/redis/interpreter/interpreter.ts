@@ -16,10 +16,10 @@ import { REMOVALS } from "./removals.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
-  const { scheduler } = parts.server.scripts;
+  const { server } = parts;
   return {
-    admitsScript: (retry) => scheduler.admits(retry, ANYONE, true),
-    admitsCommand: (retry) => scheduler.admits(retry, ANYONE),
+    admitsScript: (retry) => server.scripts.scheduler.admits(retry, ANYONE, true),
+    admitsCommand: (retry) => server.scripts.scheduler.admits(retry, ANYONE),
     run(call, view) {
       const result = call.script ? runScript(call, view, parts) : evaluate(call, view, parts);
       view.isRemoving = false;

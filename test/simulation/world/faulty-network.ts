@@ -13,9 +13,9 @@
  */
 
 import type { PeerMessage } from "../../../src/api/messages.ts";
+import { REFUSED } from "../../../src/api/protocol.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../../../src/links/network.ts";
-import { REFUSED } from "../../../src/links/network.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
 import { chance, logUniform } from "../draw.ts";
 import type { NetworkParameters } from "../parameters.ts";
