@@ -61,6 +61,19 @@ export class Recovery {
     }
   }
 
+  /** Checks that no primary is replaced any more, for longer than it takes to miss a worker. */
+  staysSettled(): void {
+    const world = this.#world;
+    const generations = () =>
+      Array.from(world.decisions.newest.values(), ({ generation }) => generation).join();
+    const before = generations();
+    if (
+      world.pollUntil(() => generations() !== before, world.parameters.calls.heartbeatTimeoutMs)
+    ) {
+      world.broken("settled", "a partition changed its generation after the cluster had recovered");
+    }
+  }
+
   /** Reads every key as a client would, with retries, and adds the reads to the history. */
   readAll(): ReadonlyMap<string, string | undefined> {
     const { keys } = this.#world;

@@ -86,6 +86,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   recovery.untilInPlace();
   const unjudged = collections.conclude();
   stopReviving();
+  recovery.staysSettled();
   recovery.untilServingWithoutController();
   const values = recovery.readAll();
   stopListening();
