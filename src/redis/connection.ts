@@ -12,23 +12,16 @@ import { Client, type Plan, type Server } from "./client.ts";
 import { CommandTimer } from "./command-timer.ts";
 import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
+import { InputThrottle } from "./input-throttle.ts";
 import type { Waiter } from "./keyspace.ts";
 import { Outbox, type Output } from "./outbox.ts";
-import { Overflow } from "./overflow.ts";
+import type { Overflow } from "./overflow.ts";
 import { Parser } from "./parser.ts";
 import { Mailbox } from "./pubsub/mailbox.ts";
 import type { Reply } from "./reply.ts";
 
 /** Replies are batched up to about this size. Then other connections get a turn. */
 const GATHERED_UNITS_MAX = 64 * 1024;
-/** This much input may always be buffered. */
-const READ_AHEAD_BYTES = 256 * 1024;
-/** The share of MAX_MEMORY for the input of all clients that do not read their replies yet. */
-const BACKLOG = { share: 1 / 16, bytesMax: 512 * 1024 * 1024 };
-/** A client that can't send, and has read nothing for this long, is waiting for the node. */
-const DEADLOCK_MS = 3_000;
-/** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
-const LINGER_MS = 250;
 /**
  * How long the commands of a closed connection keep running. Without a limit, clients that time out
  * and reconnect would pile up work that outlasts the overload.
@@ -75,21 +68,15 @@ export class Connection {
   readonly #parser: Parser;
   #outbox: Output;
   readonly #timer: CommandTimer;
+  readonly #throttle: InputThrottle;
   readonly #done: () => void;
   /** The latest chunk of input, until it is passed to the parser. */
   #chunk: TextBytes | undefined;
   /** The command that `#waiter` is waiting for. */
   #plan: Plan | undefined;
   #busy = false;
-  #paused = false;
   #finished = false;
-  /** This connection's shares of the server's counts of the same names. */
-  #heldBytes = 0;
-  #backlogBytes = 0;
-  #overflow: Overflow | undefined;
   #abandonAtMs = Number.POSITIVE_INFINITY;
-  /** Runs while neither side makes progress. */
-  #deadlock: Timer | undefined;
 
   /** `done` is called when nothing is left to do. */
   constructor(socket: Socket<unknown>, server: Server, done: () => void) {
@@ -99,6 +86,7 @@ export class Connection {
     this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
     this.client = new Client(server, socket, this.#parser, () => this.#openMailbox());
     this.#timer = new CommandTimer(this.client);
+    this.#throttle = new InputThrottle(socket, this.client, () => this.#resume());
   }
 
   get busy(): boolean {
@@ -121,7 +109,7 @@ export class Connection {
   /** Called when the socket can accept more data. */
   drained(): void {
     this.client.room.readAtMs = performance.now();
-    this.#deadlock?.refresh();
+    this.#throttle.drained();
     this.#outbox.drain();
     this.#resume();
   }
@@ -169,8 +157,9 @@ export class Connection {
   /** Takes and returns the current time, so that one reading ends a command and starts the next. */
   #execute(startedAtMs: number, gatheredUnits = 0): number {
     if (this.#finished || this.#busy) return startedAtMs;
-    const nowMs = this.#overflow
-      ? this.#refuseAll(this.#overflow)
+    const { overflow } = this.#throttle;
+    const nowMs = overflow
+      ? this.#refuseAll(overflow)
       : this.#runCommands(startedAtMs, gatheredUnits);
     scheduler.charge(nowMs - startedAtMs, this.client.account, nowMs);
     return nowMs;
@@ -230,7 +219,7 @@ export class Connection {
     else if (!this.#busy) client.room.answered(0);
     const isIdle = !this.#busy && !this.#outbox.blocked;
     if (isIdle && (client.quits || client.ended)) this.#finish();
-    else this.#throttle(isIdle);
+    else this.#throttle.update(this.#parser.heldBytes, this.#busy, this.#outbox.blocked);
   }
 
   #next(nowMs: number): ReturnType<typeof dispatch> {
@@ -309,62 +298,13 @@ export class Connection {
     );
   };
 
-  /**
-   * Pauses reading while enough input is buffered. Many libraries send a whole pipeline before they
-   * read any reply, so those clients may buffer more, up to a budget that they share.
-   */
-  #throttle(isIdle: boolean): void {
-    const { client } = this;
-    const { counts, pendingBytes, maxMemoryBytes } = client.server;
-    const waitingBytes = this.#parser.heldBytes;
-    const backlogBytes = isIdle ? 0 : Math.max(0, waitingBytes - READ_AHEAD_BYTES);
-    this.#hold(waitingBytes - backlogBytes + client.heldBytes, backlogBytes);
-    // A paused socket would not report that a blocked client has disconnected.
-    const isHeldUp = this.#outbox.blocked || client.unblock !== undefined;
-    const budget = Math.min(BACKLOG.bytesMax, BACKLOG.share * maxMemoryBytes);
-    const hasBudget = counts.backlogBytes < Math.max(budget, pendingBytes / 2);
-    const mayBorrow = isHeldUp && client.admitted && hasBudget;
-    const refusesAll = this.#overflow !== undefined;
-    const pauses = backlogBytes > 0 && !mayBorrow && (this.#busy || !refusesAll);
-    this.#watchForDeadlock(refusesAll ? isIdle : pauses && this.#outbox.blocked);
-    if (pauses === this.#paused || client.closed) return;
-    this.#paused = pauses;
-    if (pauses) this.#socket.pause();
-    else this.#socket.resume();
-  }
-
-  /** A deadlock starts the refusals. Once all of them are sent, the connection is closed. */
-  #watchForDeadlock(isStuck: boolean): void {
-    if (isStuck === (this.#deadlock !== undefined)) return;
-    clearTimeout(this.#deadlock);
-    const end = () => {
-      this.#deadlock = undefined;
-      this.client.quits ||= this.#overflow !== undefined;
-      this.#overflow ??= new Overflow();
-      this.#resume();
-    };
-    const delayMs = this.#overflow ? LINGER_MS : DEADLOCK_MS;
-    this.#deadlock = isStuck ? setTimeout(end, delayMs).unref() : undefined;
-  }
-
-  #hold(heldBytes: number, backlogBytes: number): void {
-    const { counts } = this.client.server;
-    counts.heldBytes += heldBytes - this.#heldBytes;
-    counts.backlogBytes += backlogBytes - this.#backlogBytes;
-    this.#heldBytes = heldBytes;
-    this.#backlogBytes = backlogBytes;
-  }
-
   #finish(): void {
     if (this.#finished) return;
     this.#finished = true;
-    this.#hold(0, 0);
-    this.#watchForDeadlock(false);
     this.client.room.answered(0);
     this.client.room.sent();
     this.client.subscriber?.close();
-    // With unread input, the OS would reset the connection and the last replies would be lost.
-    if (this.#paused) this.#socket.resume();
+    this.#throttle.end();
     this.#socket.end();
     this.#done();
   }

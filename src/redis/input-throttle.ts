@@ -1,0 +1,92 @@
+/**
+ * Pauses reading from a connection while enough of its input is buffered. Many libraries send a
+ * whole pipeline before they read any reply, so those may buffer more, up to a shared budget.
+ */
+import type { Socket } from "bun";
+import type { Client } from "./client.ts";
+import { Overflow } from "./overflow.ts";
+
+/** This much input may always be buffered. */
+const READ_AHEAD_BYTES = 256 * 1024;
+/** The share of MAX_MEMORY for the input of all clients that do not read their replies yet. */
+const BACKLOG = { share: 1 / 16, bytesMax: 512 * 1024 * 1024 };
+/** A client that can't send, and has read nothing for this long, is waiting for the node. */
+const DEADLOCK_MS = 3_000;
+/** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
+const LINGER_MS = 250;
+
+export class InputThrottle {
+  /** Set once the client's pipeline has outgrown the budget. */
+  overflow: Overflow | undefined;
+  readonly #socket: Socket<unknown>;
+  readonly #client: Client;
+  readonly #resume: () => void;
+  #paused = false;
+  /** This connection's shares of the server's counts of the same names. */
+  #heldBytes = 0;
+  #backlogBytes = 0;
+  /** Runs while neither side makes progress. */
+  #deadlock: Timer | undefined;
+
+  /** `resume` is called when `overflow` is set, and when the connection must close after it. */
+  constructor(socket: Socket<unknown>, client: Client, resume: () => void) {
+    this.#socket = socket;
+    this.#client = client;
+    this.#resume = resume;
+  }
+
+  /** `isBusy` while a command runs or waits for its turn, `isBlocked` while replies are unsent. */
+  update(waitingBytes: number, isBusy: boolean, isBlocked: boolean): void {
+    const client = this.#client;
+    const { counts, pendingBytes, maxMemoryBytes } = client.server;
+    const isIdle = !isBusy && !isBlocked;
+    const backlogBytes = isIdle ? 0 : Math.max(0, waitingBytes - READ_AHEAD_BYTES);
+    this.#hold(waitingBytes - backlogBytes + client.heldBytes, backlogBytes);
+    // A paused socket would not report that a blocked client has disconnected.
+    const isHeldUp = isBlocked || client.unblock !== undefined;
+    const budget = Math.min(BACKLOG.bytesMax, BACKLOG.share * maxMemoryBytes);
+    const hasBudget = counts.backlogBytes < Math.max(budget, pendingBytes / 2);
+    const mayBorrow = isHeldUp && client.admitted && hasBudget;
+    const refusesAll = this.overflow !== undefined;
+    const pauses = backlogBytes > 0 && !mayBorrow && (isBusy || !refusesAll);
+    this.#watchForDeadlock(refusesAll ? isIdle : pauses && isBlocked);
+    if (pauses === this.#paused || client.closed) return;
+    this.#paused = pauses;
+    if (pauses) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  /** Called when the client has taken a part of its replies. */
+  drained(): void {
+    this.#deadlock?.refresh();
+  }
+
+  end(): void {
+    this.#hold(0, 0);
+    this.#watchForDeadlock(false);
+    // With unread input, the OS would reset the connection and the last replies would be lost.
+    if (this.#paused) this.#socket.resume();
+  }
+
+  /** A deadlock starts the refusals. Once all of them are sent, the connection is closed. */
+  #watchForDeadlock(isStuck: boolean): void {
+    if (isStuck === (this.#deadlock !== undefined)) return;
+    clearTimeout(this.#deadlock);
+    const end = () => {
+      this.#deadlock = undefined;
+      this.#client.quits ||= this.overflow !== undefined;
+      this.overflow ??= new Overflow();
+      this.#resume();
+    };
+    const delayMs = this.overflow ? LINGER_MS : DEADLOCK_MS;
+    this.#deadlock = isStuck ? setTimeout(end, delayMs).unref() : undefined;
+  }
+
+  #hold(heldBytes: number, backlogBytes: number): void {
+    const { counts } = this.#client.server;
+    counts.heldBytes += heldBytes - this.#heldBytes;
+    counts.backlogBytes += backlogBytes - this.#backlogBytes;
+    this.#heldBytes = heldBytes;
+    this.#backlogBytes = backlogBytes;
+  }
+}
