@@ -72,6 +72,7 @@ export const LISTED = {
     "process/prove.test.ts",
     "process/shrinking.test.ts",
     "process/torture/network/torture.test.ts",
+    "process/torture/overload/torture.test.ts",
     "process/torture/partitioned/network/torture.test.ts",
     "process/torture/partitioned/torture.test.ts",
     "process/warm-up.test.ts",

@@ -8,23 +8,33 @@ import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
 import type { Operation, Result } from "./operations.ts";
 
+const MIB = 1024 * 1024;
+
 /** Ten years. A longer TTL is almost certainly a mistake. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 
 /** The maximum size of a batch's body. */
-export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+export const BATCH_BYTES_MAX = 4 * MIB;
 
 /**
  * Limits the values that a Redis command or MULTI reads and writes. It is above the largest value
  * and below the frame limit.
  */
-export const TOUCHED_BYTES_MAX = 80 * 1024 * 1024;
+export const TOUCHED_BYTES_MAX = 80 * MIB;
 
 /** The same limit for every other transaction, which blocks the node while it is evaluated. */
-export const BATCH_TOUCHED_BYTES_MAX = 128 * 1024 * 1024;
+export const BATCH_TOUCHED_BYTES_MAX = 128 * MIB;
+
+/** How much one request may read for its reply on a node with these settings, in whole MiB. */
+export function replyBytesOf(settings: { maxMemoryBytes?: number; maxValueBytes: number }): number {
+  const { maxMemoryBytes = Number.POSITIVE_INFINITY, maxValueBytes } = settings;
+  // An overwrite that returns the old value touches two of the largest values.
+  const bytes = Math.max(maxMemoryBytes / 16, 16 * MIB, 2 * maxValueBytes);
+  return Math.ceil(bytes / MIB) * MIB;
+}
 
 export function touchesTooMuch(bytesMax = TOUCHED_BYTES_MAX): KvError {
-  const limit = `${Math.floor(bytesMax / 1024 ** 2)} MiB`;
+  const limit = `${Math.floor(bytesMax / MIB)} MiB`;
   return refusal("too_large", `These values exceed ${limit} in total; request fewer at once.`);
 }
 

@@ -26,6 +26,8 @@ export interface AppOptions<Service, Measures> {
   readonly maxValueBytes: number;
   /** The limit on the total bytes of large bodies that are being received. */
   readonly pendingBytes: number;
+  /** Limits the values that batches and listings return. Undefined for no limit of its own. */
+  readonly maxMemoryBytes?: number;
   /** How long another node may take to respond to a forwarded request. */
   readonly forwardTimeoutMs: number;
   /** The executable's version, shown in the OpenAPI document. */

@@ -4,14 +4,11 @@
  * a reservation, and runs again. It keeps the reservation until its reply has been sent.
  */
 
-import { TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { replyBytesOf, TOUCHED_BYTES_MAX } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import { type Account, claimOf, type Wait } from "../base/scheduler.ts";
 import type { RedisParts } from "./parts.ts";
 
-const MIB = 1024 * 1024;
-/** The share of MAX_MEMORY for the equal shares, and again for the reservations. */
-const BUDGET_SHARE = 1 / 16;
 const EQUAL_SHARE_BYTES_MIN = 128 * 1024;
 /** The first clients leave room for those that connect later. */
 const SHARES_MIN = 8;
@@ -24,6 +21,7 @@ const UNREAD_MS_MAX = 10_000;
 export class ReplyMemory {
   /** The size of a reservation, and so the limit for one command or MULTI. */
   readonly reservationBytes: number;
+  /** For the equal shares, and again for the reservations. */
   readonly #budgetBytes: number;
   readonly #clients: { readonly size: number };
   readonly #holders = new Map<ReplyRoom, number>();
@@ -31,14 +29,10 @@ export class ReplyMemory {
   #reservedBytes = 0;
   #timer: Timer | undefined;
 
-  constructor(
-    { maxMemoryBytes, maxValueBytes }: Pick<RedisParts, "maxMemoryBytes" | "maxValueBytes">,
-    clients: { readonly size: number },
-  ) {
+  constructor(parts: RedisParts, clients: { readonly size: number }) {
     this.#clients = clients;
-    // An overwrite that returns the old value touches two of the largest values.
-    this.#budgetBytes = Math.max(BUDGET_SHARE * maxMemoryBytes, 16 * MIB, 2 * maxValueBytes);
-    this.reservationBytes = Math.min(TOUCHED_BYTES_MAX, Math.floor(this.#budgetBytes / MIB) * MIB);
+    this.#budgetBytes = replyBytesOf(parts);
+    this.reservationBytes = Math.min(TOUCHED_BYTES_MAX, this.#budgetBytes);
   }
 
   get equalShareBytes(): number {

@@ -64,6 +64,14 @@ test("a transaction whose reply can't fit is refused, and applies nothing", asyn
   expect(await wire.ask("EXISTS refused")).toBe(":0\r\n");
 });
 
+test("so is an HTTP batch whose results can't fit", async () => {
+  using wire = dial(pair.leader);
+  await wire.ask(["SET", "page", PAGE]);
+  const body = JSON.stringify({ do: times(50, () => ({ get: "page" })) });
+  const answer = await fetch(`${pair.leader.url}/batch`, { method: "POST", body });
+  expect(await answer.text()).toContain("These values exceed 20 MiB");
+});
+
 test("unread replies make large ones wait and then fail, until their clients leave", async () => {
   using wire = dial(pair.leader);
   const read = async () => (await wire.ask("LRANGE pages 0 -1")).slice(0, 40);

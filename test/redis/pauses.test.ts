@@ -63,8 +63,10 @@ test("other clients are served during a SCAN with a huge COUNT that matches noth
 });
 
 test("other clients are served during a pipeline of expensive commands", async () => {
-  const replies = await besidePings(() => askOnce(times(1_000, () => "STRLEN large")));
-  expect(replies).toBe(`:${LARGE.length}\r\n`.repeat(1_000));
+  await askOnce([["SADD", "members", ...times(2_000, String)]]);
+  const replies = await besidePings(() => askOnce(times(200, () => "SINTERCARD 1 members")));
+  expect(replies).toBe(":2000\r\n".repeat(200));
+  await askOnce(["DEL members"]);
 });
 
 test("other clients are served while a watch looks for a prefix that no key has", async () => {

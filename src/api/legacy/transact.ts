@@ -45,8 +45,8 @@ export function toOldOperation(operation: Operation): OldOperation {
 }
 
 /** Whether the transaction comes from the Redis port, so that `POST /batch` can't express it. */
-export function needsTransact({ bytesMax }: Transaction): boolean {
-  return bytesMax !== undefined;
+export function needsTransact({ bytesMax, valuesOnly }: Transaction): boolean {
+  return bytesMax !== undefined && !valuesOnly;
 }
 
 /** Returns undefined if 0.2 can't run the transaction. */

@@ -4,6 +4,7 @@ import type { DatabaseList } from "../../api/answers.ts";
 import { databaseService } from "../../api/database-service.ts";
 import { list, object, optional, whole } from "../../api/schema.ts";
 import type { KeyService, ListPage } from "../../api/service.ts";
+import { replyBytesOf } from "../../api/transaction.ts";
 import { systemClock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -28,6 +29,7 @@ import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
 const PAGE_TEXT = { max: 8 * 1024 * 1024, min: 256 * 1024 };
 
 export function listKeys(parts: HttpParts) {
+  const replyBytes = replyBytesOf(parts);
   return route("GET /kv", LIST_DOC, async (request, query) => {
     const { service } = rangesFor(request, parts);
     const options = {
@@ -39,7 +41,7 @@ export function listKeys(parts: HttpParts) {
     };
     const page = await listPastEmptyPages(service, options);
     // A response stays in memory until its client has read it, so concurrent ones share a budget.
-    const share = parts.pendingBytes / (2 * (parts.connections?.underWay() || 1));
+    const share = replyBytes / (2 * (parts.connections?.underWay() || 1));
     return answerPage(page, options, Math.min(PAGE_TEXT.max, Math.max(PAGE_TEXT.min, share)));
   });
 }

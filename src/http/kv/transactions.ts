@@ -1,7 +1,12 @@
 /** `PUT`, `DELETE` and `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
 import { checkKey } from "../../api/keys.ts";
 import type { Operation } from "../../api/operations.ts";
-import { BATCH_BYTES_MAX, type TransactionAnswer } from "../../api/transaction.ts";
+import {
+  BATCH_BYTES_MAX,
+  BATCH_TOUCHED_BYTES_MAX,
+  replyBytesOf,
+  type TransactionAnswer,
+} from "../../api/transaction.ts";
 import { invariant } from "../../base/invariant.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
@@ -51,6 +56,7 @@ export async function writeItem(
 
 export function transactions(parts: HttpParts) {
   const confirmed = createConfirmed(parts);
+  const readBytes = replyBytesOf(parts) + BATCH_BYTES_MAX;
 
   async function patch(request: Request): Promise<Response> {
     const { url } = request;
@@ -69,7 +75,9 @@ export function transactions(parts: HttpParts) {
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
     const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
     const { writes } = keysFor(request, parts, databaseIn(request.url));
-    const transaction = { ...onceOf(request, asked), valuesOnly: true };
+    const reads = asked.operations.some((operation) => operation.do === "get");
+    const limit = reads && readBytes < BATCH_TOUCHED_BYTES_MAX && { bytesMax: readBytes };
+    const transaction = { ...onceOf(request, asked), valuesOnly: true, ...limit };
     const answer = await writes.execute(transaction, parts.slow.timingOf(request));
     const { version, results } = answer;
     const head = `{"version":${versionText(version)},"results":[`;

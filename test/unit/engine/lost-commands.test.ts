@@ -18,7 +18,7 @@ import { ManualLeader } from "./manual-leader.ts";
 
 const KEYS = ["@a", "@b", "@c", "@s", "@set", "@lex"];
 const server = { maxValueBytes: 1_000, counts: { hits: 0, misses: 0 } };
-const REDIS = createInterpreter({ server } as InterpreterParts);
+const { run } = createInterpreter({ server } as InterpreterParts);
 
 async function ask(leader: ManualLeader, command: string): Promise<string | undefined> {
   const answer = leader.redis({
@@ -38,7 +38,7 @@ async function ask(leader: ManualLeader, command: string): Promise<string | unde
 function leaderOf(entries: readonly Entry[]): ManualLeader {
   const replica = new Replica();
   for (const entry of entries) replica.apply(entry);
-  return new ManualLeader(replica, REDIS);
+  return new ManualLeader(replica, { run, admitsScript: () => true });
 }
 
 test.each(Object.entries({ HASHES, LISTS, SETS, SORTED_SETS, STREAMS }))(

@@ -1,0 +1,28 @@
+/** One round of `npm run torture -- --overload` for a group and for a cluster. */
+import { expect, test } from "bun:test";
+import { SEED } from "../../../support/seed.ts";
+import { readOptions } from "../options.ts";
+import type { Mix } from "./overload.ts";
+import { tortureClusterOverload, tortureOverload } from "./torture.ts";
+
+const BURST: Mix = {
+  durationMs: 8_000,
+  redis: [
+    { pipeline: "SMEMBERS", manner: "read", clients: 20 },
+    { pipeline: "pipelined HGETALL", manner: "disconnect", clients: 20 },
+    { pipeline: "MGET", manner: "read", clients: 20 },
+  ],
+  http: { path: "/usage?db=1", clients: 4 },
+  busyLoops: 0,
+};
+
+test.each([
+  ["a group", tortureOverload],
+  ["a partitioned cluster", tortureClusterOverload],
+])("%s keeps its leaders and its memory limit through a burst of large reads", async (_, run) => {
+  const options = readOptions(["--overload", "--rounds", "1", "--seed", String(SEED)]);
+  const reports = { stop: new AbortController().signal, onRound() {}, onSkipped() {} };
+  const { failure, tally } = await run({ ...options!, ...reports }, () => BURST);
+  expect(failure).toBeUndefined();
+  expect(tally.overload.answered).toBeGreaterThan(0);
+});
