@@ -17,6 +17,7 @@ import type { Waiter } from "./keyspace.ts";
 import { Outbox, type Output } from "./outbox.ts";
 import type { Overflow } from "./overflow.ts";
 import { Parser } from "./parser.ts";
+import { Pipeline } from "./pipeline.ts";
 import { Mailbox } from "./pubsub/mailbox.ts";
 import type { Reply } from "./reply.ts";
 
@@ -204,7 +205,9 @@ export class Connection {
       } else {
         this.#plan = reply;
         this.#timer.planned(reply);
+        client.room.isMerged = reply instanceof Pipeline;
         client.keyspace.start(reply.operations, this.#waiter, nowMs);
+        client.room.isMerged = false;
       }
       nowMs = performance.now();
     }

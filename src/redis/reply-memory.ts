@@ -12,6 +12,10 @@ import type { RedisParts } from "./parts.ts";
 const EQUAL_SHARE_BYTES_MIN = 128 * 1024;
 /** The first clients leave room for those that connect later. */
 const SHARES_MIN = 8;
+/** About this much of a large reply is built in a millisecond. */
+const BYTES_PER_MS = 20_000;
+/** Less than the time from which the scheduler takes a job for slow. */
+const CHARGED_MS_MAX = 50;
 /** Commands wait for a reservation until none has been released for this long. */
 const STUCK_MS = 2_000;
 /** While commands are refused, a client that holds a reservation must read this often. */
@@ -36,7 +40,8 @@ export class ReplyMemory {
   }
 
   get equalShareBytes(): number {
-    const shares = Math.max(SHARES_MIN, this.#clients.size);
+    // A client that waits for a reservation does not use its share.
+    const shares = Math.max(SHARES_MIN, this.#clients.size - this.#waiting.size);
     const bytes = Math.max(EQUAL_SHARE_BYTES_MIN, this.#budgetBytes / shares);
     return Math.min(this.reservationBytes, Math.floor(bytes));
   }
@@ -95,6 +100,8 @@ export class ReplyMemory {
 export class ReplyRoom {
   /** Whether the current command has a reservation. */
   isReserved = false;
+  /** Set while a merged pipeline starts. If it needs more room, its commands run one at a time. */
+  isMerged = false;
   /** When the client last took a part of its replies. */
   readAtMs = 0;
   readonly account: Account;
@@ -113,7 +120,7 @@ export class ReplyRoom {
   }
 
   get mayGrow(): boolean {
-    return this.bytesMax < this.#memory.reservationBytes;
+    return !this.isMerged && this.bytesMax < this.#memory.reservationBytes;
   }
 
   /** Resolves when `bytesMax` is the limit for any command. Rejects if the memory stays in use. */
@@ -130,6 +137,8 @@ export class ReplyRoom {
     this.isReserved = false;
     this.#isSending = true;
     this.readAtMs = performance.now();
+    // If the command was forwarded, its size is all that this node knows of its cost.
+    this.account.add(Math.min(CHARGED_MS_MAX, bytes / BYTES_PER_MS), this.readAtMs);
     this.#memory.shrink(this, bytes);
   }
 
