@@ -7,6 +7,7 @@
  */
 
 import { type CommitTimes, type DiskStatus, SLOW_COMMIT_MS } from "../api/disk.ts";
+import type { GroupChange } from "../api/storage.ts";
 import type { Logger } from "../base/log.ts";
 
 /** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
@@ -15,6 +16,8 @@ export const DISK_WINDOW_MS = 2_000;
 export const DISK_WINDOWS = 3;
 /** A slow disk has recovered below this average. The gap keeps the verdict from flapping. */
 const RECOVERED_MS = SLOW_COMMIT_MS / 2;
+
+const ORDINARY_COMMIT = { entries: 1_000, bytes: 1024 * 1024 };
 
 /** A commit blocks the node, so an idle slow disk is left alone for this many of them. */
 const PROBE_AFTER_COMMITS = 10;
@@ -59,12 +62,12 @@ export class DiskMonitor {
     this.#next = { startedMs: Number.NaN, endedMs: Number.NaN };
   }
 
-  committed(startedMs: number, endedMs: number): void {
+  committed(startedMs: number, endedMs: number, changes: readonly GroupChange[] = []): void {
     this.endTurn(startedMs, endedMs);
     if (this.#commits === 0) {
       this.#startedMs = startedMs;
     }
-    this.#commits += 1;
+    this.#commits += endedMs - startedMs < RECOVERED_MS ? 1 : weightOf(changes);
     this.#totalMs += endedMs - startedMs;
     this.tick(endedMs);
   }
@@ -101,6 +104,16 @@ export class DiskMonitor {
       logger.warn("storage.slow", { commitMs, reason: advice });
     }
   }
+}
+
+/** A large commit counts as several, because it takes long on any disk. */
+function weightOf(changes: readonly GroupChange[]): number {
+  let weight = 0;
+  for (const { entries = [], incoming = [], forgotten = [] } of changes) {
+    weight += (entries.length + incoming.length + forgotten.length) / ORDINARY_COMMIT.entries;
+    for (const { value = "" } of entries) weight += value.length / ORDINARY_COMMIT.bytes;
+  }
+  return Math.max(1, weight);
 }
 
 /** Says what follows from a slow disk on a node with these settings. */

@@ -156,7 +156,7 @@ export class Journal {
     const startedMs = clock.nowMs();
     storage.commit(changes);
     const endedMs = clock.nowMs();
-    disk?.committed(startedMs, endedMs);
+    disk?.committed(startedMs, endedMs, changes);
     if (this.observer !== undefined) {
       const entries = changes.reduce((sum, change) => sum + (change.entries?.length ?? 0), 0);
       this.observer.committed(endedMs - startedMs, entries);

@@ -25,6 +25,18 @@ function monitored() {
 }
 
 describe("a disk", () => {
+  test.each([
+    ["many entries", 45_000, "v"],
+    ["large values", 20, "v".repeat(900_000)],
+  ])("is not slow because of commits with %s", (_, count, value) => {
+    const { monitor } = monitored();
+    const entries = Array(count).fill({ key: "key", value, epoch: 1, sequence: 1 });
+    for (let nowMs = 0; nowMs < 5 * WINDOW_MS; nowMs += 400) {
+      monitor.committed(nowMs, nowMs + 400, [{ group: 0, entries }]);
+    }
+    expect(monitor.status.slow).toBe(false);
+  });
+
   test("is slow after three slow windows, and fast again after three fast ones", () => {
     const { monitor, events, commit } = monitored();
     commit(1_000, 2 * WINDOW_MS);
