@@ -25,9 +25,12 @@ import type { Reply } from "./reply.ts";
 const GATHERED_UNITS_MAX = 64 * 1024;
 /**
  * How long the commands of a closed connection keep running. Without a limit, clients that time out
- * and reconnect would pile up work that outlasts the overload.
+ * and reconnect would pile up work that outlasts the overload. A client that has only stopped
+ * sending may be gone too, so one of its commands waits for no longer than this either.
  */
 const LEFTOVER_MS = 2_000;
+const GAVE_UP =
+  "-TRYAGAIN The node is overloaded, so this command and the following ones did not run.\r\n";
 /** A reply is built as a string, flattened and encoded. */
 const REPLY_COPIES = 3;
 
@@ -78,6 +81,8 @@ export class Connection {
   #busy = false;
   #finished = false;
   #abandonAtMs = Number.POSITIVE_INFINITY;
+  /** Since when the next command has been waiting for its turn, or for room for its reply. */
+  #dueAtMs: number | undefined;
 
   /** `done` is called when nothing is left to do. */
   constructor(socket: Socket<unknown>, server: Server, done: () => void) {
@@ -111,6 +116,7 @@ export class Connection {
   drained(): void {
     this.client.room.readAtMs = performance.now();
     this.#throttle.drained();
+    this.#dueAtMs = undefined;
     this.#outbox.drain();
     this.#resume();
   }
@@ -180,6 +186,12 @@ export class Connection {
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {
       const next = this.#parser.peek();
       if (next === undefined) break;
+      this.#dueAtMs ??= nowMs;
+      if (client.ended && nowMs > this.#dueAtMs + LEFTOVER_MS) {
+        client.quits = true;
+        this.#outbox.add(GAVE_UP);
+        break;
+      }
       if (units > GATHERED_UNITS_MAX) {
         this.#busy = true;
         setImmediate(this.#proceed);
@@ -203,6 +215,7 @@ export class Connection {
         if (client.unblock !== undefined) this.#timer.discard();
         reply.then(this.#answered, this.#failed);
       } else {
+        this.#dueAtMs = undefined;
         this.#plan = reply;
         this.#timer.planned(reply);
         client.room.isMerged = reply instanceof Pipeline;
@@ -247,7 +260,10 @@ export class Connection {
     const { room, server } = this.client;
     this.#outbox.add(reply);
     // An empty reply is that of a command that runs again, for which it keeps its room.
-    if (reply.length > 0 || this.client.closed) room.answered(reply.length);
+    if (reply.length > 0 || this.client.closed) {
+      room.answered(reply.length);
+      this.#dueAtMs = undefined;
+    }
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);
     const nowMs = performance.now();
     this.#timer.end(reply, nowMs);
