@@ -190,7 +190,8 @@ class LeaderEngine implements Engine {
         batch = new Batch(this.#parts);
       }
       const isLate = deadlineMs <= this.#expiredMs;
-      const isReady = this.#isReady(request, batch);
+      // A queue of expensive requests would otherwise keep running long after their clients left.
+      const isReady = !(isLate && request.mayBeExpensive) && this.#isReady(request, batch);
       if (!isReady && !isLate) {
         this.#blocked.push(ticket);
         continue;

@@ -124,6 +124,7 @@ export class Connection {
   /** Called when the client stops sending. Commands already received still run, as in Redis. */
   ended(): void {
     this.client.ended = true;
+    this.client.room.hasEnded = true;
     this.client.unblock?.();
     this.#resume();
   }

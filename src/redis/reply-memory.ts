@@ -102,6 +102,8 @@ export class ReplyRoom {
   isReserved = false;
   /** Set while a merged pipeline starts. If it needs more room, its commands run one at a time. */
   isMerged = false;
+  /** The client has stopped sending, and may have disconnected. */
+  hasEnded = false;
   /** When the client last took a part of its replies. */
   readAtMs = 0;
   readonly account: Account;
@@ -127,8 +129,16 @@ export class ReplyRoom {
   async grow(): Promise<void> {
     if (this.isReserved) return;
     this.sent();
+    const sinceMs = performance.now();
     await this.#memory.reserve(this);
     this.isReserved = true;
+    // Otherwise the commands of clients that time out and reconnect would outlast the overload.
+    if (this.hasEnded && performance.now() - sinceMs > STUCK_MS) {
+      throw refusal(
+        "overloaded",
+        "The node is overloaded, so this command did not run; try again.",
+      );
+    }
   }
 
   /** Called with the size of each reply. */
