@@ -280,7 +280,8 @@ export class Keyspace {
     const room = this.#room;
     const { mayGrow } = room;
     // What it writes is in memory already, and is no part of the reply.
-    transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, room.bytesMax + writtenBytesOf(operations));
+    const bytesMax = room.bytesMax * readsPerMember(operations) + writtenBytesOf(operations);
+    transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, bytesMax);
     const retry = async (error: unknown) => {
       if (mayGrow && isTouchesTooMuch(error)) {
         await room.grow();
@@ -352,6 +353,12 @@ export class Keyspace {
 
 function transactionOf(operations: readonly Operation[], conditions = NO_CONDITIONS): Transaction {
   return { conditions, operations, unversioned: true, bytesMax: TOUCHED_BYTES_MAX };
+}
+
+/** A pop reads each member for its reply, and again to remove it. */
+function readsPerMember(operations: readonly Operation[]): number {
+  const only = operations.length === 1 ? operations[0] : undefined;
+  return only?.do === "call" && only.writes ? 2 : 1;
 }
 
 /** An estimate that counts a collection's members with their longer stored keys. */

@@ -64,7 +64,13 @@ test("a transaction whose reply can't fit is refused, and applies nothing", asyn
   expect(await wire.ask("EXISTS refused")).toBe(":0\r\n");
 });
 
-test("so is an HTTP batch whose results can't fit", async () => {
+test("a pop may return as much as a read", async () => {
+  using wire = dial(pair.leader);
+  await wire.oneByOne(times(PAGES, () => ["RPUSH", "jobs", PAGE]));
+  expect((await wire.ask(`LPOP jobs ${PAGES}`)).slice(0, 40)).toStartWith(`*${PAGES}\r\n`);
+});
+
+test("an HTTP batch whose results can't fit is refused", async () => {
   using wire = dial(pair.leader);
   await wire.ask(["SET", "page", PAGE]);
   const body = JSON.stringify({ do: times(50, () => ({ get: "page" })) });
