@@ -77,7 +77,9 @@ export class Cleanup {
     if (this.#sweepFrom === undefined && this.#sweepsAgain) {
       [this.#sweepFrom, this.#sweepsAgain] = ["", false];
     }
-    for (let left = CHECKED_AT_ONCE; this.#sweepFrom !== undefined && left > 0; left--) {
+    // New IDs sort last, so the check of all IDs ends only if it gains on the clients too.
+    let left = Math.max(CHECKED_AT_ONCE, limit - ids.length);
+    for (; this.#sweepFrom !== undefined && left > 0; left--) {
       const id = collections.firstId(this.#sweepFrom);
       this.#sweepFrom = id && id + AFTER_ALL;
       if (id !== undefined) ids.push(id);

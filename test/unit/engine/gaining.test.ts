@@ -1,0 +1,111 @@
+/** Background work ends, although clients write more between two steps than a plain step does. */
+import { expect, test } from "bun:test";
+import { MemberSet } from "../../../src/engine/types/sets.ts";
+import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
+import { Replica } from "../../../src/entries/replica.ts";
+import { Follower } from "../../../src/replication/follower/follower.ts";
+import { Leader } from "../../../src/replication/leader/leader.ts";
+import { NOTHING } from "../../../src/replication/leader/progress.ts";
+import { TombstoneDropper } from "../../../src/replication/tombstone-dropper.ts";
+import { ManualLeader } from "./manual-leader.ts";
+import { ViewLeader } from "./view-leader.ts";
+
+/** Without its quota, a step handles about 2,000 entries. */
+const WRITES_PER_STEP = 2_500;
+const STEPS = [0, 1, 2, 3];
+
+function keysOf(step: number, count = WRITES_PER_STEP): string[] {
+  return Array.from({ length: count }, (_, index) => `k${step}.${index}`);
+}
+
+test("expiry gains on a steady writer", () => {
+  const leader = new ManualLeader();
+  for (const step of STEPS) {
+    const expiresAtMs = ++leader.nowMs;
+    for (const key of keysOf(step)) leader.propose([{ key, value: "1", expiresAtMs }], undefined);
+    leader.commit();
+    leader.nowMs++;
+    leader.engine.tick();
+  }
+  expect(leader.replica.keys).toBe(0);
+});
+
+function addSets(leader: ViewLeader, keys: string[], members = 1): Promise<void> {
+  return leader.run("any", (view) => {
+    for (const key of keys) {
+      const set = new MemberSet(view, key);
+      for (const name of keysOf(0, members)) set.add(name);
+    }
+  });
+}
+
+test.each([
+  ["large collections", 1, WRITES_PER_STEP],
+  ["many collections", WRITES_PER_STEP, 1],
+])("cleanup gains on a steady writer that deletes %s", async (_, collections, members) => {
+  const leader = new ViewLeader();
+  // This ends the new leader's check of all collections, which would help.
+  leader.engine.tick();
+  for (const step of STEPS) {
+    const keys = keysOf(step, collections);
+    await addSets(leader, keys, members);
+    for (const key of keys) leader.propose([{ key, value: undefined }], undefined);
+    leader.commit();
+    leader.engine.tick();
+  }
+  expect(leader.replica.collections.members).toBe(0);
+});
+
+test("the check of all collections gains on a steady writer that creates them", async () => {
+  const leader = new ViewLeader();
+  await addSets(leader, ["early"]);
+  for (const step of STEPS) {
+    await addSets(leader, keysOf(step));
+    leader.engine.tick();
+    if (step > 0) continue;
+    // The first check has passed this key. After a mass delete, only a second one finds it.
+    await leader.finish(leader.redis({ do: "delete", key: "early" }));
+    for (const id of keysOf(step, 50_000)) leader.replica.collections.onReleased?.(id);
+  }
+  expect(leader.replica.collections.members).toBe(STEPS.length * WRITES_PER_STEP);
+});
+
+test("the purge of tombstones gains on a steady writer", () => {
+  const leader = new ManualLeader();
+  const dropper = new TombstoneDropper();
+  for (const step of STEPS) {
+    for (const key of keysOf(step)) {
+      for (const value of ["1", undefined]) leader.propose([{ key, value }], undefined);
+    }
+    dropper.allow({ stableWatermark: leader.sequence });
+    dropper.drop(leader.replica);
+  }
+  expect(leader.replica.tombstones).toBe(0);
+});
+
+test("a follower that is sent only pages gains on a steady writer", () => {
+  const start = { epoch: 1, replica: new Replica(), sequence: 0, inherited: 0 };
+  // A page has one entry, unless its quota is larger.
+  const leader = new Leader({ ...start, followerCount: 1, quorum: stableQuorum(0), pageBudget: 1 });
+  const follower = new Follower(() => new Replica());
+  const write = (keys: string[]) => {
+    for (const key of keys) leader.accept([{ key, value: "1" }], 0);
+    leader.persisted(leader.sequence);
+  };
+  write(keysOf(-1, 100));
+  leader.joined(0, NOTHING);
+  for (let falls = 0; falls < 2; falls++) {
+    leader.fellBehind(0);
+    leader.resume(0);
+  }
+  expect(leader.followers[0]?.behind).toBe(true);
+  for (let step = 0; step < 20 && leader.followers[0]?.behind; step++) {
+    write(keysOf(step, 10));
+    const page = leader.nextPage(0, 1_000_000);
+    if (page !== undefined) follower.takePage(1, page);
+    const ack = follower.takeAcknowledgement();
+    if (ack !== undefined) leader.acknowledged(0, ack);
+  }
+  expect(leader.followers[0]?.streaming).toBe(true);
+  expect(follower.replica.keys).toBe(start.replica.keys);
+});
