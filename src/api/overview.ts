@@ -6,6 +6,7 @@ import {
   list,
   object,
   orNull,
+  rare,
   real,
   type TypeOf,
   text,
@@ -68,6 +69,12 @@ export type OverviewNode = TypeOf<typeof NODE>;
 
 const LINK = object({ from: text("db1"), to: text("db2"), up: flag(false) });
 
+const PLACEMENT = object({
+  partition: whole(0),
+  primary: text("w1"),
+  members: texts(["w1", "w2", "w3"], "The IDs of the workers whose replicas count."),
+});
+
 export const OVERVIEW = object({
   partitioned: flag(false),
   leader: orNull(text("db1", "The leader in the highest epoch, or the leading controller.")),
@@ -76,5 +83,8 @@ export const OVERVIEW = object({
   warnings: list(NOTE, "Everything else that needs attention."),
   nodes: list(NODE, "In an order that a failover does not change."),
   links: list(LINK, "From a leader to its followers, or from the controller to the workers."),
+  lastMap: rare(
+    list(PLACEMENT, "At a worker while no controller leads, the last map it received."),
+  ),
 });
 export type Overview = TypeOf<typeof OVERVIEW>;

@@ -11,6 +11,7 @@ import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import type { Version } from "../entries/version.ts";
 import type { Usage } from "./answers.ts";
+import type { Assignment } from "./assignment.ts";
 import type { Held, HoldCall } from "./hold.ts";
 import type { MemberService } from "./members.ts";
 import type {
@@ -266,6 +267,8 @@ export interface PartitionedService {
   hasReadableCopy(partition: number): boolean;
   /** URLs of the workers that should have a replica of the partition. */
   workersWith(partition: number): readonly string[];
+  /** The last map that this worker has received. */
+  assignments(): readonly Assignment[];
   status(): WorkerStatus;
   /** One step of another worker's `usage`. It covers the partitions that this worker leads. */
   usagePage(step: UsageStep): UsagePage;

@@ -18,12 +18,6 @@ export interface SeenCluster {
   readonly reports: WorkerReports;
 }
 
-const NO_CONTROLLER: Finding = {
-  tone: "warn",
-  title: "The controller is not responding.",
-  sentence: "Reads and writes continue, but a failed worker is not replaced until you start it.",
-};
-
 const NO_FIGURES = { epoch: null, lagEntries: null, partitions: null, ...figuresOf(undefined) };
 
 /** Describes the cluster. Without a controller, it goes by what the workers report. */
@@ -64,7 +58,7 @@ export function clusterOverview(seen: SeenCluster): Overview {
     partitioned: true,
     leader: status ? name : null,
     writeQuorum: status?.cluster?.writeQuorum ?? null,
-    headline: status ? clusterHeadline(status) : withoutController(unavailable),
+    headline: status ? clusterHeadline(status) : withoutController(unavailable, down),
     warnings: [
       ...(status ? warningsOf(status, reports) : []),
       ...(status?.refused ?? []).map(({ id, message }) =>
@@ -79,10 +73,16 @@ export function clusterOverview(seen: SeenCluster): Overview {
   };
 }
 
-function withoutController(unavailable: string | undefined): Finding {
-  if (unavailable === undefined) return NO_CONTROLLER;
-  const sentence = `${unavailable} Reads and writes continue, but a failed worker is not replaced.`;
-  return { tone: "bad", title: "No controller leads.", sentence };
+function withoutController(unavailable: string | undefined, down: readonly string[]): Finding {
+  const sentence =
+    down.length === 0
+      ? "Reads and writes continue, but a failed worker is not replaced until a controller leads."
+      : `Partitions led by ${list(down)} can't fail over until a controller leads.`;
+  if (unavailable !== undefined) {
+    return { tone: "bad", title: "No controller leads.", sentence: `${unavailable} ${sentence}` };
+  }
+  const tone = down.length === 0 ? "warn" : "bad";
+  return { tone, title: "The controller is not responding.", sentence };
 }
 
 function stateOf(

@@ -33,6 +33,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     partitionOf: (key) => topology.partitionOf(key),
     hasReadableCopy: (partition) => topology.readable(partition) !== undefined,
     workersWith: (partition) => topology.workersWith(partition),
+    assignments: () => [...parts.map.assignments.values()],
     status: () => workerStatusOf(parts),
     keys: () => keysOf(node),
     pull: (asked) => pull({ ...parts, timeoutMs: node.settings.replicationTimeoutMs }, asked),

@@ -73,6 +73,10 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await boxOf(page, "worker2")
       .getByText(/^leads \d+ of \d+$/)
       .waitFor();
+    await cardOf(page, "Partitions").getByText("the last map that this worker received").waitFor();
+    await rowOf(page, "worker2")
+      .getByRole("img", { name: /primary: \d+ partition/ })
+      .waitFor();
     cluster.restart("controller");
     await boxOf(page, "controller").getByText("down").waitFor({ state: "detached" });
     await cluster.allWell();

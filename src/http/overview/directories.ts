@@ -34,11 +34,22 @@ export function memberDirectory(parts: HttpParts): Directory {
 export function workerDirectory(parts: HttpParts, partitioned: PartitionedService): Directory {
   const { service, address = "" } = parts;
   const survey = new Survey();
-  const look: Look = (request) =>
-    survey.cluster(request, {
+  const look: Look = async (request) => {
+    const assignments = partitioned.assignments();
+    const mapped = assignments.flatMap(({ members, learners }) => [...members, ...learners]);
+    const seen = await survey.cluster(request, {
       controller: { id: "controller", address: partitioned.status().controller },
-      workers: [{ id: service.nodeId, address }],
+      workers: [
+        ...mapped.map(({ worker, address }) => ({ id: worker, address })),
+        { id: service.nodeId, address },
+      ],
     });
+    if (seen.leader !== null) return seen;
+    const lastMap = assignments.map(({ partition, primary, members }) => {
+      return { partition, primary, members: members.map(({ worker }) => worker) };
+    });
+    return { ...seen, lastMap };
+  };
   return {
     look,
     morePaths: /^admin\/drain$/,

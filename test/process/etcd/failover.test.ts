@@ -100,15 +100,15 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
       const { headline, nodes } = (await call("GET", `${url}/overview`)).body;
       expect([isNamed(headline.sentence), nodes.length]).toEqual([true, 4]);
     }
-    expect(isNamed((await call("GET", `${worker.url}/overview`)).body.headline.sentence)).toBe(
-      true,
-    );
+    const { headline, nodes, lastMap } = (await call("GET", `${worker.url}/overview`)).body;
+    expect([isNamed(headline.sentence), nodes.length, lastMap.length]).toEqual([true, 4, 8]);
     expect(isNamed((await runKvnode(["status", "--node", worker.url])).stderr)).toBe(true);
     expect((await call("GET", `${worker.url}/ready`)).status).toBe(200);
     await writeEverywhere(worker, "without etcd");
     expect((await call("GET", `${victim.url}/kv/key0`)).body.value).toBe("without etcd");
 
     victim.kill("SIGKILL");
+    await untilShown(worker, "/overview", ({ headline }) => /led by w1 /.test(headline.sentence));
     await etcd.start();
     await writeEverywhere(worker, "with etcd");
     for (const controller of controllers) await untilLogged(controller, "etcd.recovered");

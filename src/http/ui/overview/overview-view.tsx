@@ -19,7 +19,7 @@ export function OverviewView() {
     );
   }
   if (overview === undefined) return null;
-  const { headline, warnings, partitioned, leader } = overview;
+  const { headline, warnings, partitioned } = overview;
   const isBusy = !isStale && (rates.at(-1)?.writesPerSecond ?? 0) > 0;
   return (
     <>
@@ -34,7 +34,7 @@ export function OverviewView() {
           <FirstKeysCard />
         </div>
       </div>
-      {partitioned ? <PartitionsCard controller={leader} /> : <MembersCard overview={overview} />}
+      {partitioned ? <PartitionsCard overview={overview} /> : <MembersCard overview={overview} />}
     </>
   );
 }

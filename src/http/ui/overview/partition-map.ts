@@ -6,7 +6,8 @@
  * primary is a large square and another replica a small one, so the map is readable without color.
  */
 
-import type { ControllerStatus, MemberView, PartitionView } from "../../../api/status.ts";
+import type { Overview } from "../../../api/overview.ts";
+import type { MemberView, PartitionView } from "../../../api/status.ts";
 import { count } from "../../../base/words.ts";
 import { tenth } from "../parts/scale.ts";
 
@@ -69,8 +70,26 @@ export function partitionAt(layout: StripLayout, x: number, y: number): number |
 /** The partition numbers of all replicas, in order, by worker and kind. */
 export type ReplicaIndex = ReadonlyMap<string, ReadonlyMap<ReplicaKind, readonly number[]>>;
 
+interface Placement extends Pick<PartitionView, "partition"> {
+  readonly state?: PartitionView["state"];
+  readonly members: readonly Pick<MemberView, "id" | "role" | "state">[];
+}
+
+/** A worker's last map, in which the overview's workers that do not respond are down. */
+export function lastPlacements({ lastMap = [], nodes }: Overview): Placement[] {
+  const down = new Set(nodes.filter(({ state }) => state === "down").map(({ name }) => name));
+  return lastMap.map(({ partition, primary, members }) => ({
+    partition,
+    members: members.map((id) => ({
+      id,
+      role: id === primary ? "primary" : "replica",
+      state: down.has(id) ? "down" : "unknown",
+    })),
+  }));
+}
+
 /** Groups the replicas once for all strips. */
-export function indexReplicas(status: Pick<ControllerStatus, "partitions">): ReplicaIndex {
+export function indexReplicas(status: { readonly partitions: readonly Placement[] }): ReplicaIndex {
   const index = new Map<string, Map<ReplicaKind, number[]>>();
   for (const partition of status.partitions) {
     for (const member of partition.members) {
@@ -85,7 +104,7 @@ export function indexReplicas(status: Pick<ControllerStatus, "partitions">): Rep
   return index;
 }
 
-function kindOf(partition: PartitionView, member: MemberView): ReplicaKind {
+function kindOf(partition: Placement, member: Placement["members"][number]): ReplicaKind {
   if (member.state === "down" || member.role === "away") return "gone";
   if (member.role === "primary") return partition.state === "taking over" ? "opening" : "primary";
   if (member.role === "learner" || member.state === "catching up") return "learner";

@@ -1,5 +1,6 @@
 /** The partition map of a cluster, with the controls to drain a worker. */
 import { useMemo, useState } from "preact/hooks";
+import type { Overview } from "../../../api/overview.ts";
 import type { ControllerStatus, MoveView, WorkerView } from "../../../api/status.ts";
 import { ago, count, duration } from "../../../base/words.ts";
 import { viaNode } from "../net/requests.ts";
@@ -14,6 +15,7 @@ import {
   describeReplicas,
   indexReplicas,
   KIND_NAMES,
+  lastPlacements,
   layoutStrip,
   partitionAt,
   REPLICA_KINDS,
@@ -27,8 +29,8 @@ import { type AdminAction, useAdmin } from "./use-admin.ts";
 
 const MOVES_SHOWN = 8;
 
-/** `controller` is the name of the leading controller, or null if none responds. */
-export function PartitionsCard({ controller }: { readonly controller: string | null }) {
+export function PartitionsCard({ overview }: { readonly overview: Overview }) {
+  const { leader: controller, lastMap = [], nodes } = overview;
   const isHere = useSession().kind === "controller";
   const base = isHere ? "" : viaNode(controller ?? "");
   const { data: status, refresh } = usePoll<ControllerStatus>(
@@ -37,13 +39,31 @@ export function PartitionsCard({ controller }: { readonly controller: string | n
   const [element, width] = useSize();
   const [selection, select] = useState<Selection>();
   const { note, run } = useAdmin();
-  const replicas = useMemo(() => indexReplicas(status ?? { partitions: [] }), [status]);
-  const layout = layoutStrip(status?.partitions.length ?? 0, width);
+  const partitions = status?.partitions ?? lastPlacements(overview);
+  const replicas = useMemo(() => indexReplicas({ partitions }), [partitions]);
+  const layout = layoutStrip(partitions.length, width);
+  const stripOf = (worker: string) => (
+    <Strip
+      worker={worker}
+      layout={layout}
+      replicas={replicas}
+      selected={status && selection?.partition}
+      onPoint={(partition) => select({ partition })}
+    />
+  );
+  const lastWorkers = lastMap.length > 0 ? nodes.filter(({ role }) => role === "worker") : [];
   const workers = (status?.workers ?? []).toSorted((one, other) =>
     one.id.localeCompare(other.id, "en", { numeric: true }),
   );
   return (
     <Card title="Partitions" actions={<Legend />}>
+      {controller === null && (
+        <p class="quiet">
+          {lastMap.length > 0
+            ? "No controller leads, so this is the last map that this worker received."
+            : "No controller leads. A worker's console shows the last map that it received, if any."}
+        </p>
+      )}
       <div ref={element}>
         <ul class="workers" aria-label="Workers">
           {workers.map((worker) => (
@@ -52,18 +72,20 @@ export function PartitionsCard({ controller }: { readonly controller: string | n
                 worker={worker}
                 onDrain={() => run(draining(worker, base)).then(refresh)}
               />
-              <Strip
-                worker={worker.id}
-                layout={layout}
-                replicas={replicas}
-                selected={selection?.partition}
-                onPoint={(partition) => select({ partition })}
-              />
+              {stripOf(worker.id)}
+            </li>
+          ))}
+          {lastWorkers.map(({ name, state, address }) => (
+            <li key={name}>
+              <div class="worker-facts">
+                <h3>{name}</h3> <Pill tone={STATE_TONES[state]}>{state}</Pill>{" "}
+                <span class="quiet address">{address}</span>
+              </div>
+              {stripOf(name)}
             </li>
           ))}
         </ul>
       </div>
-      {controller === null && <p class="quiet">The map needs a running controller.</p>}
       {status?.workers.length === 0 && <p class="quiet">Workers appear here as they register.</p>}
       <Denied needs="admin" />
       <Answer note={note} />
