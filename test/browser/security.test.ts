@@ -60,6 +60,8 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
     const isAtW2 = page.waitForResponse((answer) => answer.url().includes("/via/w2/kv/demo"));
     await page.getByLabel("Send to").selectOption("w2");
     expect((await isAtW2).status()).toBe(200);
+    // The tree loads again, and its cursor moves to the open key when that appears.
+    await page.getByRole("treeitem", { selected: true }).waitFor();
     await page.getByRole("tree").press("Home");
     await page.keyboard.press("Delete");
     await answerDialog(page, "Delete 1 key");
