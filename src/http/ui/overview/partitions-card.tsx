@@ -61,7 +61,7 @@ export function PartitionsCard({ overview }: { readonly overview: Overview }) {
         <p class="quiet">
           {lastMap.length > 0
             ? "No controller leads, so this is the last map that this worker received."
-            : "No controller leads. A worker's console shows the last map that it received, if any."}
+            : "No controller leads. A worker's console shows its last map, if it has one."}
         </p>
       )}
       <div ref={element}>
