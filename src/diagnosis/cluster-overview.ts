@@ -74,10 +74,11 @@ export function clusterOverview(seen: SeenCluster): Overview {
 }
 
 function withoutController(unavailable: string | undefined, down: readonly string[]): Finding {
+  const until = unavailable === undefined ? "you start the controller" : "a controller leads";
   const sentence =
     down.length === 0
-      ? "Reads and writes continue, but a failed worker is not replaced until a controller leads."
-      : `Partitions led by ${list(down)} can't fail over until a controller leads.`;
+      ? `Reads and writes continue, but a failed worker is not replaced until ${until}.`
+      : `Partitions led by ${list(down)} can't fail over until ${until}.`;
   if (unavailable !== undefined) {
     return { tone: "bad", title: "No controller leads.", sentence: `${unavailable} ${sentence}` };
   }

@@ -77,7 +77,7 @@ export class Cleanup {
     if (this.#sweepFrom === undefined && this.#sweepsAgain) {
       [this.#sweepFrom, this.#sweepsAgain] = ["", false];
     }
-    // New IDs sort last, so the check of all IDs ends only if it gains on the clients too.
+    // New IDs sort last, so this check ends only if it runs faster than clients create them.
     let left = Math.max(CHECKED_AT_ONCE, limit - ids.length);
     for (; this.#sweepFrom !== undefined && left > 0; left--) {
       const id = collections.firstId(this.#sweepFrom);

@@ -75,7 +75,7 @@ interface Placement extends Pick<PartitionView, "partition"> {
   readonly members: readonly Pick<MemberView, "id" | "role" | "state">[];
 }
 
-/** A worker's last map, in which the overview's workers that do not respond are down. */
+/** A worker's last map. It has no states, so the overview says which members are down. */
 export function lastPlacements({ lastMap = [], nodes }: Overview): Placement[] {
   const down = new Set(nodes.filter(({ state }) => state === "down").map(({ name }) => name));
   return lastMap.map(({ partition, primary, members }) => ({

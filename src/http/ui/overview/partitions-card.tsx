@@ -57,13 +57,6 @@ export function PartitionsCard({ overview }: { readonly overview: Overview }) {
   );
   return (
     <Card title="Partitions" actions={<Legend />}>
-      {controller === null && (
-        <p class="quiet">
-          {lastMap.length > 0
-            ? "No controller leads, so this is the last map that this worker received."
-            : "No controller leads. A worker's console shows its last map, if it has one."}
-        </p>
-      )}
       <div ref={element}>
         <ul class="workers" aria-label="Workers">
           {workers.map((worker) => (
@@ -86,6 +79,13 @@ export function PartitionsCard({ overview }: { readonly overview: Overview }) {
           ))}
         </ul>
       </div>
+      {controller === null && (
+        <p class="quiet">
+          {lastMap.length > 0
+            ? "No controller leads, so this is the last map that this worker received."
+            : "No controller leads. A worker's console shows its last map, if it has one."}
+        </p>
+      )}
       {status?.workers.length === 0 && <p class="quiet">Workers appear here as they register.</p>}
       <Denied needs="admin" />
       <Answer note={note} />
