@@ -13,6 +13,7 @@ import { DamagedRow, RECOVERY_ADVICE } from "./disk-error.ts";
 import { syncPath } from "./drive.ts";
 import {
   findRecord,
+  finishRecord,
   type LoggedChange,
   type LogStart,
   RecordWriter,
@@ -94,8 +95,8 @@ export class CommitLog {
   }
 
   /** Encodes the next record to append. The buffer is valid until the next call. */
-  encode(changes: readonly LoggedChange[], sealed: boolean): Uint8Array {
-    const header = { salt: this.salt, span: this.#span, number: this.#number + 1, sealed };
+  encode(changes: readonly LoggedChange[], sealed: boolean): Buffer {
+    const header = { salt: this.salt, number: this.#number + 1, sealed };
     return this.#writer.write(changes, header);
   }
 
@@ -110,7 +111,8 @@ export class CommitLog {
    * throws, the record may or may not be on disk. Until the log restarts at `next`, crash recovery
    * may replay the record, and nothing more may be appended.
    */
-  append(record: Uint8Array): void {
+  append(record: Buffer): void {
+    finishRecord(record, this.#span);
     this.#file.disk.write(record, this.#position);
     this.#position += record.length;
     this.#number += 1;

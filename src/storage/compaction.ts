@@ -67,6 +67,7 @@ export class Compaction {
     const mustRewrite = this.#passesToSkip <= 0 && this.#rewrittenBytes(liveBytes) !== undefined;
     // The log may still hold the deletes.
     if (mustRewrite || (isQuiet && logged.fileBytes > keptBytes)) yield* logged.emptying();
+    else yield* logged.catchingUp();
     const result = mustRewrite ? yield* this.#rewriteIfRoom(liveBytes) : undefined;
     while (connected().sides.dirty && !logged.failed) {
       this.#sweep();

@@ -38,7 +38,8 @@ export interface LogStart extends SpanId {
   readonly number: number;
 }
 
-export interface RecordHeader extends SpanId {
+export interface RecordHeader {
+  readonly salt: number;
   readonly number: number;
   /** Whether to write the encoding of node files 2 and 3. */
   readonly sealed: boolean;
@@ -58,11 +59,8 @@ export class RecordWriter {
   #buffer = allocateAligned(FIRST_BYTES);
   #length = HEADER_BYTES;
 
-  /** Returns the encoded record, which is valid until the next call. */
-  write(
-    changes: readonly LoggedChange[],
-    { salt, span, number, sealed }: RecordHeader,
-  ): Uint8Array {
+  /** Returns a record for `finishRecord`, which is valid until the next call. */
+  write(changes: readonly LoggedChange[], { salt, number, sealed }: RecordHeader): Buffer {
     if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = allocateAligned(FIRST_BYTES);
     this.#length = HEADER_BYTES;
     this.#uint32(changes.length + (sealed ? 0 : HAS_BODIES));
@@ -73,9 +71,7 @@ export class RecordWriter {
     buffer.fill(0, this.#length, length);
     buffer.writeUInt32LE(length, 4);
     buffer.writeUInt32LE(salt, 8);
-    buffer.writeUInt32LE(span, 12);
     buffer.writeDoubleLE(number, 16);
-    buffer.writeUInt32LE(crc32(buffer.subarray(4, length)), 0);
     return buffer.subarray(0, length);
   }
 
@@ -143,6 +139,12 @@ export class RecordWriter {
     this.#buffer.copy(larger, 0, 0, this.#length);
     this.#buffer = larger;
   }
+}
+
+/** Fills in the span, which depends on the record's length, and the checksum. */
+export function finishRecord(record: Buffer, span: number): void {
+  record.writeUInt32LE(span, 12);
+  record.writeUInt32LE(crc32(record.subarray(4)), 0);
 }
 
 /** Reads the salt and span at this offset, unverified. Undefined if no header fits there. */

@@ -6,6 +6,9 @@
  * At most two spans exist: the current one, and the previous one, which is being checkpointed.
  * Progress is recorded only when the checkpoint is complete; after a crash the span is replayed
  * from the log, which is idempotent. Rows that the current span also has are skipped.
+ *
+ * A span outgrows its limit if one record does, or if the previous span is not yet checkpointed. So
+ * an append never has to do more of a checkpoint than its own size warrants.
  */
 import { randomBytes } from "node:crypto";
 import type { Entry } from "../entries/entry.ts";
@@ -27,6 +30,8 @@ const SPAN_BYTES_MAX = 32 * 1024 * 1024;
 const SPAN_MEMORY_SHARE = 1 / 64;
 /** A checkpoint should finish by the time the current span is this full. */
 const DONE_AT = 0.75;
+/** After a large record, commits do up to this multiple of their share of the checkpoint. */
+const CATCH_UP = 2;
 
 /** The maximum size of a span in a process with this memory limit. */
 export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY): number {
@@ -39,6 +44,9 @@ interface Checkpoint {
   readonly steps: Iterator<CheckpointStep>;
   /** How much `checkpointWeight` becomes due with each byte written to the current span. */
   readonly weightPerByte: number;
+  /** Whether the span outgrew its limit. */
+  readonly isOversized: boolean;
+  weightDue: number;
   weightDone: number;
 }
 
@@ -101,20 +109,16 @@ export class LoggedCommits {
     removeLog(this.#databasePath);
   }
 
-  /** Returns false if the commit must go to the tables: it is too large, or the log is unusable. */
+  /** Returns false if the commit must go to the tables, because the log is unusable. */
   append(changes: readonly LoggedChange[]): boolean {
     if (this.#spanBytesLimit === 0 || this.#failed) return false;
     this.#log ??= this.#begin();
     const log = this.#log;
+    const record = log.encode(changes, this.#tables.version < BODY_VERSION);
     // Checkpoint before appending, so that a failure is attributed to this commit.
-    this.#checkpointTo(log, log.spanBytes);
-    const sealed = this.#tables.version < BODY_VERSION;
-    let record = log.encode(changes, sealed);
-    if (record.length > this.#spanBytesMax) return false;
-    if (log.spanBytes + record.length > this.#spanBytesMax) {
-      this.#turn(log);
-      record = log.encode(changes, sealed);
-    }
+    this.#checkpointShare(log, record.length);
+    const isFull = log.spanBytes > 0 && log.spanBytes + record.length > this.#spanBytesMax;
+    if (isFull && this.#checkpointing === undefined) this.#turn(log);
     log.reserve(record.length);
     this.#failed = true;
     log.append(record);
@@ -162,6 +166,20 @@ export class LoggedCommits {
     if (isBetweenCheckpoints() && !this.#backlog.empty) this.#turn(log);
     yield* this.#finishing(log);
     if (isBetweenCheckpoints()) log.trim();
+  }
+
+  /**
+   * Checkpoints the spans that have outgrown their limit without waiting for more commits, which
+   * frees their memory. Commits may run between the steps.
+   */
+  *catchingUp(): Generator<undefined> {
+    const log = this.#log;
+    if (log === undefined) return;
+    const isOversized = () => log.spanBytes > this.#spanBytesMax;
+    if (isOversized() || this.#checkpointing?.isOversized) yield* this.#finishing(log);
+    if (!isOversized() || this.#failed || this.#checkpointing !== undefined) return;
+    this.#turn(log);
+    yield* this.#finishing(log);
   }
 
   /** Whether the tables have everything. */
@@ -232,18 +250,20 @@ export class LoggedCommits {
     return log;
   }
 
-  /** Starts a new span, and starts checkpointing the current one. */
+  /** Starts a new span, and the checkpoint of the current one. No other may be in progress. */
   #turn(log: CommitLog): void {
-    this.#checkpointTo(log, Number.POSITIVE_INFINITY);
+    const { spanBytes } = log;
     const backlog = this.#backlog;
     log.turn();
     this.#backlog = new CheckpointBacklog();
     this.#measure();
-    const weightPerByte = checkpointWeight(backlog) / (this.#spanBytesMax * DONE_AT);
+    const doneAtBytes = DONE_AT * Math.max(spanBytes, this.#spanBytesMax);
     this.#checkpointing = {
       backlog,
       steps: checkpointSteps(backlog),
-      weightPerByte,
+      weightPerByte: checkpointWeight(backlog) / doneAtBytes,
+      isOversized: spanBytes > this.#spanBytesMax,
+      weightDue: 0,
       weightDone: 0,
     };
   }
@@ -257,11 +277,14 @@ export class LoggedCommits {
     this.#spanBytesMax = Math.min(bytes, this.#spanBytesLimit);
   }
 
-  /** Advances the checkpoint as far as is due when the current span has `spanBytes` bytes. */
-  #checkpointTo(log: CommitLog, spanBytes: number): void {
+  /** Advances the checkpoint for the span's earlier records, in proportion to the next one. */
+  #checkpointShare(log: CommitLog, recordBytes: number): void {
     const checkpointing = this.#checkpointing;
     if (checkpointing === undefined) return;
-    const due = spanBytes * checkpointing.weightPerByte;
+    const { weightPerByte, weightDue } = checkpointing;
+    const share = CATCH_UP * recordBytes * weightPerByte;
+    const due = Math.min(log.spanBytes * weightPerByte, weightDue + share);
+    checkpointing.weightDue = due;
     while (this.#checkpointing !== undefined && checkpointing.weightDone <= due) {
       this.#advance(log, checkpointing);
     }

@@ -33,7 +33,7 @@ import { Reconnecting, type Transactions } from "./transactions.ts";
 export type DiskStorage = Required<Storage>;
 
 export interface SqliteOptions extends DirectoryOptions {
-  /** Limits the size of each of the two log files, for tests. 0 disables the log. */
+  /** The size at which a span of the log is full, for tests. 0 disables the log. */
   readonly spanBytesMax?: number;
   /** MAX_MEMORY, which lowers the default of `spanBytesMax`. */
   readonly maxMemoryBytes?: number;

@@ -1,0 +1,58 @@
+/** Commits that are larger than a span of the log. */
+import { afterEach, beforeEach, expect, type Mock, spyOn, test } from "bun:test";
+import { runAtOnce } from "../../../src/base/time-slice.ts";
+import { EntryTable } from "../../../src/storage/entry-table.ts";
+import type { DiskStorage } from "../../../src/storage/sqlite.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { copyTo, keptIn, open } from "./node-files.ts";
+import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
+
+const LARGE = 1_500;
+/** The most rows that one step of a checkpoint writes. */
+const STEP_ROWS = 256;
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+let directory: string;
+let storage: DiskStorage;
+let model: StorageModel;
+let put: Mock<EntryTable<never>["put"]>;
+let commits = 0;
+
+/** Commits this many new keys, and returns how many rows that wrote to the tables. */
+function commit(keys: number): number {
+  const changes = [changeOf(entriesOf(`k${commits++}-`, keys))];
+  put.mockClear();
+  storage.commit(changes);
+  model.commit(changes);
+  return put.mock.calls.length;
+}
+
+beforeEach(() => {
+  put = spyOn(EntryTable.prototype, "put");
+  directory = newDirectory();
+  storage = open(directory, 4_000);
+  model = new StorageModel();
+  commit(1);
+});
+
+afterEach(() => {
+  put.mockRestore();
+  storage.close();
+});
+
+test("a large commit leaves its rows to the background", () => {
+  expect(commit(LARGE)).toBe(0);
+  runAtOnce(storage.compacting(undefined));
+  expect(put).toHaveBeenCalledTimes(LARGE);
+});
+
+test("commits keep up with table work in proportion to their size, and survive a crash", () => {
+  let backlog = 0;
+  for (const keys of [LARGE, LARGE, 1, 1, LARGE, 1, 100, LARGE, LARGE, LARGE, 1]) {
+    const rows = commit(keys);
+    expect(rows).toBeLessThanOrEqual(3 * keys + STEP_ROWS);
+    backlog += keys - rows;
+    expect(backlog).toBeLessThan(3 * LARGE);
+  }
+  expect(keptIn(copyTo(newDirectory(), directory))).toEqual(model.kept());
+});
