@@ -7,7 +7,7 @@
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Cancel } from "../base/clock.ts";
 import type { Write } from "../entries/entry.ts";
-import { Quota } from "../entries/quota.ts";
+import { Quota, STEP_ENTRIES } from "../entries/quota.ts";
 import type { BatchParts } from "./batch.ts";
 import {
   isRecordKey,
@@ -46,10 +46,12 @@ export class Expiry {
     }
     const clockMs = leader.clockMs();
     const forgetUpTo = this.#forgetUpTo(requestClockMs(clockMs, leader.downtime));
-    const internal = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, REMOVED_AT_ONCE));
+    const limit = Math.max(REMOVED_AT_ONCE, this.#quota.take(replica));
+    // Records share a batch. Each takes a request, and far fewer than this run between two sweeps.
+    const recordsMax = Math.min(limit, STEP_ENTRIES);
+    const internal = this.#tombstonesFor(replica.expiredInternalKeys(forgetUpTo, recordsMax));
     const records = internal.filter(({ key }) => !isSlotKey(key));
     const slots = this.#forgetSlots(internal.filter(({ key }) => isSlotKey(key)));
-    const limit = Math.max(REMOVED_AT_ONCE, this.#quota.take(replica));
     const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, limit));
     if (INJECTED_BUG === "cutoff-apart" && records.length > 0) {
       leader.propose([clock.store(this.#forgottenMs(records))], undefined);
@@ -62,6 +64,7 @@ export class Expiry {
       leader.propose([tombstone], undefined);
     }
     if (records.length + slots + keys.length >= REMOVED_AT_ONCE) {
+      this.#quota.carryOver();
       this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
         this.#cancelNext = undefined;
         this.sweep();

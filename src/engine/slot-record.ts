@@ -21,7 +21,7 @@ export interface SlotRecord {
   readonly reply: string;
 }
 
-export function slotKeyOf({ slot }: SlotUse): string {
+export function slotKeyOf({ slot }: Pick<SlotUse, "slot">): string {
   return PREFIX + slot;
 }
 

@@ -6,16 +6,33 @@ import type { Replica } from "./replica.ts";
 
 /** A stored value causes up to two entries of work: itself and its tombstone. */
 const GAIN = 3;
-/** A step of this many entries takes about as long as the largest request. */
-const ENTRIES_MAX = 32_768;
+/** A step is larger than this only if steps of this size do not keep up. */
+export const STEP_ENTRIES = 32_768;
+/** The gain of those larger steps. It is lower, to keep their turns short. */
+const DEBT_GAIN = 1.5;
+/** A step pays at least this share of the debt, which spreads a burst over many turns. */
+const DEBT_SHARE = 1 / 8;
 
 export class Quota {
   #stored = Number.POSITIVE_INFINITY;
+  /** The entries that are still owed for writes since the work last caught up. */
+  #debt = 0;
+  #isBehind = false;
 
   /** The number of entries that this step owes for the writes since the previous one. */
   take({ stored }: Pick<Replica, "stored">): number {
     const since = Math.max(0, stored - this.#stored);
     this.#stored = stored;
-    return Math.min(ENTRIES_MAX, GAIN * since);
+    const debt = this.#isBehind ? this.#debt + DEBT_GAIN * since : 0;
+    const usual = Math.min(STEP_ENTRIES, Math.max(GAIN * since, debt));
+    const entries = Math.ceil(Math.max(usual, DEBT_SHARE * debt));
+    this.#debt = Math.max(0, debt - entries);
+    this.#isBehind = false;
+    return entries;
+  }
+
+  /** Reports that work is left after this step, so that what a step can't do remains owed. */
+  carryOver(): void {
+    this.#isBehind = true;
   }
 }

@@ -34,6 +34,8 @@ export class TombstoneDropper {
     const keys = replica.dropTombstones(stableWatermark, raisesHorizon, limit);
     if (keys.length < limit) {
       this.#allowance = undefined;
+    } else {
+      this.#quota.carryOver();
     }
     return keys;
   }

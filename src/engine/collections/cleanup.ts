@@ -11,7 +11,7 @@ import type { Proposer } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
 import { prefixOf } from "../../entries/collections/member-entry.ts";
 import type { Write } from "../../entries/entry.ts";
-import { Quota } from "../../entries/quota.ts";
+import { Quota, STEP_ENTRIES } from "../../entries/quota.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 
 /** How many IDs one step checks, and how many members it deletes. Each takes about 10 ms. */
@@ -31,8 +31,9 @@ export class Cleanup {
   #sweepsAgain = false;
   /** IDs that had members but no key when the leader's newest write was `#awaited`. */
   #orphans: string[] = [];
-  /** The next deletion waits for this write, which is later also the previous deletion. */
   #awaited = 0;
+  /** The sequence number of the last deletion that went beyond its quota. */
+  #lastExtra = 0;
   #cancelNext: Cancel | undefined;
 
   constructor(leader: Proposer) {
@@ -51,12 +52,15 @@ export class Cleanup {
     const leader = this.#leader;
     if (this.#orphans.length === 0) this.#findOrphans();
     const isSettled = leader.commitWatermark >= this.#awaited || INJECTED_BUG === "cleaned-early";
+    // A step that waits takes its quota too, or a slow commit would be followed by a long turn.
+    const owed = this.#quotas.deleted.take(leader.replica);
     if (this.#orphans.length > 0) {
       if (leader.refusal !== undefined) return;
-      if (isSettled) this.#deleteMembers();
+      if (isSettled) this.#deleteOwed(owed);
     }
     const isDone = this.#sweepFrom === undefined && !this.#sweepsAgain;
     if (isDone && this.#orphans.length + this.#suspects.length === 0) return;
+    this.#quotas.deleted.carryOver();
     this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
       this.#cancelNext = undefined;
       this.step();
@@ -90,10 +94,22 @@ export class Cleanup {
     this.#awaited = this.#leader.sequence;
   }
 
-  #deleteMembers(): void {
-    const { replica } = this.#leader;
-    const { collections } = replica;
-    const limit = Math.max(DELETED_AT_ONCE, this.#quotas.deleted.take(replica));
+  /** Clients do not wait for earlier deletions to commit, so only work beyond the quota does. */
+  #deleteOwed(owed: number): void {
+    const leader = this.#leader;
+    if (owed < DELETED_AT_ONCE && leader.commitWatermark >= this.#lastExtra) {
+      this.#deleteMembers(DELETED_AT_ONCE);
+      this.#lastExtra = leader.sequence;
+      return;
+    }
+    // Each batch must fit in a frame.
+    for (let left = owed; left > 0 && leader.refusal === undefined; left -= STEP_ENTRIES) {
+      this.#deleteMembers(Math.min(left, STEP_ENTRIES));
+    }
+  }
+
+  #deleteMembers(limit: number): void {
+    const { collections } = this.#leader.replica;
     const tombstones: Write[] = [];
     while (this.#orphans.length > 0 && tombstones.length < limit) {
       const prefix = prefixOf(this.#orphans.at(-1) as string);
@@ -104,6 +120,6 @@ export class Cleanup {
       }
       if (rank === end) this.#orphans.pop();
     }
-    if (tombstones.length > 0) this.#awaited = this.#leader.propose(tombstones, undefined);
+    if (tombstones.length > 0) this.#leader.propose(tombstones, undefined);
   }
 }

@@ -1,7 +1,10 @@
 /** Background work ends, although clients write more between two steps than a plain step does. */
 import { expect, test } from "bun:test";
+import { REMEMBERED_MS, recordKeyOf } from "../../../src/engine/request-record.ts";
+import { slotKeyOf } from "../../../src/engine/slot-record.ts";
 import { MemberSet } from "../../../src/engine/types/sets.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
+import { Quota, STEP_ENTRIES } from "../../../src/entries/quota.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { Follower } from "../../../src/replication/follower/follower.ts";
 import { Leader } from "../../../src/replication/leader/leader.ts";
@@ -30,6 +33,42 @@ test("expiry gains on a steady writer", () => {
   expect(leader.replica.keys).toBe(0);
 });
 
+test.each([
+  ["request", recordKeyOf],
+  ["slot", (slot: string) => slotKeyOf({ slot })],
+])("expiry of %s records gains on a steady writer", (_, keyOf) => {
+  const leader = new ManualLeader();
+  for (const step of STEPS) {
+    const expiresAtMs = leader.nowMs + REMEMBERED_MS;
+    const records = keysOf(step).map((id) => ({ key: keyOf(id), value: "1 ", expiresAtMs }));
+    leader.propose(records, undefined);
+    leader.commit();
+    leader.nowMs = expiresAtMs + 1;
+    leader.engine.tick();
+  }
+  expect(leader.replica.expiredInternalKeys(leader.nowMs, 1)).toEqual([]);
+});
+
+test.each([
+  [45_000, 1],
+  [1_000_000, 1],
+  [1_000_000, 10],
+])("a quota gains on %d writes every %d steps, and spreads them", (writes, every) => {
+  const quota = new Quota();
+  let [stored, done] = [0, 0];
+  for (let step = 0; step < 100; step++) {
+    if (step % every === 0) stored += writes;
+    const entries = quota.take({ stored });
+    quota.carryOver();
+    expect(entries).toBeLessThan((3 * writes) / every);
+    done += entries;
+  }
+  expect(done).toBeGreaterThan(stored);
+  // Work that has caught up owes no large step, however much is written until the next one.
+  quota.take({ stored });
+  expect(quota.take({ stored: 2 * stored })).toBe(STEP_ENTRIES);
+});
+
 function addSets(leader: ViewLeader, keys: string[], members = 1): Promise<void> {
   return leader.run("any", (view) => {
     for (const key of keys) {
@@ -53,6 +92,19 @@ test.each([
     leader.commit();
     leader.engine.tick();
   }
+  expect(leader.replica.collections.members).toBe(0);
+});
+
+test("cleanup spreads what it owes over steps that do not wait for a commit", async () => {
+  const leader = new ViewLeader();
+  await addSets(leader, ["replaced"], 36_000);
+  await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
+  leader.engine.tick();
+  // Real writes of this size would only make the test slow.
+  Object.defineProperty(leader.replica, "stored", { value: leader.replica.stored + 45_000 });
+  leader.engine.tick();
+  expect(leader.batches.at(-1)?.length).toBe(STEP_ENTRIES);
+  leader.engine.tick();
   expect(leader.replica.collections.members).toBe(0);
 });
 
