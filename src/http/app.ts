@@ -35,6 +35,7 @@ import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
 import { type ActivitySources, type AppOptions, countWrites, withForwarded } from "./parts.ts";
 import { BodyBudget } from "./request/body.ts";
+import { ResponseMemory } from "./response/response-memory.ts";
 import { watch } from "./watch/watch.ts";
 import { watchReplicas } from "./watch/watch-replicas.ts";
 
@@ -56,6 +57,7 @@ export function createApp(options: NodeAppOptions) {
     writes: countWrites(service, metrics),
     slow: new SlowRequests(slowLog, connections),
     watches: new OpenWatches(connections),
+    responses: new ResponseMemory(options),
     bodies: new BodyBudget(pendingBytes),
   });
   const { partitioned } = service;
@@ -103,7 +105,7 @@ export function createApp(options: NodeAppOptions) {
   const app = composeApp({
     ...options,
     routes,
-    around: (routed) => keysFirst(calls, logger, routed),
+    around: (routed) => parts.responses.around(keysFirst(calls, logger, routed)),
     requests: metrics.requests,
     observer: parts.slow,
     elsewhere: partitioned === undefined ? [] : [MEMBERS_ELSEWHERE],

@@ -90,6 +90,11 @@ export class Connections {
     return this.underWay() > 1 + waiting;
   }
 
+  /** False once the response has been handed to the OS in full, or the client has disconnected. */
+  isUnderWay(request: Request): boolean {
+    return Boolean(this.#farEndOf(request));
+  }
+
   /** Disables the idle timeout for this request. */
   disableTimeout(request: Request): void {
     this.#servers?.newest.timeout(this.#originals.get(request) ?? request, 0);

@@ -18,6 +18,7 @@ import type { ControllerMetrics } from "./metrics/controller.ts";
 import type { Metrics } from "./metrics/metrics.ts";
 import type { BodyLimits } from "./request/body.ts";
 import { databaseIn } from "./request/query.ts";
+import type { ResponseMemory } from "./response/response-memory.ts";
 
 export interface AppOptions<Service, Measures> {
   readonly service: Service;
@@ -26,7 +27,7 @@ export interface AppOptions<Service, Measures> {
   readonly maxValueBytes: number;
   /** The limit on the total bytes of large bodies that are being received. */
   readonly pendingBytes: number;
-  /** Limits the values that batches and listings return. Undefined for no limit of its own. */
+  /** Limits the size of large responses, and their total. Undefined for no limit of its own. */
   readonly maxMemoryBytes?: number;
   /** How long another node may take to respond to a forwarded request. */
   readonly forwardTimeoutMs: number;
@@ -71,6 +72,7 @@ export interface ActivitySources {
 /** The dependencies of a group member's or a worker's features. */
 export interface HttpParts extends Parts<KvService, Metrics>, ActivitySources {
   readonly writes: Writes;
+  readonly responses: ResponseMemory;
   readonly slow: SlowRequests;
   readonly watches: OpenWatches;
   /** The address at which other nodes reach this node, if there is one. */

@@ -44,6 +44,7 @@ export interface HttpGroupOptions {
   readonly followers: number;
   readonly writeQuorum: number;
   readonly replicationTimeoutMs?: number;
+  readonly maxMemoryBytes?: number;
 }
 
 /** Starts a leader and its followers in memory, without delay; resolves when all are ready. */
@@ -72,6 +73,7 @@ export function startHttpNode(options: {
   readonly addresses: readonly string[] | undefined;
   readonly writeQuorum: number;
   readonly replicationTimeoutMs?: number;
+  readonly maxMemoryBytes?: number;
 }): HttpNode {
   const { id, addresses, writeQuorum, replicationTimeoutMs = 20_000 } = options;
   let node: Node;
@@ -103,6 +105,7 @@ export function startHttpNode(options: {
     logger,
     address: url,
     maxValueBytes: MAX_VALUE_BYTES,
+    maxMemoryBytes: options.maxMemoryBytes,
     pendingBytes: PENDING_BYTES,
     connections: server.connections,
     forwardTimeoutMs: replicationTimeoutMs,

@@ -3,7 +3,7 @@ import { FORMAT_HEADER } from "../../api/backup.ts";
 import { DialBackoff, tlsFor } from "../../base/dial.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { relay } from "../../base/http-relay.ts";
-import { NO_STORE } from "../response/answers.ts";
+import { holding, NO_STORE } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;
 
@@ -75,11 +75,12 @@ export function createProxy(
     if (typeof answer === "string") throw notReached(target, method);
     const limit = bodyMsMax === null ? undefined : setTimeout(abort, bodyMsMax).unref();
     const body = answer.body && relayed(answer.body, () => clearTimeout(limit));
-    return new Response(body, {
+    const response = new Response(body, {
       status: answer.status,
       // Workers of earlier releases send no Cache-Control.
       headers: chosen(answer.headers, ANSWER_HEADERS, { "cache-control": NO_STORE }),
     });
+    return holding(Number(answer.headers.get("content-length")), response);
   };
 }
 

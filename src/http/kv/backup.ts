@@ -19,7 +19,7 @@ import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { countOf, type Query } from "../request/query.ts";
-import { jsonOf, LINES_HEADERS } from "../response/answers.ts";
+import { jsonOf, LINES_HEADERS, STREAMED } from "../response/answers.ts";
 import { route } from "../route.ts";
 import { delayedLine, keyLine, memberLine } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
@@ -35,7 +35,7 @@ const CHASE_MS_MAX = 50;
 
 const encoder = new TextEncoder();
 
-export function backup({ service, connections, watches, forwardTimeoutMs }: HttpParts) {
+export function backup({ service, connections, watches, responses, forwardTimeoutMs }: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
 
@@ -54,6 +54,7 @@ export function backup({ service, connections, watches, forwardTimeoutMs }: Http
 
   async function save(request: Request, query: Query): Promise<Response> {
     const { isLocal, partition } = readQuery(query);
+    await responses.reserve(request, STREAMED);
     connections?.disableTimeout(request);
     if (isLocal) {
       return respond(request, await localBackup({ service, request, proxy, partition }), true);

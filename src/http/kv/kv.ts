@@ -1,5 +1,5 @@
 /** `PUT`, `GET` and `DELETE /kv/{key}`: the native single-key API, and the hot path. */
-import type { FoundEntry, ReadLevel } from "../../api/service.ts";
+import type { FoundEntry, KeyService, ReadLevel } from "../../api/service.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { isCollection } from "../../entries/value.ts";
@@ -14,6 +14,7 @@ import {
   NO_STORE,
   quote,
   REVALIDATE,
+  SMALL_RESPONSE_BYTES,
   taggedText,
   toKvError,
 } from "../response/answers.ts";
@@ -63,7 +64,11 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     const timing = parts.slow.timingOf(request);
     let entry: FoundEntry | undefined;
     try {
-      entry = await keysOf(request).service.readLinearizable(key, timing);
+      const keys = keysOf(request).service;
+      // One confirmation of the leader releases all waiting reads, and each copies its value.
+      const bytes = expectedBytes(keys, key);
+      if (bytes > SMALL_RESPONSE_BYTES) await parts.responses.reserve(request, bytes);
+      entry = await keys.readLinearizable(key, timing);
     } catch (error) {
       return relayIfFollower(request, key, error);
     }
@@ -126,6 +131,18 @@ export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch
       return fail(error, request);
     }
   };
+}
+
+/** The size of the value in the local replica, or 0 if that can't tell. */
+function expectedBytes(service: KeyService, key: string): number {
+  try {
+    const body = service.peekLocal?.(key);
+    return body === undefined ? 0 : body.bodyEnd - body.bodyStart;
+  } catch (error) {
+    // A node whose replica can't be read still forwards linearizable reads.
+    if (error instanceof KvError) return 0;
+    throw error;
+  }
 }
 
 function levelOf(query: Query, byDefault: ReadLevel): ReadLevel {

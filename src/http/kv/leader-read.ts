@@ -10,7 +10,7 @@ import { valueIn } from "../../entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOfKey } from "../request/path.ts";
 import { databaseIn, queryOf } from "../request/query.ts";
-import { NO_STORE } from "../response/answers.ts";
+import { holding, NO_STORE } from "../response/answers.ts";
 import { PAGE_PARAMETERS } from "./members.ts";
 import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 
@@ -56,7 +56,8 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
     }
     const { status, head, body } = exchange;
     if (status === 200 && isRaw(request.url)) return rawAnswerOf(key, body);
-    return new Response(status === 304 ? null : body, { status, headers: passedHeaders(head) });
+    const init = { status, headers: passedHeaders(head) };
+    return holding(body.length, new Response(status === 304 ? null : body, init));
   };
 }
 

@@ -9,7 +9,7 @@ import { invalidField, readRawBody } from "../request/body.ts";
 import { keyOfPath } from "../request/path.ts";
 import { queryOf, strictQuery } from "../request/query.ts";
 import { ttlOf } from "../request/ttl.ts";
-import { REVALIDATE } from "../response/answers.ts";
+import { holding, REVALIDATE } from "../response/answers.ts";
 
 export function isRaw(url: string): boolean {
   const raw = queryOf(url, ["raw"]).get("raw");
@@ -41,5 +41,6 @@ export function rawAnswer(stored: Value, etag: string): Response {
   const type = raw ? "application/octet-stream" : isText ? "text/plain" : "application/json";
   // A browser must not interpret a stored value as HTML.
   const headers = { etag, "cache-control": REVALIDATE, "x-content-type-options": "nosniff" };
-  return new Response(body, { headers: { ...headers, "content-type": type } });
+  const answer = new Response(body, { headers: { ...headers, "content-type": type } });
+  return holding(body.length, answer);
 }

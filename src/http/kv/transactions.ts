@@ -1,14 +1,16 @@
 /** `PUT`, `DELETE` and `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
 import { checkKey } from "../../api/keys.ts";
 import type { Operation } from "../../api/operations.ts";
+import type { Writes } from "../../api/service.ts";
 import {
   BATCH_BYTES_MAX,
   BATCH_TOUCHED_BYTES_MAX,
   replyBytesOf,
   type TransactionAnswer,
 } from "../../api/transaction.ts";
+import { KvError } from "../../base/errors.ts";
 import { invariant } from "../../base/invariant.ts";
-import { type HttpParts, keysFor } from "../parts.ts";
+import { countWrites, type HttpParts, keysFor, partsFor } from "../parts.ts";
 import { readBatch, wholeNumber } from "../request/batch-body.ts";
 import { invalidRequest, onlyFields, parseFields, readBody, valueOfBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
@@ -16,7 +18,7 @@ import { keyOfPath } from "../request/path.ts";
 import { conditionsOf, hasPreconditions, onceOf, requestIdOf } from "../request/preconditions.ts";
 import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
-import { quote, writtenText } from "../response/answers.ts";
+import { quote, SMALL_RESPONSE_BYTES, writtenText } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
 import { resultText, ttlField, valueField, versionText } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
@@ -28,6 +30,8 @@ const PARAMETERS = ["key", "db"];
 
 /** A batch's response with more than this in values is streamed, as encoding it takes long. */
 const STREAMED_UNITS = 8 * 1024 * 1024;
+/** A higher factor saves attempts, and a lower one reserves less room in vain. */
+const ROOM_GROWTH = 8;
 
 /** Runs one operation with the preconditions and idempotency key in the request's headers. */
 function executeOne(
@@ -56,7 +60,6 @@ export async function writeItem(
 
 export function transactions(parts: HttpParts) {
   const confirmed = createConfirmed(parts);
-  const readBytes = replyBytesOf(parts) + BATCH_BYTES_MAX;
 
   async function patch(request: Request): Promise<Response> {
     const { url } = request;
@@ -73,11 +76,13 @@ export function transactions(parts: HttpParts) {
 
   async function batch(request: Request): Promise<Response> {
     const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
-    const asked = readBatch(await readBody(request, limits), parts.maxValueBytes);
-    const { writes } = keysFor(request, parts, databaseIn(request.url));
+    const body = await readBody(request, limits);
+    const asked = readBatch(body, parts.maxValueBytes);
     const reads = asked.operations.some((operation) => operation.do === "get");
-    const limit = reads && readBytes < BATCH_TOUCHED_BYTES_MAX && { bytesMax: readBytes };
-    const transaction = { ...onceOf(request, asked), valuesOnly: true, ...limit };
+    const writes = reads
+      ? withRoomForResults(request, parts, body.length)
+      : keysFor(request, parts, databaseIn(request.url)).writes;
+    const transaction = { ...onceOf(request, asked), valuesOnly: true };
     const answer = await writes.execute(transaction, parts.slow.timingOf(request));
     const { version, results } = answer;
     const head = `{"version":${versionText(version)},"results":[`;
@@ -107,6 +112,32 @@ export function transactions(parts: HttpParts) {
     route("POST /batch", BATCH_DOC, batch),
     route("POST /settle", SETTLE_DOC, settle),
   ];
+}
+
+/**
+ * A batch can't be refused once it is applied, and the size of its results is unknown before. So it
+ * runs with a low limit first, and reserves more room whenever the leader refuses it as too large.
+ */
+function withRoomForResults(request: Request, parts: HttpParts, bodyBytes: number): Writes {
+  const { service } = keysFor(request, parts, databaseIn(request.url));
+  const mostBytes = Math.min(replyBytesOf(parts) + BATCH_BYTES_MAX, BATCH_TOUCHED_BYTES_MAX);
+  const writes: Writes = {
+    async execute(transaction, timing) {
+      let bytesMax = bodyBytes + SMALL_RESPONSE_BYTES;
+      for (;;) {
+        try {
+          return await service.execute({ ...transaction, bytesMax }, timing);
+        } catch (error) {
+          const isTooLarge = error instanceof KvError && error.code === "too_large";
+          if (!isTooLarge || bytesMax >= mostBytes) throw error;
+        }
+        bytesMax = Math.min(ROOM_GROWTH * bytesMax, mostBytes);
+        await parts.responses.reserve(request, bytesMax);
+      }
+    },
+  };
+  // All attempts count as one write, and only at the first node.
+  return partsFor(request, parts) === parts ? countWrites(writes, parts.metrics) : writes;
 }
 
 function patchOf(key: string, fields: ReadonlyMap<string, string>): Operation {

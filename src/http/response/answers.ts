@@ -31,9 +31,33 @@ export function quote(text: string): string {
   return NEEDS_NO_ESCAPE.test(text) ? `"${text}"` : JSON.stringify(text);
 }
 
+/** A response up to this size usually fits in the socket's buffer, and is not counted. */
+export const SMALL_RESPONSE_BYTES = 32 * 1024;
+/** The size of a response that is produced as fast as its client reads. */
+export const STREAMED = Number.POSITIVE_INFINITY;
+
+const HELD_BYTES = new WeakMap<Response, number>();
+
+/** Records how much memory a response holds until it is read, which the runtime does not tell. */
+export function holding(bytes: number, response: Response): Response {
+  if (bytes > SMALL_RESPONSE_BYTES) HELD_BYTES.set(response, bytes);
+  return response;
+}
+
+/** Zero for a small response. */
+export function heldBytesOf(response: Response): number {
+  return HELD_BYTES.get(response) ?? 0;
+}
+
+export function textAnswer(text: string, init: ResponseInit): Response {
+  const response = new Response(text, init);
+  // A UTF-16 code unit takes at most three bytes.
+  if (3 * text.length <= SMALL_RESPONSE_BYTES) return response;
+  return holding(Buffer.byteLength(text), response);
+}
+
 export function jsonText(text: string, status = 200): Response {
-  if (status === 200) return new Response(text, PLAIN);
-  return new Response(text, { status, headers: PLAIN_HEADERS });
+  return textAnswer(text, status === 200 ? PLAIN : { status, headers: PLAIN_HEADERS });
 }
 
 /** Responds to a write. No Cache-Control is needed: PUT and DELETE are not cacheable (RFC 9111). */
@@ -43,11 +67,12 @@ export function writtenText(text: string): Response {
 
 export function taggedText(text: string, etag: string): Response {
   TAGGED_HEADERS.set("etag", etag);
-  return new Response(text, TAGGED);
+  return textAnswer(text, TAGGED);
 }
 
+/** For errors and reports, which hold no values and must not wait behind unread responses. */
 export function jsonOf(value: unknown, status = 200): Response {
-  return jsonText(JSON.stringify(value), status);
+  return new Response(JSON.stringify(value), { status, headers: PLAIN_HEADERS });
 }
 
 export const READS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);

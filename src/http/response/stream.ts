@@ -1,7 +1,7 @@
 /** Streams large JSON objects in chunks, so that the whole store is never one string in memory. */
 import { systemClock } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { NO_STORE } from "./answers.ts";
+import { holding, NO_STORE, STREAMED, textAnswer } from "./answers.ts";
 
 const CHUNK_TEXT = 64 * 1024;
 
@@ -45,7 +45,7 @@ export function streamMembers<T>(
 
   const first = nextText(head);
   const headers = { "content-type": "application/json", "cache-control": NO_STORE };
-  if (done) return new Response(encoder.encode(first), { headers });
+  if (done) return textAnswer(first, { headers });
   const body = new ReadableStream<Uint8Array>({
     start: (controller) => controller.enqueue(encoder.encode(first)),
     async pull(controller) {
@@ -64,5 +64,5 @@ export function streamMembers<T>(
       iterator.return?.();
     },
   });
-  return new Response(body, { headers });
+  return holding(STREAMED, new Response(body, { headers }));
 }
