@@ -49,6 +49,16 @@ export function roleBeside(name: string, role: string): string {
   return role === "follower" && name === "leader" ? "now a follower" : role;
 }
 
+/** A node's name inside a sentence, where a bare `leader` would read as the current leader. */
+export function nodeInSentence(name: string): string {
+  return /^(?:leader|follower|primary|replica)$/i.test(name) ? `node "${name}"` : name;
+}
+
+/** Nodes at the start of a sentence. Their names keep their case. */
+export function nodeAsSubject(...names: readonly string[]): string {
+  return list(names.map(nodeInSentence)).replace(/^node "/, 'Node "');
+}
+
 /** `a and b` if all are needed, otherwise `any one of a, b and c` or `any 2 of a, b and c`. */
 export function anyOf(names: readonly string[], needed: number): string {
   if (needed >= names.length) return list(names);

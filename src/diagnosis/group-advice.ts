@@ -4,8 +4,8 @@ import type { Note } from "../api/overview.ts";
 import { quorumRisk, quorumWeakness, safestQuorum, votingFollowers } from "../api/quorum-risk.ts";
 import type { LevelStatus } from "../api/status.ts";
 import { maxOf } from "../base/arrays.ts";
-import { anyOf, list } from "../base/words.ts";
-import { type Group, refusalsIn, uniqueName } from "./group.ts";
+import { anyOf, list, nodeInSentence } from "../base/words.ts";
+import { type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
 import {
   memberCommand,
   note,
@@ -217,14 +217,13 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
         !refusals.some(({ from, to }) => from === one || to === one.address),
     )
     .flatMap(({ status }) => status ?? []);
+  const named = (member: Member) => nodeInSentence(uniqueName(member, group.members));
   return [
     ...reportsOf([...others, ...(removed ? [removed] : [])], notReady).map((each) =>
       withJoinCommand(each, flags),
     ),
     ...[...Map.groupBy(refusals, ({ to, reason }) => `${to}: ${reason}`)].map(([what, same]) =>
-      note(
-        `No link from ${list(same.map(({ from }) => uniqueName(from, group.members)))} to ${what}.`,
-      ),
+      note(`No link from ${list(same.map(({ from }) => named(from)))} to ${what}.`),
     ),
     upgradeNote(group),
     ...resourceWarnings(nodes),

@@ -2,7 +2,7 @@
 import type { Finding, Note, Overview, OverviewNode } from "../api/overview.ts";
 import { quorumRisk, quorumWeakness, votingFollowers } from "../api/quorum-risk.ts";
 import type { StatusAnswer } from "../api/status.ts";
-import { count, list } from "../base/words.ts";
+import { count, list, nodeAsSubject, nodeInSentence } from "../base/words.ts";
 import { addressesOf, type Group, type Member, refusalsIn, uniqueName } from "./group.ts";
 import { notesOf } from "./group-advice.ts";
 import { note } from "./note.ts";
@@ -71,7 +71,8 @@ function absenceNotes(group: Group): Note[] {
   const away = members.filter(
     ({ follower, address }) => follower?.connected === false && !refused.includes(address),
   );
-  const names = (some: readonly Member[]) => list(some.map((one) => uniqueName(one, members)));
+  const names = (some: readonly Member[]) =>
+    list(some.map((one) => nodeInSentence(uniqueName(one, members))));
   const down = away.filter(({ status, isLoading }) => status === undefined && !isLoading);
   const cut = away.filter(({ status }) => status !== undefined);
   if (leader?.status?.ready === false) return [];
@@ -102,7 +103,7 @@ export function groupHeadline(group: Group): Finding {
 function withoutLeader(group: Group, statuses: readonly StatusAnswer[]): Finding {
   const following = statuses.find(({ role, ready }) => role === "follower" && ready);
   if (following !== undefined) {
-    const sentence = `${following.node} still follows ${following.leader}.`;
+    const sentence = `${nodeAsSubject(following.node)} still follows ${following.leader}.`;
     return { tone: "warn", title: "The leader is not responding.", sentence };
   }
   const title = isElecting(group) ? "An election is in progress." : "There is no leader.";
@@ -130,7 +131,7 @@ function withLeader(status: StatusAnswer, all: readonly Member[]): Finding {
   const missing = down.length > 0 ? down : all.filter(({ follower }) => follower?.synced === false);
   if (missing.length > 0) {
     const names = missing.map((one) => uniqueName(one, all));
-    const who = `${list(names)} ${names.length === 1 ? "is" : "are"}`;
+    const who = `${nodeAsSubject(...names)} ${names.length === 1 ? "is" : "are"}`;
     const title = `${who} ${down.length > 0 ? "not connected" : "catching up"}.`;
     return { tone: "warn", title, sentence };
   }

@@ -1,7 +1,7 @@
 /** Notes on what needs attention, and the commands that they suggest. */
 import type { Note } from "../api/overview.ts";
 import type { StatusAnswer } from "../api/status.ts";
-import { shellWord } from "../base/words.ts";
+import { nodeInSentence, shellWord } from "../base/words.ts";
 
 export function note(message: string, ...commands: string[]): Note {
   return { message, commands };
@@ -15,7 +15,7 @@ export function reportsOf<Status extends { readonly node: string }>(
   const reports = nodes.flatMap((status) => messagesOf(status).map((text) => ({ text, status })));
   return [...Map.groupBy(reports, ({ text }) => text)].map(([text, same]) => {
     const names = new Set(same.map(({ status }) => status.node));
-    return note(`${text} (reported by ${[...names].join(", ")})`);
+    return note(`${text} (reported by ${[...names].map(nodeInSentence).join(", ")})`);
   });
 }
 

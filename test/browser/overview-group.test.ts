@@ -88,7 +88,7 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
     await pressByKeyboard(page, page.getByRole("button", { name: `Promote ${other.id}` }));
     await answerDialog(page, `Promote ${other.id}`);
     await boxOf(page, other.id).getByText("now the leader", { exact: true }).waitFor();
-    await page.getByText(`${group.leader.id} is not connected.`).waitFor();
+    await page.getByText(`Node "${group.leader.id}" is not connected.`).waitFor();
 
     other.kill("SIGKILL");
     await page.getByText("There is no leader.").waitFor();

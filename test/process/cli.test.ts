@@ -580,7 +580,7 @@ describe("kvnode cluster", () => {
     expect(table).toMatch(/write quorum 1 of 1.*Removed from the group: follower2/s);
     expect(examples).toContain(`:${port + 1}/kv/greeting`);
     expect(examples).toContain("# stops follower1");
-    expect(examples).toMatch(/^Faults page: (\S+)$.*^Start here: \1 /ms);
+    expect(examples).toMatch(/^Start here .*\nFaults page: \S+$/m);
     expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
     cluster.kill("SIGTERM");
     await cluster.finished;

@@ -105,7 +105,7 @@ export function startHttpNode(options: {
     logger,
     address: url,
     maxValueBytes: MAX_VALUE_BYTES,
-    maxMemoryBytes: options.maxMemoryBytes,
+    maxMemoryBytes: options.maxMemoryBytes ?? Number.POSITIVE_INFINITY,
     pendingBytes: PENDING_BYTES,
     connections: server.connections,
     forwardTimeoutMs: replicationTimeoutMs,

@@ -67,7 +67,7 @@ async function startLab(nodes: number, flags: readonly string[]): Promise<LabClu
   };
 }
 
-/** The distinct URLs that `kvnode cluster` prints outside its table and its example commands. */
+/** The URLs that `kvnode cluster` prints outside its table and its example commands. */
 export function addressesToOpen(output: string): string[] {
-  return [...new Set(output.match(/(?<=^\S.*: )https?:\S+/gm))];
+  return output.match(/(?<=^\S.*: )https?:\S+/gm) ?? [];
 }

@@ -2,6 +2,7 @@ import type { FunctionComponent } from "preact";
 import { useCallback, useEffect, useMemo, useState } from "preact/hooks";
 import type { Finding, Overview } from "../../api/overview.ts";
 import type { Session } from "../../api/session.ts";
+import { nodeAsSubject } from "../../base/words.ts";
 import { ActivityView } from "./activity/activity-view.tsx";
 import { KeysView } from "./keys/keys-view.tsx";
 import { LabView } from "./lab/lab-view.tsx";
@@ -102,7 +103,7 @@ function unresponsive({ kind, node }: Session): Finding {
     worker: "Restart it. Its partitions fail over to other workers.",
     member: "Restart it, or open the console of another node.",
   }[kind];
-  const title = `${node} is not responding.`;
+  const title = `${nodeAsSubject(node)} is not responding.`;
   return { tone: "bad", title, sentence: `${sentence} What you see here is out of date.` };
 }
 

@@ -34,12 +34,13 @@ export function printWelcome({ plan, nodes }: RunningCluster, welcome: Welcome, 
     [`\nTry from another terminal${clientNeeds(plan.settings)}:`, ...examples].join("\n  "),
   );
   if (hint !== undefined) printLine(hint);
-  // Scripts take the URL for `kvnode prove --lab` from this line. A person needs only the next one.
-  if (lab !== undefined && !process.stdout.isTTY) printLine(`Faults page: ${lab}`);
   const what = lab === undefined ? "nodes and keys" : "nodes, keys, faults and lessons";
-  printLine(`
-${colors.bold(`Start here: ${lab ?? `${url}/`}`)} shows the ${what}.
-Ctrl-C stops all nodes.`);
+  // Scripts take the URL for `kvnode prove --lab` from the line "Faults page".
+  const start =
+    lab !== undefined && !process.stdout.isTTY
+      ? `Start here to see the ${what}.\nFaults page: ${lab}`
+      : `${colors.bold(`Start here: ${lab ?? `${url}/`}`)} shows the ${what}.`;
+  printLine(`\n${start}\nCtrl-C stops all nodes.`);
 }
 
 export function welcomeToGroup({ settings }: ClusterPlan, group: StartedGroup): Welcome {

@@ -1,9 +1,11 @@
 /** The endpoints behind the Lab view: they report the nodes' state and inject faults. */
+
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { LabView, SeenNode } from "../../api/lab-view.ts";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import { UsageError } from "../../base/exit-code.ts";
+import { nodeAsSubject } from "../../base/words.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
 import { type Answer, type NodeRequest, parseObject } from "../../client/exchange.ts";
@@ -67,7 +69,8 @@ async function forward(lab: LocalLab, name: unknown, request: NodeRequest): Prom
   const client = new NodeClient(lab.find(name).plan.address, WRITE_TIMEOUT_MS);
   const reply = await client.request(request).catch(ignoreFailure);
   if (reply !== undefined) return Response.json(reply.body, { status: reply.status });
-  const message = `${name} did not respond. The request may or may not have been applied.`;
+  const who = nodeAsSubject(String(name));
+  const message = `${who} did not respond. The request may or may not have been applied.`;
   const body = { error: "unreachable", message, outcome: "indeterminate" };
   return Response.json(body, { status: 504 });
 }

@@ -3,6 +3,7 @@
 import type { SeenLink, SeenNode } from "../../api/lab-view.ts";
 import type { LinkRule } from "../../api/link-rules.ts";
 import { CommandError, UsageError } from "../../base/exit-code.ts";
+import { nodeAsSubject } from "../../base/words.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
 import type { ChildNode } from "../cluster/child-node.ts";
@@ -64,7 +65,8 @@ export class LocalLab {
   async act(name: string, deed: NodeAction): Promise<void> {
     const node = this.find(name);
     if (deed === "start") return this.#start(node);
-    if (!node.running) throw new UsageError(`${name} is not running. Start it first.`);
+    if (!node.running)
+      throw new UsageError(`${nodeAsSubject(name)} is not running. Start it first.`);
     if (deed === "freeze") return node.freeze();
     if (deed === "stop") return this.#running.end(node, "SIGTERM");
     if (deed === "kill") return this.#running.end(node, "SIGKILL");
@@ -130,5 +132,7 @@ async function untilItAnswers(node: ChildNode): Promise<void> {
     else if (health !== undefined) return;
     await Bun.sleep(ANSWER_POLL_MS);
   }
-  throw new CommandError(`${id} is not responding. Check the output of kvnode cluster.`);
+  throw new CommandError(
+    `${nodeAsSubject(id)} is not responding. Check the output of kvnode cluster.`,
+  );
 }

@@ -1,5 +1,7 @@
 /** Records the cluster's state before a lesson and restores it afterward. */
+
 import type { ConfigAnswer } from "../../api/config.ts";
+import { nodeAsSubject } from "../../base/words.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { NodeRequest } from "../../client/exchange.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";
@@ -38,7 +40,7 @@ export async function recordCluster(lab: LocalLab, signal: AbortSignal): Promise
   const { nodes } = lab;
   const away = nodes.find(({ state }) => state !== "running");
   if (away !== undefined)
-    throw new LessonError(`${away.name} is ${away.state}. Click Repair all first.`);
+    throw new LessonError(`${nodeAsSubject(away.name)} is ${away.state}. Click Repair all first.`);
   if (lab.links.length > 0)
     throw new LessonError("A link is cut or delayed. Click Repair all first.");
   const seen = await Promise.all(nodes.map(statusOf));

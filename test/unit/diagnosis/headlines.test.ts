@@ -96,6 +96,12 @@ describe("the headline of a group", () => {
   test.each<[string, ...(object | undefined)[]]>([
     [`ok: Healthy. ${WAITS}`, leading(READY, READY), {}, {}],
     [`warn: c is not connected. ${WAITS}`, leading(READY, { connected: false }), {}, undefined],
+    [
+      `warn: Node "leader" is not connected. ${WAITS}`,
+      leading(READY, { connected: false }),
+      {},
+      { node: "leader" },
+    ],
     [`warn: b is catching up. ${WAITS}`, leading({ ...READY, synced: false }, READY), {}, {}],
     [
       "ok: Healthy. A write waits for 1 of 1 follower.",

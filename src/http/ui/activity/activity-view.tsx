@@ -3,7 +3,7 @@
 import { Fragment } from "preact";
 import type { RecentEvent } from "../../../api/activity.ts";
 import type { Finding, OverviewNode } from "../../../api/overview.ts";
-import { clockTime } from "../../../base/words.ts";
+import { clockTime, nodeAsSubject } from "../../../base/words.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Denied } from "../parts/controls.tsx";
 import { Card, Table } from "../parts/layout.tsx";
@@ -65,12 +65,12 @@ export function ActivityView({ parameters }: { readonly parameters: RouteParamet
 function obstacleOf(node: OverviewNode | undefined): Finding | undefined {
   if (node?.state === "down") {
     const sentence = "Start it, or select another node to see its events.";
-    return { tone: "warn", title: `${node.name} is down.`, sentence };
+    return { tone: "warn", title: `${nodeAsSubject(node.name)} is down.`, sentence };
   }
   // A node that responds without traffic counters has no slow log either.
   if (node === undefined || node.keys === null || node.traffic !== null) return undefined;
   const sentence = "Upgrade it to see its activity, or select another node.";
-  return { tone: "warn", title: `${node.name} runs an earlier release.`, sentence };
+  return { tone: "warn", title: `${nodeAsSubject(node.name)} runs an earlier release.`, sentence };
 }
 
 /** A controller's events have no level. */

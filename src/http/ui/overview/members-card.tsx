@@ -1,7 +1,7 @@
 /** The members of a group, with the controls to add, remove and promote one. */
 import { useState } from "preact/hooks";
 import type { Overview, OverviewNode } from "../../../api/overview.ts";
-import { roleBeside, size } from "../../../base/words.ts";
+import { nodeAsSubject, nodeInSentence, roleBeside, size } from "../../../base/words.ts";
 import { viaNode } from "../net/requests.ts";
 import { Button, Denied, Field, Form } from "../parts/controls.tsx";
 import { Card, Table } from "../parts/layout.tsx";
@@ -105,22 +105,22 @@ function removing({ name, address, role }: OverviewNode): AdminAction {
   const first = role === "leader" ? "It first hands over to another voter. " : "";
   const text = `${first}It stops serving keys, and can join again only with an empty DATA_DIR.`;
   return {
-    question: { title: `Remove ${name}?`, text, yes: `Remove ${name}` },
+    question: { title: `Remove ${nodeInSentence(name)}?`, text, yes: `Remove ${name}` },
     call: { method: "DELETE", path: `/members/${encodeURIComponent(address)}` },
-    busy: `Removing ${name} …`,
-    done: `Removed ${name}.`,
+    busy: `Removing ${nodeInSentence(name)} …`,
+    done: `Removed ${nodeInSentence(name)}.`,
   };
 }
 
 function promoting({ name }: OverviewNode, force: boolean): AdminAction {
   const question = force
     ? {
-        title: `Force the promotion of ${name}?`,
+        title: `Force the promotion of ${nodeInSentence(name)}?`,
         text: "Acknowledged writes that only the missing nodes have will be lost permanently.",
         yes: "Promote and accept the loss",
       }
     : {
-        title: `Promote ${name}?`,
+        title: `Promote ${nodeInSentence(name)}?`,
         text: "It becomes the leader. The current leader, if it is running, becomes a follower.",
         yes: `Promote ${name}`,
       };
@@ -128,7 +128,7 @@ function promoting({ name }: OverviewNode, force: boolean): AdminAction {
   return {
     question,
     call: { method: "POST", path, body: JSON.stringify({ force }) },
-    busy: `Promoting ${name} …`,
-    done: `${name} is the leader.`,
+    busy: `Promoting ${nodeInSentence(name)} …`,
+    done: `${nodeAsSubject(name)} is the leader.`,
   };
 }

@@ -39,7 +39,8 @@ export function PartitionsCard({ overview }: { readonly overview: Overview }) {
   const [element, width] = useSize();
   const [selection, select] = useState<Selection>();
   const { note, run } = useAdmin();
-  const partitions = status?.partitions ?? lastPlacements(overview);
+  const last = useMemo(() => lastPlacements(overview), [overview]);
+  const partitions = status?.partitions ?? last;
   const replicas = useMemo(() => indexReplicas({ partitions }), [partitions]);
   const layout = layoutStrip(partitions.length, width);
   const stripOf = (worker: string) => (
@@ -80,7 +81,7 @@ export function PartitionsCard({ overview }: { readonly overview: Overview }) {
         </ul>
       </div>
       {controller === null && (
-        <p class="quiet">
+        <p class="quiet map-source">
           {lastMap.length > 0
             ? "No controller leads, so this is the last map that this worker received."
             : "No controller leads. A worker's console shows its last map, if it has one."}

@@ -2,7 +2,7 @@
 import { useRef, useState } from "preact/hooks";
 import type { LabView } from "../../../../api/lab-view.ts";
 import type { Finding } from "../../../../api/overview.ts";
-import { count } from "../../../../base/words.ts";
+import { count, nodeInSentence } from "../../../../base/words.ts";
 import { ask } from "../../net/browser.ts";
 import { failureNote, type Note, type Reply } from "../../net/requests.ts";
 import { usePoll } from "../../net/use-poll.ts";
@@ -110,7 +110,7 @@ function WriteCard({ state, watched, onWatch, whileWriting }: WriteProps) {
   const node = (writable.find(({ name }) => name === chosen) ?? state.leader ?? writable[0])?.name;
   const write = async (value: string | undefined) => {
     if (node === undefined) return setNote(NO_LEADER);
-    setNote({ tone: "busy", title: `Waiting for ${node} …`, sentence: "" });
+    setNote({ tone: "busy", title: `Waiting for ${nodeInSentence(node)} …`, sentence: "" });
     const body = JSON.stringify({ node, key: watched, value });
     const sent = ask({ method: "POST", path: "/lab/write", body });
     await whileWriting(sent.then((reply) => setNote(noteOf(reply, state))));
