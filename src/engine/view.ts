@@ -248,13 +248,16 @@ export class View {
     return this.#written(key) ?? this.#source.replica.outline(key);
   }
 
-  /** Stores or deletes a member's entry. Throws `too_large` after too many. */
-  putMember(key: string, value: string | undefined): void {
+  /**
+   * Stores or deletes a member's entry. Throws `too_large` after too many. `readBytes` is what a
+   * read of the member has already counted.
+   */
+  putMember(key: string, value: string | undefined, readBytes = 0): void {
     if (++this.#membersWritten > MEMBERS_WRITTEN_MAX) throw tooManyMembers("writes");
     if (value === undefined) this.delete(key);
     else this.put(key, { value, type: "bytes" });
     // The keys of that many members would otherwise take a batch beyond the size of a frame.
-    this.touchedBytes += key.length;
+    this.touchedBytes += Math.max(0, key.length - readBytes);
     this.checkTouched();
   }
 

@@ -280,7 +280,7 @@ export class Keyspace {
     const room = this.#room;
     const { mayGrow } = room;
     // What it writes is in memory already, and is no part of the reply.
-    const bytesMax = room.bytesMax * readsPerMember(operations) + writtenBytesOf(operations);
+    const bytesMax = room.bytesMax + writtenBytesOf(operations);
     transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, bytesMax);
     const retry = async (error: unknown) => {
       if (mayGrow && isTouchesTooMuch(error)) {
@@ -353,12 +353,6 @@ export class Keyspace {
 
 function transactionOf(operations: readonly Operation[], conditions = NO_CONDITIONS): Transaction {
   return { conditions, operations, unversioned: true, bytesMax: TOUCHED_BYTES_MAX };
-}
-
-/** A pop reads each member for its reply, and again to remove it. */
-function readsPerMember(operations: readonly Operation[]): number {
-  const only = operations.length === 1 ? operations[0] : undefined;
-  return only?.do === "call" && only.writes ? 2 : 1;
 }
 
 /** An estimate that counts a collection's members with their longer stored keys. */

@@ -100,6 +100,10 @@ test("workers at a follower drain the queue that has filled the group", async ()
   const isReleased = async () => (await statusOf(leader)).memory.usedBytes < full - 10 * MIB;
   await waitUntil(isReleased, { what: "the release of the reply" });
   expect(await fillQueue()).toBeGreaterThan(count / 2);
+
+  // The queue fits in a reply only if its members are counted once.
+  await wire.ask("LMPOP 1 jobs LEFT COUNT 1000");
+  expect(await wire.ask("LLEN jobs")).toBe(":0\r\n");
 });
 
 test("a full group with eviction accepts every SET EX", async () => {

@@ -52,13 +52,15 @@ const SCRIPT = optional<CalledScript>({
 export const CALL_HANDLERS: Handlers<RedisCall> = {
   call: {
     run(call, view) {
+      const touchedBefore = view.touchedBytes;
       const { reply, messages } = view.interpreter.run(call, view);
       // The key tells the caller which partition has the write.
       const result = absent(call.key || (view.discovered?.values().next().value ?? ""));
       result.value = reply;
       result.type = "string";
       result.messages = messages;
-      view.touchedBytes += reply.length;
+      // Most replies consist of what the command has read, which is counted already.
+      view.touchedBytes = Math.max(view.touchedBytes, touchedBefore + reply.length);
       return result;
     },
     codec: {

@@ -128,13 +128,18 @@ export class Collection {
     if (this.#prefix === "") return false;
     const key = memberKey(this.#prefix, name);
     const old = this.#outline(key, name);
-    if (old === undefined) return false;
-    this.#view.putMember(key, undefined);
+    if (old !== undefined) this.remove(old, key);
+    return old !== undefined;
+  }
+
+  /** Deletes a member that was just read with its value, without reading or counting it again. */
+  remove(old: MemberOutline, key = memberKey(this.#prefix, old.name)): void {
+    const { name, value } = old;
+    this.#view.putMember(key, undefined, name.length + value.length);
     this.#record(key, old, undefined);
     this.#size = this.#size > 1 ? this.#size - 1 : this.length;
     this.#bytes = Math.max(0, this.#bytes - name.length - valueLengthOf(old));
     this.#save();
-    return true;
   }
 
   /**
@@ -185,7 +190,9 @@ export class Collection {
     const taken = Math.min(count, length);
     const start = end === "first" ? 0 : length - taken;
     const members = this.slice(start, start + taken);
-    this.deleteSlice(start, start + taken);
+    const singlyMax = taken === length ? COPIED_ABOVE : Math.max(TAKEN_SINGLY_MAX, length / 2);
+    if (taken > singlyMax) this.deleteSlice(start, start + taken);
+    else for (const member of members) this.remove(member);
     return end === "first" ? members : members.reverse();
   }
 
@@ -276,3 +283,5 @@ export class Collection {
 
 /** Removing up to this many members one by one is quick enough. */
 const COPIED_ABOVE = 64;
+/** A pop copies the remaining members only above this, because they take room from its reply. */
+const TAKEN_SINGLY_MAX = 10_000;

@@ -26,9 +26,9 @@ export class List extends Collection {
   pop(end: End): string | undefined {
     const edge = this.#edge(end);
     if (edge === undefined) return undefined;
-    const { name, value } = this.at(edge);
-    this.delete(name);
-    return value;
+    const member = this.at(edge);
+    this.remove(member);
+    return member.value;
   }
 
   /** Inserts the element so that it has this index. */

@@ -89,9 +89,10 @@ function pop(args: Args, session: Session, view: View): Reply {
   if (args.length > 3) throw syntaxError();
   const count = args.length === 3 ? toCount(args[2]) : 1;
   const set = open(args[1], session, view);
-  const names = randomMembers(set, count).map(nameOf);
+  const members = randomMembers(set, count);
+  const names = members.map(nameOf);
   if (names.length === set.length) set.replace([]);
-  else for (const name of names) set.delete(name);
+  else for (const member of members) set.remove(member);
   return args.length === 3 ? setOf(names, session) : bulkOrNil(names[0], session);
 }
 
