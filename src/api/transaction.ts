@@ -111,6 +111,13 @@ export function runsScript(operations: readonly Operation[]): boolean {
   return operations.some((operation) => operation.do === "call" && operation.script !== undefined);
 }
 
+/** Names the script, command or operation that decides what these operations cost. */
+export function kindOf(operations: readonly Operation[]): string {
+  const last = operations.findLast((operation) => operation.do === "call");
+  if (last !== undefined) return last.script?.sha ?? last.args[0] ?? "";
+  return operations.length > 1 ? "several" : (operations[0]?.do ?? "");
+}
+
 /** When a transaction was evaluated, as a range of the leader's sequence numbers. */
 export interface Span {
   /** It saw every write up to this committed sequence number. */

@@ -7,28 +7,22 @@
  *
  * A collection blocks the event loop for some tens of milliseconds, so it is the last resort.
  */
-import type { Clock } from "./clock.ts";
 
 /** Memory is collected at this multiple of the limit, which leaves room for a burst below 1.25. */
 const CEILING = 1.1;
-/** Above this multiple, the data itself does not fit, and collecting again would only cost time. */
-const HOPELESS = 1.25;
-/** A burst of requests can explain a few collections in a row that end above that. */
-const ATTEMPTS = 10;
-/** The pause after a collection that did not get below the ceiling, as a multiple of its length. */
-const REST = { near: 4, hopeless: 99 };
+/** If a collection frees too little, the next one waits until memory has grown by this factor. */
+const GROWTH = 1.08;
 
 export interface ResidentLimitParts {
   readonly limitBytes: number;
-  readonly clock: Pick<Clock, "nowMs">;
   readonly residentBytes?: () => number;
   readonly collect?: () => void;
 }
 
 export class ResidentLimit {
   readonly #parts: ResidentLimitParts;
-  #restUntilMs = Number.NEGATIVE_INFINITY;
-  #failedAttempts = 0;
+  /** The lowest resident memory since the last collection. */
+  #lowestBytes = 0;
 
   constructor(parts: ResidentLimitParts) {
     this.#parts = parts;
@@ -36,18 +30,12 @@ export class ResidentLimit {
 
   /** Call this every few megabytes of garbage. */
   check(): void {
-    const { limitBytes, clock, residentBytes = process.memoryUsage.rss } = this.#parts;
-    const ceilingBytes = CEILING * limitBytes;
-    const startedAtMs = clock.nowMs();
-    if (startedAtMs < this.#restUntilMs || residentBytes() <= ceilingBytes) return;
+    const { limitBytes, residentBytes = process.memoryUsage.rss } = this.#parts;
+    const bytes = residentBytes();
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
+    if (bytes <= Math.max(CEILING * limitBytes, GROWTH * this.#lowestBytes)) return;
     (this.#parts.collect ?? collect)();
-    const leftBytes = residentBytes();
-    this.#failedAttempts = leftBytes > HOPELESS * limitBytes ? this.#failedAttempts + 1 : 0;
-    if (leftBytes > ceilingBytes) {
-      const rest = this.#failedAttempts >= ATTEMPTS ? REST.hopeless : REST.near;
-      const endedAtMs = clock.nowMs();
-      this.#restUntilMs = endedAtMs + (endedAtMs - startedAtMs) * rest;
-    }
+    this.#lowestBytes = residentBytes();
   }
 }
 

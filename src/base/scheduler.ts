@@ -16,6 +16,8 @@ const UNCHARGED_JOBS_MAX = 256;
 const SLOW_MS = 100;
 /** The time after which an account's use counts half, and its slow job is forgotten. */
 const HALF_LIFE_MS = 1_000;
+/** Clients may generate any number of scripts. */
+const KINDS_MAX = 1_000;
 
 /** The time that one client has used lately. */
 export class Account {
@@ -27,8 +29,9 @@ export class Account {
     return this.#usedMs / (1 + (nowMs - this.#chargedAtMs) / HALF_LIFE_MS);
   }
 
-  wasSlow(nowMs: number): boolean {
-    return nowMs - this.#slowAtMs < HALF_LIFE_MS;
+  /** Whether its last slow job ended after this time, or shortly before it. */
+  wasSlow(atMs: number): boolean {
+    return atMs - this.#slowAtMs < HALF_LIFE_MS;
   }
 
   add(spentMs: number, nowMs: number): void {
@@ -66,10 +69,11 @@ export class Scheduler {
   onBusyTurn: ((spentMs: number) => void) | undefined;
   readonly #clock: SchedulerClock;
   readonly #waiting = new Map<() => void, Wait & { mayBeSlow: boolean }>();
+  readonly #kinds = new Map<string, Account>();
   /** The end of this turn's slice, which the turn's first job starts. */
   #endsAtMs: number | undefined;
   #unchargedJobs = 0;
-  #isPaused = false;
+  #pausedAtMs: number | undefined;
 
   private constructor(clock: SchedulerClock) {
     this.#clock = clock;
@@ -77,7 +81,17 @@ export class Scheduler {
 
   /** Whether the jobs that may be slow have to wait, because one has just ended. */
   get isPaused(): boolean {
-    return this.#isPaused;
+    return this.#pausedAtMs !== undefined;
+  }
+
+  /** The account of a script or command, for the requests whose client is not known. */
+  accountOf(kind: string): Account {
+    const known = this.#kinds.get(kind);
+    if (known !== undefined) return known;
+    if (this.#kinds.size === KINDS_MAX) this.#kinds.clear();
+    const account = new Account();
+    this.#kinds.set(kind, account);
+    return account;
   }
 
   /**
@@ -90,8 +104,8 @@ export class Scheduler {
     isScript = false,
     nowMs = this.#clock.nowMs(),
   ): boolean {
-    const mayBeSlow = isScript || account?.wasSlow(nowMs) === true;
-    if (this.hasTime(nowMs) && !(mayBeSlow && this.#isPaused)) {
+    const mayBeSlow = isScript || account?.wasSlow(this.#pausedAtMs ?? nowMs) === true;
+    if (this.hasTime(nowMs) && !(mayBeSlow && this.isPaused)) {
       if (account === undefined) this.#unchargedJobs += 1;
       return true;
     }
@@ -124,14 +138,21 @@ export class Scheduler {
   /** Records a job that has just ended. */
   charge(spentMs: number, account?: Account, nowMs = this.#clock.nowMs()): void {
     account?.add(spentMs, nowMs);
-    if (spentMs < SLOW_MS || this.#isPaused) return;
+    if (spentMs < SLOW_MS || this.isPaused) return;
     // A heartbeat and its acknowledgment need several turns, which must not all be this long.
-    this.#isPaused = true;
+    this.#pausedAtMs = nowMs;
     this.#clock.after(spentMs / 2, () => {
-      this.#isPaused = false;
-      this.hasTime();
+      // The job's commit comes after it, and may have blocked the node for the whole pause.
+      const lateMs = this.#clock.nowMs() - nowMs - spentMs / 2;
+      if (lateMs <= SLICE_MS) this.#resume();
+      else this.#clock.after(Math.min(2 * spentMs, (spentMs + lateMs) / 2), this.#resume);
     });
   }
+
+  readonly #resume = (): void => {
+    this.#pausedAtMs = undefined;
+    this.hasTime();
+  };
 
   readonly #renew = (): void => {
     const overMs = this.#clock.nowMs() - (this.#endsAtMs as number);
@@ -147,7 +168,7 @@ export class Scheduler {
       ([, a], [, b]) => claimOf(b, nowMs) - claimOf(a, nowMs),
     );
     for (const [retry, { mayBeSlow }] of inOrder) {
-      if (mayBeSlow && this.#isPaused) continue;
+      if (mayBeSlow && this.isPaused) continue;
       if (!this.hasTime()) return;
       this.#waiting.delete(retry);
       retry();

@@ -30,6 +30,9 @@ const KEY_BYTES = 1024;
 /** Fewer writes are too far apart in an index to gain from sorting. */
 const SORTED_ABOVE = 512;
 
+/** About how long a node takes to index, send and store one entry, after the evaluation. */
+const COMMIT_MS_PER_WRITE = 0.004;
+
 const UNWRITTEN: Outcome = { version: null, acks: 0, required: 0 };
 
 interface Participant {
@@ -110,12 +113,18 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     // An earlier request may have left changes without joining the batch.
     this.#pending?.endRequest(false);
     const view = new View(this.#leader, this.#parts.interpreter, this);
+    const { expensive } = request;
+    const startedAtMs = expensive ? this.#leader.monotonicMs() : 0;
     let error: KvError | undefined;
     try {
       request.evaluate(view, this.#leader);
     } catch (thrown) {
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
       error = thrown;
+    }
+    if (expensive) {
+      const laterMs = error === undefined ? view.writes.items.length * COMMIT_MS_PER_WRITE : 0;
+      this.#parts.interpreter.ran?.(expensive, this.#leader.monotonicMs() - startedAtMs + laterMs);
     }
     if (request.staysOut && error === undefined) return true;
     if (view.discovered !== undefined && error === undefined) {

@@ -158,10 +158,8 @@ class LeaderEngine implements Engine {
 
   #isReady(request: Request, batch: Batch): boolean {
     if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
-    if (!request.mayBeExpensive) return true;
-    const { interpreter } = this.#parts;
-    if (request.runsScript) return interpreter.admitsScript(this.#advance);
-    return interpreter.admitsCommand?.(this.#advance) ?? true;
+    const { expensive } = request;
+    return !expensive || (this.#parts.interpreter.admits?.(expensive, this.#advance) ?? true);
   }
 
   /** A request that is first in all its queues is one that can't run yet. */
@@ -191,7 +189,7 @@ class LeaderEngine implements Engine {
       }
       const isLate = deadlineMs <= this.#expiredMs;
       // A queue of expensive requests would otherwise keep running long after their clients left.
-      const isReady = !(isLate && request.mayBeExpensive) && this.#isReady(request, batch);
+      const isReady = !(isLate && request.expensive) && this.#isReady(request, batch);
       if (!isReady && !isLate) {
         this.#blocked.push(ticket);
         continue;
@@ -201,7 +199,7 @@ class LeaderEngine implements Engine {
       this.#queues.remove(ticket, first);
       this.#serving.serve(batch);
       if (isDone) continue;
-      const isPaused = isLate && request.mayBeExpensive && request.readsOnly(batch);
+      const isPaused = isLate && request.expensive && request.readsOnly(batch);
       if (isLate) request.reject(isPaused ? leaderBusy() : undecided());
       // Moving to the end of all its queues keeps two requests from waiting for each other.
       else this.#enqueue(request, deadlineMs);

@@ -1,5 +1,6 @@
 /** A request on its way through the engine: queued, evaluated in a batch, and answered. */
 
+import type { Operation } from "../api/operations.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Timing } from "../api/timing.ts";
 import { InvariantError } from "../base/invariant.ts";
@@ -19,10 +20,8 @@ export interface Request {
   readonly timing: Timing | undefined;
   /** The keys that it reads or writes. They may repeat. */
   keys(): readonly string[];
-  /** Whether it may take long, so that it must wait while the node recovers from another such. */
-  readonly runsScript?: boolean;
-  /** Whether it may read or write many entries, so that it must wait for a turn with time left. */
-  readonly mayBeExpensive?: boolean;
+  /** Its operations, if they may use many entries, so that it must wait for time to run them. */
+  readonly expensive?: readonly Operation[] | undefined;
   /** Adds keys that its scripts used without declaring them to those that it reads. */
   readsAlso?(keys: readonly string[]): void;
   /** Whether every key that it reads passes the test. */

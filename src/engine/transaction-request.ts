@@ -5,12 +5,7 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Operation } from "../api/operations.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Timing } from "../api/timing.ts";
-import {
-  keysIn,
-  runsScript,
-  type Transaction,
-  type TransactionAnswer,
-} from "../api/transaction.ts";
+import { keysIn, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { readsKey, runOperations } from "./operations/table.ts";
@@ -64,13 +59,9 @@ export class TransactionRequest implements Request {
     return once === undefined ? keys : [...keys, ...recordKeysOf(once)];
   }
 
-  get mayBeExpensive(): boolean {
+  get expensive(): readonly Operation[] | undefined {
     const { operations } = this.#transaction;
-    return operations.length > 1 || operations[0]?.do === "call";
-  }
-
-  get runsScript(): boolean {
-    return runsScript(this.#transaction.operations);
+    return operations.length > 1 || operations[0]?.do === "call" ? operations : undefined;
   }
 
   readsAlso(keys: readonly string[]): void {

@@ -3,7 +3,7 @@
  * batch, over the replica. Commands are synchronous functions over this view. Nothing that they
  * write takes effect until the whole request has succeeded.
  */
-import type { RedisCall } from "../api/operations.ts";
+import type { Operation, RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
@@ -50,7 +50,6 @@ function noBatch(): OpenBatch {
 }
 
 export const NO_INTERPRETER: Interpreter = {
-  admitsScript: () => true,
   run() {
     throw refusal("invalid_request", "This node does not run Redis commands.");
   },
@@ -60,10 +59,10 @@ export const NO_INTERPRETER: Interpreter = {
 export interface Interpreter {
   /** Throws a refusal to abort the whole transaction. */
   run(call: RedisCall, view: View): Interpreted;
-  /** Whether a script may start now. If not, `retry` is called once when it may. */
-  admitsScript(retry: () => void): boolean;
-  /** The same for any other request that may be expensive. By default, it may. */
-  admitsCommand?(retry: () => void): boolean;
+  /** Whether a request that may be expensive may start. If not, `retry` is called once it may. */
+  admits?(operations: readonly Operation[], retry: () => void): boolean;
+  /** Reports how long such a request has taken. */
+  ran?(operations: readonly Operation[], spentMs: number): void;
 }
 
 export interface Interpreted {

@@ -9,6 +9,7 @@ import { scopeService } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
+import type { InputMemory } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
 import type { Args } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
@@ -22,6 +23,7 @@ import type { Rewind } from "./rewind.ts";
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
+  readonly inputMemory: InputMemory;
   readonly replyMemory: ReplyMemory;
 }
 
@@ -59,14 +61,6 @@ interface Signature {
 }
 
 /** Its operations follow from its arguments alone. */
-/** What a command on keys may know about its caller, which is a connection or a script. */
-export interface Session {
-  readonly protocol: Protocol;
-  readonly database: number;
-  readonly token: Grant | undefined;
-  readonly server: Pick<RedisParts, "scripts" | "channels" | "maxValueBytes" | "counts">;
-}
-
 export interface PlannedCommand extends Signature {
   readonly kind: "plan";
   readonly plan: (args: Args, session: Session) => Plan;

@@ -104,6 +104,7 @@ export class Connection {
     if (this.#chunk !== undefined) this.#feedParser();
     else if (Connection.#readers.push(this) === 1) setImmediate(Connection.#readAll);
     this.#chunk = bytes as TextBytes;
+    this.#throttle.received(this.#parser.heldBytes + bytes.length);
   }
 
   #feedParser(): void {
@@ -236,7 +237,7 @@ export class Connection {
     else if (!this.#busy) client.room.answered(0);
     const isIdle = !this.#busy && !this.#outbox.blocked;
     if (isIdle && (client.quits || client.ended)) this.#finish();
-    else this.#throttle.update(this.#parser.heldBytes, this.#busy, this.#outbox.blocked);
+    else this.#throttle.update(this.#parser, this.#busy, this.#outbox.blocked);
   }
 
   #next(nowMs: number): ReturnType<typeof dispatch> {
@@ -263,6 +264,7 @@ export class Connection {
     // An empty reply is that of a command that runs again, for which it keeps its room.
     if (reply.length > 0 || this.client.closed) {
       room.answered(reply.length);
+      this.#throttle.answered();
       this.#dueAtMs = undefined;
     }
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);

@@ -4,10 +4,12 @@
  */
 import type { Socket } from "bun";
 import type { Client } from "./client.ts";
+import type { Receiver } from "./input-memory.ts";
 import { Overflow } from "./overflow.ts";
+import type { Parser } from "./parser.ts";
 
 /** This much input may always be buffered. */
-const READ_AHEAD_BYTES = 256 * 1024;
+const READ_AHEAD_BYTES = 128 * 1024;
 /** The share of MAX_MEMORY for the input of all clients that do not read their replies yet. */
 const BACKLOG = { share: 1 / 16, bytesMax: 512 * 1024 * 1024 };
 /** A client that can't send, and has read nothing for this long, is waiting for the node. */
@@ -15,13 +17,17 @@ const DEADLOCK_MS = 3_000;
 /** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
 const LINGER_MS = 250;
 
-export class InputThrottle {
+export class InputThrottle implements Receiver {
+  reservedBytes = 0;
   /** Set once the client's pipeline has outgrown the budget. */
   overflow: Overflow | undefined;
   readonly #socket: Socket<unknown>;
   readonly #client: Client;
   readonly #resume: () => void;
   #paused = false;
+  /** The state of the large command or MULTI that is arriving or running, if there is one. */
+  #large: "waiting" | "admitted" | undefined;
+  #largeBytes = 0;
   /** This connection's shares of the server's counts of the same names. */
   #heldBytes = 0;
   #backlogBytes = 0;
@@ -35,13 +41,31 @@ export class InputThrottle {
     this.#resume = resume;
   }
 
+  /** The runtime keeps reading a socket within one turn, so this can't wait for `update`. */
+  received(waitingBytes: number): void {
+    if (waitingBytes > Math.max(READ_AHEAD_BYTES, this.reservedBytes)) this.#pause(true);
+  }
+
+  granted(): void {
+    this.#large = "admitted";
+    this.#pause(false);
+  }
+
+  /** Called after each reply. */
+  answered(): void {
+    if (this.#large !== undefined && this.#client.queue === undefined) this.#release();
+  }
+
   /** `isBusy` while a command runs or waits for its turn, `isBlocked` while replies are unsent. */
-  update(waitingBytes: number, isBusy: boolean, isBlocked: boolean): void {
+  update(parser: Parser, isBusy: boolean, isBlocked: boolean): void {
     const client = this.#client;
     const { counts, pendingBytes, maxMemoryBytes } = client.server;
     const isIdle = !isBusy && !isBlocked;
-    const backlogBytes = isIdle ? 0 : Math.max(0, waitingBytes - READ_AHEAD_BYTES);
-    this.#hold(waitingBytes - backlogBytes + client.heldBytes, backlogBytes);
+    const waits = isIdle && this.#waitsForRoom(parser.expectedBytes + client.heldBytes);
+    const waitingBytes = parser.heldBytes;
+    const backlogBytes = isIdle && !waits ? 0 : Math.max(0, waitingBytes - READ_AHEAD_BYTES);
+    const takenBytes = Math.max(client.heldBytes, isBusy ? this.#largeBytes : 0);
+    this.#hold(waitingBytes - backlogBytes + takenBytes, backlogBytes);
     // A paused socket would not report that a blocked client has disconnected.
     const isHeldUp = isBlocked || client.unblock !== undefined;
     const budget = Math.min(BACKLOG.bytesMax, BACKLOG.share * maxMemoryBytes);
@@ -50,7 +74,31 @@ export class InputThrottle {
     const refusesAll = this.overflow !== undefined;
     const pauses = backlogBytes > 0 && !mayBorrow && (isBusy || !refusesAll);
     this.#watchForDeadlock(refusesAll ? isIdle : pauses && isBlocked);
-    if (pauses === this.#paused || client.closed) return;
+    this.#pause(pauses || waits);
+  }
+
+  #waitsForRoom(expectedBytes: number): boolean {
+    const { admitted, server } = this.#client;
+    if (expectedBytes <= READ_AHEAD_BYTES || !admitted || this.overflow) {
+      if (this.#large !== undefined) this.#release();
+      return false;
+    }
+    this.#largeBytes = expectedBytes;
+    if (this.#large === undefined) {
+      this.#large = "waiting";
+      server.inputMemory.reserve(this, expectedBytes);
+    }
+    return this.#large === "waiting";
+  }
+
+  #release(): void {
+    this.#large = undefined;
+    this.#largeBytes = 0;
+    this.#client.server.inputMemory.release(this);
+  }
+
+  #pause(pauses: boolean): void {
+    if (pauses === this.#paused || this.#client.closed) return;
     this.#paused = pauses;
     if (pauses) this.#socket.pause();
     else this.#socket.resume();
@@ -62,6 +110,7 @@ export class InputThrottle {
   }
 
   end(): void {
+    this.#release();
     this.#hold(0, 0);
     this.#watchForDeadlock(false);
     // With unread input, the OS would reset the connection and the last replies would be lost.

@@ -8,6 +8,7 @@ import type { Certificates, ServerTls } from "../security/certificates.ts";
 import type { Client, Server } from "./client.ts";
 import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
+import { InputMemory } from "./input-memory.ts";
 import type { RedisParts } from "./parts.ts";
 import { ReplyMemory } from "./reply-memory.ts";
 
@@ -38,7 +39,8 @@ export class RedisListener {
     this.#options = options;
     const clients = new Set<Client>();
     const replyMemory = new ReplyMemory(options, clients);
-    this.#server = { ...options, cursors: new Cursors(), clients, replyMemory };
+    const inputMemory = new InputMemory(options.pendingBytes / 4);
+    this.#server = { ...options, cursors: new Cursors(), clients, inputMemory, replyMemory };
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
     certificates.onRenewal((tls) => {
       this.#listeners.replace((shared) => this.#listen(tls, shared), DRAIN_MS);

@@ -37,6 +37,8 @@ const ARG_BYTES_MAX = 512 * 1024 * 1024;
 export const ARG_OVERHEAD_BYTES = 64;
 /** Commands up to this size skip the size check. */
 const SMALL_BYTES = 16 * 1024;
+const OPTIONS_MAX = 5;
+const READ_BYTES_KEPT_MAX = 256 * 1024;
 const STAR = 0x2a;
 const DOLLAR = 0x24;
 const RETURN = 0x0d;
@@ -69,6 +71,15 @@ export class Parser {
     const isKept = this.#refusal === undefined;
     const read = isKept ? this.#commandBytes - Math.max(0, this.#argBytes) : 0;
     return read + this.#text.length - this.#at + this.#later.length;
+  }
+
+  /** An estimate of the size of the incomplete command; 0 if there is none or it is skipped. */
+  get expectedBytes(): number {
+    if (this.#refusal !== undefined || this.#argsLeft === 0) return 0;
+    const started = this.#args.length + 1;
+    // A few further arguments are options, but many are like those before them.
+    const similar = this.#argsLeft > OPTIONS_MAX ? this.#argsLeft : 0;
+    return Math.ceil(this.#commandBytes * (1 + similar / started));
   }
 
   /** The total size of all input so far. */
@@ -134,9 +145,17 @@ export class Parser {
     }
     const command = this.#refusal ?? this.#args;
     this.#args = [];
+    if (this.#commandBytes > READ_BYTES_KEPT_MAX) this.#dropRead();
     this.#commandBytes = 0;
     this.#refusal = undefined;
     return command;
+  }
+
+  /** A slice would keep the large command in memory, so the rest is copied. */
+  #dropRead(): void {
+    if (this.#text.length > 2 * this.#at) return;
+    this.#text = Buffer.from(this.#text.slice(this.#at), "latin1").toString("latin1");
+    this.#at = 0;
   }
 
   #readInline(): Args | undefined {

@@ -170,7 +170,7 @@ function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbag
 
 function createGarbage(limitBytes: number): YoungGarbage {
   const garbage = new YoungGarbage(systemClock);
-  garbage.limit = new ResidentLimit({ limitBytes, clock: systemClock });
+  garbage.limit = new ResidentLimit({ limitBytes });
   Scheduler.of(systemClock).onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
   return garbage;
 }

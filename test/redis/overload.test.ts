@@ -64,6 +64,22 @@ test("a transaction whose reply can't fit is refused, and applies nothing", asyn
   expect(await wire.ask("EXISTS refused")).toBe(":0\r\n");
 });
 
+test("a burst of large writes waits for memory instead of being refused", async () => {
+  using wires = dialMany(pair.leader, 50);
+  const set = ["SET", "page", "x".repeat(900_000)];
+  const replies = await Promise.all(wires.map((wire) => wire.pipelined([set, set])));
+  expect(new Set(replies.flat())).toEqual(new Set([OK]));
+});
+
+test("clients that stall within large commands do not block the others", async () => {
+  using stalled = dialMany(pair.leader, 6);
+  using wire = dial(pair.leader);
+  const set = ["SET", "page", "x".repeat(900_000)];
+  for (const each of stalled) await each.send(encode(set).slice(0, 1_000));
+  await wire.ask("PING");
+  expect(await wire.ask(set)).toBe(OK);
+});
+
 test("a pop may return as much as a read", async () => {
   using wire = dial(pair.leader);
   await wire.oneByOne(times(PAGES, () => ["RPUSH", "jobs", PAGE]));

@@ -1,8 +1,10 @@
 /** Runs the commands that the engine hands over at a leader: scripts, and those with `evaluate`. */
 
 import type { CalledScript, RedisCall } from "../../api/operations.ts";
+import { kindOf, runsScript } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
 import { ANYONE } from "../../base/scheduler.ts";
+import { SLICE_MS } from "../../base/time-slice.ts";
 import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
@@ -16,10 +18,17 @@ import { REMOVALS } from "./removals.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
-  const { server } = parts;
+  const { scheduler } = parts.server.scripts;
   return {
-    admitsScript: (retry) => server.scripts.scheduler.admits(retry, ANYONE, true),
-    admitsCommand: (retry) => server.scripts.scheduler.admits(retry, ANYONE),
+    admits(operations, retry) {
+      if (!scheduler.isPaused) return scheduler.admits(retry, ANYONE);
+      const account = scheduler.accountOf(kindOf(operations));
+      return scheduler.admits(retry, account, runsScript(operations));
+    },
+    // Many clients may take turns at one slow command, and none of them would seem slow lately.
+    ran(operations, spentMs) {
+      if (spentMs > SLICE_MS) scheduler.charge(spentMs, scheduler.accountOf(kindOf(operations)));
+    },
     run(call, view) {
       const result = call.script ? runScript(call, view, parts) : evaluate(call, view, parts);
       view.isRemoving = false;
@@ -72,9 +81,7 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   } catch (error) {
     throw error instanceof BudgetExceeded ? scripts.stopped(script, error.budget) : error;
   } finally {
-    const elapsedMs = performance.now() - startedAtMs;
-    view.scriptMs += elapsedMs;
-    scripts.scheduler.charge(elapsedMs);
+    view.scriptMs += performance.now() - startedAtMs;
   }
 }
 

@@ -2,19 +2,15 @@
  * Runs forwarded calls in the time that the scheduler has for clients. A call does not name its
  * client, so the time is charged to its script or command, and expensive ones go last.
  */
-import { runsScript, type Transaction } from "../../api/transaction.ts";
+import { kindOf, runsScript, type Transaction } from "../../api/transaction.ts";
 import type { Clock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
-import { Account, Scheduler } from "../../base/scheduler.ts";
-
-/** Clients may generate any number of scripts. */
-const ACCOUNTS_MAX = 1_000;
+import { Scheduler } from "../../base/scheduler.ts";
 
 export class PacedCalls {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #waitMsMax: number;
-  readonly #accounts = new Map<string, Account>();
 
   /** A call that has waited for `waitMsMax` is refused, because its caller is about to give up. */
   constructor(clock: Clock, waitMsMax: number) {
@@ -26,7 +22,7 @@ export class PacedCalls {
   /** Returns what `start` returns, or a promise of it. */
   run(request: unknown, start: () => unknown): unknown {
     const { operations = [] } = request as Partial<Transaction>;
-    const account = this.#accountOf(operations);
+    const account = this.#scheduler.accountOf(kindOf(operations));
     const isScript = runsScript(operations);
     const arrivedAtMs = this.#clock.nowMs();
     let waiter: PromiseWithResolvers<unknown> | undefined;
@@ -45,17 +41,6 @@ export class PacedCalls {
     };
     const retry = () => waiter?.resolve(Promise.try(attempt, this.#clock.nowMs()));
     return attempt(arrivedAtMs);
-  }
-
-  #accountOf(operations: Transaction["operations"]): Account {
-    const last = operations.findLast((operation) => operation.do === "call") ?? operations[0];
-    const kind = (last?.do === "call" ? (last.script?.sha ?? last.args[0]) : last?.do) ?? "";
-    const known = this.#accounts.get(kind);
-    if (known !== undefined) return known;
-    if (this.#accounts.size === ACCOUNTS_MAX) this.#accounts.clear();
-    const account = new Account();
-    this.#accounts.set(kind, account);
-    return account;
   }
 }
 

@@ -21,7 +21,6 @@ const SERVER = { maxValueBytes: 2 ** 26, counts: { hits: 0, misses: 0 } };
 const REDIS = createInterpreter({ server: SERVER } as InterpreterParts);
 
 const INTERPRETER: Interpreter = {
-  admitsScript: () => true,
   run: (call, view) => (call.script ? SCRIPT_INTERPRETER : REDIS).run(call, view),
 };
 

@@ -22,7 +22,6 @@ export function asScript(operations: readonly Operation[]): RedisCall {
 }
 
 export const SCRIPT_INTERPRETER: Interpreter = {
-  admitsScript: () => true,
   run({ args: [text = ""] }, view) {
     const operations = JSON.parse(text) as Operation[];
     for (const { key } of operations) view.discover(key);

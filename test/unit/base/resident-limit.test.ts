@@ -1,21 +1,19 @@
 import { expect, test } from "bun:test";
 import { ResidentLimit } from "../../../src/base/resident-limit.ts";
 
-/** A process with a limit of 100 bytes, whose collections take 10 ms and leave `liveBytes`. */
+/** A process with a limit of 100 bytes, whose collections leave `liveBytes`. */
 function processWith(liveBytes: number) {
-  const state = { nowMs: 0, residentBytes: 0, collections: 0 };
+  const state = { residentBytes: 0, collections: 0 };
   const limit = new ResidentLimit({
     limitBytes: 100,
-    clock: { nowMs: () => state.nowMs },
     residentBytes: () => state.residentBytes,
     collect() {
-      state.nowMs += 10;
       state.residentBytes = liveBytes;
       state.collections += 1;
     },
   });
-  const growTo = (residentBytes: number, afterMs = 0) => {
-    Object.assign(state, { residentBytes, nowMs: state.nowMs + afterMs });
+  const growTo = (residentBytes: number) => {
+    state.residentBytes = residentBytes;
     limit.check();
     return state.collections;
   };
@@ -27,13 +25,12 @@ test("memory is collected each time it is well above the limit", () => {
   expect([growTo(105), growTo(115), growTo(115)]).toEqual([0, 1, 2]);
 });
 
-test("a collection that frees too little is repeated after a short pause", () => {
-  const growTo = processWith(112);
-  expect([growTo(115), growTo(120, 20), growTo(120, 20)]).toEqual([1, 1, 2]);
+test("a collection that frees too little is repeated only when memory has grown", () => {
+  const growTo = processWith(200);
+  expect([growTo(210), growTo(210), growTo(220)]).toEqual([1, 1, 2]);
 });
 
-test("a process whose data exceeds the limit collects only rarely", () => {
+test("the limit applies again once memory has fallen", () => {
   const growTo = processWith(200);
-  for (let attempt = 1; attempt <= 10; attempt++) expect(growTo(210, 50)).toBe(attempt);
-  expect([growTo(220, 500), growTo(220, 500)]).toEqual([10, 11]);
+  expect([growTo(210), growTo(90), growTo(115)]).toEqual([1, 1, 2]);
 });

@@ -34,7 +34,7 @@ class Leader extends ManualLeader {
       hooks.onRun(call);
       return REDIS.run(call, view);
     };
-    super(replica, { run, admitsScript: () => true });
+    super(replica, { run });
     this.hooks = hooks;
   }
 

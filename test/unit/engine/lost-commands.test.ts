@@ -38,7 +38,7 @@ async function ask(leader: ManualLeader, command: string): Promise<string | unde
 function leaderOf(entries: readonly Entry[]): ManualLeader {
   const replica = new Replica();
   for (const entry of entries) replica.apply(entry);
-  return new ManualLeader(replica, { run, admitsScript: () => true });
+  return new ManualLeader(replica, { run });
 }
 
 test.each(Object.entries({ HASHES, LISTS, SETS, SORTED_SETS, STREAMS }))(

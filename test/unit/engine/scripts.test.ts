@@ -49,11 +49,11 @@ test("a script whose key is never committed is refused, and writes nothing", asy
 test("scripts wait during a pause, while other requests run", async () => {
   let resume: (() => void) | undefined;
   let isPaused = true;
-  const admitsScript = (retry: () => void) => {
+  const admits = (_: unknown, retry: () => void) => {
     resume = retry;
     return !isPaused;
   };
-  const leader = new ManualLeader(undefined, { ...SCRIPT_INTERPRETER, admitsScript });
+  const leader = new ManualLeader(undefined, { ...SCRIPT_INTERPRETER, admits });
   const late = leader.redis(asScript([increment("a")]));
   leader.timeOut();
   await expect(late).rejects.toMatchObject({ code: "overloaded", outcome: "refused" });

@@ -14,7 +14,7 @@ export class ViewLeader extends ManualLeader {
       works[Number(args[0])]?.(view);
       return { reply: "", messages: undefined };
     };
-    super(replica, { run, admitsScript: () => true });
+    super(replica, { run });
     this.#works = works;
   }
 

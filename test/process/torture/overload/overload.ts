@@ -14,11 +14,8 @@ import { bytesOf, HTTP_PATHS, PIPELINES, SELECT } from "./requests.ts";
 
 const MIB = 2 ** 20;
 const MAX_MEMORY_MIB = 256;
-/**
- * Lua's memory comes on top of the limit, and so does garbage, which a starved node collects late.
- * Without flow control, the same requests take several times the limit.
- */
-const PEAK_MIB_MAX = 2 * MAX_MEMORY_MIB;
+const SCRIPT_MEMORY_MIB = 64;
+const PEAK_MIB_MAX = 1.25 * MAX_MEMORY_MIB + SCRIPT_MEMORY_MIB;
 const HEALTHY_MS_MAX = 10_000;
 
 export const NODE_SETTINGS = { MAX_MEMORY: `${MAX_MEMORY_MIB}MiB` };
