@@ -18,15 +18,16 @@ import { REMOVALS } from "./removals.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
-  const { scheduler } = parts.server.scripts;
   return {
     admits(operations, retry) {
+      const { scheduler } = parts.server.scripts;
       if (!scheduler.isPaused) return scheduler.admits(retry, ANYONE);
       const account = scheduler.accountOf(kindOf(operations));
       return scheduler.admits(retry, account, runsScript(operations));
     },
     // Many clients may take turns at one slow command, and none of them would seem slow lately.
     ran(operations, spentMs) {
+      const { scheduler } = parts.server.scripts;
       if (spentMs > SLICE_MS) scheduler.charge(spentMs, scheduler.accountOf(kindOf(operations)));
     },
     run(call, view) {
