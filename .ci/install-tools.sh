@@ -3,7 +3,7 @@
 
 debian_packages=(
   chromium curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl php-cli
-  php-redis procps prometheus prometheus-redis-exporter python3-redis redis-server
+  php-predis php-redis procps prometheus prometheus-redis-exporter python3-redis redis-server
   ruby-activesupport ruby-redis ruby-sidekiq systemd zip zsh zstd
 )
 

@@ -1,6 +1,7 @@
 /**
- * Messages between any two nodes that store keys, for state that is not replicated: subscriptions
- * and loaded scripts. Nothing is stored or resent. Payloads are byte strings.
+ * Messages between any two nodes that store keys, for state that is not replicated: subscriptions,
+ * loaded scripts, connections and Redis addresses. Nothing is stored or resent.
+ * Payloads are byte strings.
  */
 
 /** A name's position is its byte on the wire, so only append. */
@@ -10,6 +11,9 @@ export const TOPICS = [
   "script.load",
   "script.find",
   "script.flush",
+  // From feature level 2 on:
+  "discovery",
+  "clients",
 ] as const;
 
 export type Topic = (typeof TOPICS)[number];
@@ -17,7 +21,20 @@ export type Topic = (typeof TOPICS)[number];
 /** Handles a message from another node. Its result is the answer, if one was asked for. */
 export type TopicHandler = (payload: readonly string[]) => readonly string[] | undefined;
 
+export interface AskOptions {
+  /** Replaces REPLICATION_TIMEOUT. */
+  readonly timeoutMs?: number;
+  /** Gets each answer as it arrives. */
+  readonly onAnswer?: (answer: readonly string[]) => void;
+}
+
+/** Why a node exchanges no messages: it was removed, or it has peers but reaches none. */
+export type Isolation = "removed" | "cut-off";
+
 export interface Peers {
+  /** How many other nodes there are, reachable or not. */
+  readonly count: number;
+  readonly isolation: Isolation | undefined;
   /** At level 0, nothing is sent. */
   readonly featureLevel: number;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
@@ -26,7 +43,11 @@ export interface Peers {
    * Like `broadcast`, and resolves to the answers. It leaves out the nodes that are unreachable or
    * do not answer within REPLICATION_TIMEOUT, and never rejects.
    */
-  ask(topic: Topic, payload: readonly string[]): Promise<(readonly string[])[]>;
+  ask(
+    topic: Topic,
+    payload: readonly string[],
+    options?: AskOptions,
+  ): Promise<(readonly string[])[]>;
   serve(topic: Topic, handler: TopicHandler): void;
   /**
    * Undefined unless messages are piling up for a node that responds. A sender of many should then

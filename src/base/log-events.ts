@@ -71,6 +71,7 @@ const OF_NODES_AND_WORKERS = [
   "peer.connected",
   "peer.outdated",
   "subscriber.dropped",
+  "subscribers.isolated",
   "peer.missed",
   "follower.connected",
   "follower.lost",

@@ -44,6 +44,20 @@ export function parseAddress(text: string): string {
   throw new NotAllowed(`expected an address of at most ${ADDRESS_MAX} characters`);
 }
 
+/** `db1:6379`, `redis://db1:6379` → `db1:6379`; throws NotAllowed. */
+export function parseRedisAddress(text: string): string {
+  const expected = "expected the host:port at which clients reach this node, such as db1:6379";
+  refuseCredentials(text, expected);
+  try {
+    const address = parseAddress(text.replace(/^rediss?:\/\//i, "")).slice("http://".length);
+    if (!/^(0\.0\.0\.0|\[::\]):/.test(address)) return address;
+  } catch (error) {
+    // Its advice is about HTTP addresses.
+    if (!(error instanceof NotAllowed)) throw error;
+  }
+  throw new NotAllowed(expected);
+}
+
 /** Runs before the text is split, because an error about one part could show half a password. */
 export function refuseCredentials(text: string, expected = ALLOWED): void {
   if (!/@|%40/.test(text)) return;

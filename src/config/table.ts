@@ -11,6 +11,7 @@ import {
   parseAddressList,
   parseControllers,
   parseHost,
+  parseRedisAddress,
   WORKERS_MAX,
 } from "./address.ts";
 import { withoutQuotes } from "./clean-value.ts";
@@ -105,6 +106,20 @@ export const SETTINGS = {
     meaning:
       "A second port, for Redis clients, that uses this node's HOST, TLS and tokens; 0 " +
       "disables it.",
+    roles: REPLICA_ROLES,
+  }),
+  REDIS_ADDRESS: setting(kind("address", parseRedisAddress), {
+    field: "redisAddress",
+    defaultText: "the host of ADDRESS, with REDIS_PORT",
+    meaning:
+      "The host:port at which clients in Sentinel mode are told to reach this node. Set it if " +
+      "they use another name or port than the nodes do, as with a container's published port.",
+    roles: REPLICA_ROLES,
+  }),
+  SENTINEL_NAME: setting(kind("name", parseName), {
+    field: "sentinelName",
+    default: "mymaster",
+    meaning: "The master name that clients in Sentinel mode ask for. Use the same on all nodes.",
     roles: REPLICA_ROLES,
   }),
   ADDRESS: setting(kind("url", parseAddress), {

@@ -1,5 +1,6 @@
 /** The state of a client connection, and the interface that commands implement. */
 
+import { randomInt } from "node:crypto";
 import type { Grant, Operation } from "../api/operations.ts";
 import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
 import type { CollectionType } from "../base/collection-types.ts";
@@ -140,6 +141,12 @@ interface Remote {
   terminate(): void;
 }
 
+/**
+ * Each process counts its connections from a random number, so that IDs differ between nodes and
+ * restarts without any coordination. They have at most 14 digits, which Lua and PHP print exactly.
+ */
+const ID_BASE = randomInt(2 ** 46);
+
 export class Client implements Session {
   readonly server: Server;
   readonly id: number;
@@ -182,7 +189,7 @@ export class Client implements Session {
   constructor(server: Server, peer: Remote, input: Input, openMailbox: () => Mailbox) {
     this.#openMailbox = openMailbox;
     this.server = server;
-    this.id = ++server.counts.connections;
+    this.id = ID_BASE + ++server.counts.connections;
     this.ip = peer.remoteAddress;
     this.port = peer.remotePort;
     this.reads = new FreshReads(server.service, input);

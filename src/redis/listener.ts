@@ -6,6 +6,7 @@ import type { RedisCounts } from "../api/service.ts";
 import { Listeners, PortError } from "../base/listeners.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
 import type { Client, Server } from "./client.ts";
+import { serveClientList } from "./client-list.ts";
 import { Connection } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
 import { InputMemory } from "./input-memory.ts";
@@ -41,6 +42,7 @@ export class RedisListener {
     const replyMemory = new ReplyMemory(options, clients);
     const inputMemory = new InputMemory(options.pendingBytes / 4);
     this.#server = { ...options, cursors: new Cursors(), clients, inputMemory, replyMemory };
+    serveClientList(this.#server);
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
     certificates.onRenewal((tls) => {
       this.#listeners.replace((shared) => this.#listen(tls, shared), DRAIN_MS);

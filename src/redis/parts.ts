@@ -8,6 +8,7 @@ import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
 import type { Channels } from "./pubsub/channels.ts";
 import type { Scripts } from "./scripts/scripts.ts";
+import type { Discovery } from "./sentinel/discovery.ts";
 
 export interface RedisParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
@@ -15,6 +16,7 @@ export interface RedisParts {
   readonly peers: Peers;
   readonly scripts: Scripts;
   readonly channels: Channels;
+  readonly discovery: Discovery;
   readonly counts: Counts;
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;

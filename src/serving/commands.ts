@@ -1,5 +1,4 @@
 /** What Redis commands need on every node. A leader runs them even without a Redis port. */
-import type { Peers } from "../api/peers.ts";
 import type { KvService } from "../api/service.ts";
 import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
@@ -8,25 +7,56 @@ import { createInterpreter } from "../redis/interpreter/interpreter.ts";
 import { Counts } from "../redis/parts.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
 import { Scripts } from "../redis/scripts/scripts.ts";
+import { Discovery, type Term } from "../redis/sentinel/discovery.ts";
+import { endpointOf } from "../redis/sentinel/endpoint.ts";
+import type { Node } from "../replication/node.ts";
+import type { Mesh } from "../routing/peers/mesh.ts";
+
+const CHECK_EVERY_MS = 1_000;
 
 export interface CommandParts {
   readonly settings: GroupNodeSettings | WorkerSettings;
   readonly service: KvService;
-  readonly peers: Peers;
+  readonly node: Node;
+  readonly peers: Mesh;
   readonly logger: Logger;
 }
 
 /** `server` is for the Redis port, and `interpreter` for the node's engines. */
-export function createCommands({ settings, service, peers, logger }: CommandParts) {
+export function createCommands({ settings, service, node, peers, logger }: CommandParts) {
   const parts = { ...settings, peers, logger, clock: systemClock };
+  const channels = new Channels(parts);
+  const term = settings.role === "worker" ? undefined : () => termOf(node);
   const server = {
     service,
     peers,
     counts: new Counts(),
     maxValueBytes: settings.maxValueBytes,
     scripts: new Scripts(parts),
-    channels: new Channels(parts),
+    channels,
+    discovery: new Discovery({ ...parts, channels, term, own: endpointOf(settings) }),
   };
   const partitionOf = (key: string) => service.partitioned?.partitionOf(key) ?? 0;
   return { server, interpreter: createInterpreter({ server, partitionOf }) };
+}
+
+/** Tells the clients of a Redis port when the leader changes or the node is isolated. */
+export function watchGroup(node: Node, server: ReturnType<typeof createCommands>["server"]) {
+  const { peers, channels, discovery } = server;
+  const { groupChanged } = node;
+  node.groupChanged = (group) => {
+    groupChanged(group);
+    discovery.check();
+  };
+  const close = systemClock.every(CHECK_EVERY_MS, () => {
+    peers.probe();
+    channels.dropIfIsolated();
+    discovery.check();
+  });
+  return { close };
+}
+
+function termOf({ group: { leader, follower } }: Node): Term | undefined {
+  const leadership = leader ?? follower.leadership;
+  return leadership && { epoch: leadership.epoch, leads: leader !== undefined };
 }

@@ -32,7 +32,7 @@ import {
   createWebSocketNetwork,
   type LinkMeter,
 } from "../transport/web-socket-network.ts";
-import { createCommands } from "./commands.ts";
+import { createCommands, watchGroup } from "./commands.ts";
 import { injectFaults } from "./faults.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
@@ -106,7 +106,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const peers = new Mesh({ ...served, network, clock: systemClock, logger });
       closeLast(peers);
       const shared = { ...settings, logger, stalls, slowLog, version };
-      const { server, interpreter } = createCommands({ settings, service: anyKey, peers, logger });
+      const { server, interpreter } = createCommands({ ...parts, node, service: anyKey, peers });
       const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs);
       const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
       connections.callLinks = () => callee.links + peers.links;
@@ -135,6 +135,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
       if (redis !== undefined) {
         closeLast(redis);
+        closeLast(watchGroup(node, server));
         metrics.addRedis(() => redis.counts());
       }
       served.start();

@@ -22,7 +22,7 @@ export interface NodePlan {
 
 /** In the order in which `settingsOf` prints them. */
 const IDENTITY = ["ROLE", "NODE_ID", "HOST", "PORT", "FOLLOWERS", "CONTROLLER"];
-const OWN = [...IDENTITY, "ADDRESS", "MEMBERS", "WORKERS", "REDIS_PORT"];
+const OWN = [...IDENTITY, "ADDRESS", "MEMBERS", "WORKERS", "REDIS_PORT", "REDIS_ADDRESS"];
 
 /** Per-node settings, which are never inherited from the command's environment. */
 function isOwn(name: SettingName): boolean {

@@ -12,6 +12,7 @@ import { PUBSUB } from "./pubsub.ts";
 import { RANDOM_KEY } from "./random-key.ts";
 import { SCANS } from "./scan.ts";
 import { SCRIPTS } from "./scripts.ts";
+import { SENTINEL } from "./sentinel.ts";
 import { SESSION } from "./session.ts";
 import { SETS } from "./sets.ts";
 import { SLOWLOG } from "./slowlog.ts";
@@ -45,6 +46,7 @@ export const CATALOG: Commands = {
   ...MEMORY,
   ...SESSION,
   ...INFO,
+  ...SENTINEL,
   ...SLOWLOG,
   ...FLUSHES,
   ...PUBSUB,
@@ -275,7 +277,7 @@ export const MANUAL: Readonly<Record<string, string>> = {
 2.6.9 CLIENT GETNAME: Returns the label from CLIENT SETNAME.
 7.2.0 CLIENT SETINFO <LIB-NAME libname | LIB-VER libver>: Records which library is connected.
 6.2.0 CLIENT INFO: Describes this connection in one line.
-2.4.0 CLIENT LIST: Describes each connection that the token may see.
+2.4.0 CLIENT LIST: Describes each connection that the token may see, at all nodes.
 5.0.0 CLIENT HELP: Lists the subcommands of CLIENT.`,
 
   server: `
@@ -290,6 +292,15 @@ export const MANUAL: Readonly<Record<string, string>> = {
 4.0.0 MEMORY: Reports on memory.
 4.0.0 MEMORY USAGE key [SAMPLES count]: Returns the bytes that kvnode counts for a key.
 4.0.0 MEMORY HELP: Lists the subcommands of MEMORY.
+2.8.12 ROLE: Reports this node as a master, because every node accepts writes.
+2.8.4 SENTINEL: Tells clients which node to connect to.
+2.8.4 SENTINEL GET-MASTER-ADDR-BY-NAME master-name: Returns the leader's host and port.
+2.8.4 SENTINEL MASTER master-name: Describes the leader.
+2.8.4 SENTINEL MASTERS: Describes the leader, in a list of one.
+2.8.4 SENTINEL SENTINELS master-name: Describes the other nodes that have a Redis port.
+5.0.0 SENTINEL REPLICAS master-name: Returns an empty list, because every node is a master.
+2.8.0 SENTINEL SLAVES master-name: The older name of SENTINEL REPLICAS.
+6.2.0 SENTINEL HELP: Lists the subcommands of SENTINEL.
 2.2.12 SLOWLOG: Inspects this node's slow requests.
 2.2.12 SLOWLOG GET [count]: Returns the latest slow requests.
 2.2.12 SLOWLOG LEN: Counts the recorded slow requests.

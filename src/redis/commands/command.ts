@@ -52,7 +52,7 @@ function infoOf(name: string, table: Commands, protocol: Protocol): Reply {
   ]);
 }
 
-const LINE = /^(\S+) ([A-Z_]+(?: [A-Z]+)?)(.*?): (.+)$/gm;
+const LINE = /^(\S+) ([A-Z_]+(?: [A-Z-]+)?)(.*?): (.+)$/gm;
 
 /** The manual's lines by command name, as the table writes it. */
 export const DOCUMENTED = new Map(

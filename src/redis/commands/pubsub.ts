@@ -5,7 +5,7 @@ import type { Client, Command, Commands, NamedCommand } from "../client.ts";
 import { errorReply } from "../errors.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
-import { type Kind, prefixOf } from "../pubsub/channels.ts";
+import { type Kind, prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
 import { literalOf } from "../pubsub/patterns.ts";
 import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
 import { atNode } from "./shapes.ts";
@@ -33,7 +33,11 @@ export function checkWhileSubscribed({ typed }: NamedCommand): void {
 }
 
 function checkChannel([, channel = ""]: Args, { server, token }: Client): void {
-  server.channels.check([channel], token);
+  server.channels.checkPublish(channel, token);
+  const { isolation } = server.peers;
+  if (isolation === undefined) return;
+  const why = isolation === "removed" ? "was removed from its group" : "reaches no other node";
+  throw new ReplyError(`TRYAGAIN This node ${why}, so it can't publish; use another node.`);
 }
 
 /** While another node falls behind, the reply is delayed, and with it the next command. */
@@ -45,7 +49,8 @@ function publish([, channel = "", message = ""]: Args, { server }: Client): Repl
 function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
   const check = (args: Args, { server, token }: Client) => {
     if (verb === "unsubscribe") return;
-    server.channels.check(args.slice(1), kind === "channel" ? token : undefined);
+    const names = args.slice(1).filter((name) => !SENTINEL_CHANNELS.has(name));
+    if (names.length > 0) server.channels.check(names, kind === "channel" ? token : undefined);
   };
   const confirmations = (args: Args, client: Client) =>
     client.toSubscriber()[verb](kind, args.slice(1));

@@ -2,6 +2,7 @@
 
 import { toDatabase, toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
+import { lineOf, listEverywhere } from "../client-list.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import {
@@ -18,17 +19,6 @@ import {
 } from "../reply.ts";
 import { REDIS_VERSION } from "./info.ts";
 import { atNode } from "./shapes.ts";
-
-/** Fields of CLIENT INFO without which redis-py fails. */
-const UNCOUNTED = {
-  qbuf: 0,
-  "qbuf-free": 0,
-  "argv-mem": 0,
-  obl: 0,
-  oll: 0,
-  omem: 0,
-  "tot-mem": 0,
-};
 
 export const SESSION: Commands = {
   hello: atNode(-1, hello, { needs: "nothing", slowOnPurpose: true }),
@@ -47,7 +37,9 @@ export const SESSION: Commands = {
   ),
   "client|setinfo": atNode(4, setInfo),
   "client|info": atNode(2, (_, client) => verbatim(client.protocol, lineOf(client))),
-  "client|list": atNode(2, list),
+  "client|list": atNode(2, async (_, client) =>
+    verbatim(client.protocol, await listEverywhere(client)),
+  ),
 };
 
 async function hello([, version, ...options]: Args, client: Client): Promise<Reply> {
@@ -155,37 +147,4 @@ function label(client: Client, name: keyof Client["labels"], text = ""): Reply {
   }
   client.labels[name] = text;
   return OK;
-}
-
-/** A token sees its own connections. An admin token without a prefix sees all of them. */
-function list(_: Args, { server, token, protocol }: Client): Reply {
-  const seesAll = token?.role === "admin" && token.prefix === "";
-  const shown = [...server.clients].filter((other) => seesAll || other.token === token);
-  return verbatim(protocol, shown.map(lineOf).join(""));
-}
-
-function lineOf(client: Client): string {
-  const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
-  const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
-  const waits = (subscriber?.count ? "P" : "") + (client.unblock ? "b" : "");
-  const flags = waits + (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
-  const fields = {
-    id,
-    addr: address,
-    age: secondsSince(client.connectedAtMs),
-    idle: secondsSince(client.activeAtMs),
-    flags: flags || "N",
-    db: client.database,
-    multi: queue?.commands.length ?? -1,
-    sub: subscriber?.names.channel.size ?? 0,
-    psub: subscriber?.names.pattern.size ?? 0,
-    ...UNCOUNTED,
-    cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
-    user: token?.name ?? "default",
-    resp: protocol,
-    ...labels,
-  };
-  return `${Object.entries(fields)
-    .map((field) => field.join("="))
-    .join(" ")}\n`;
 }

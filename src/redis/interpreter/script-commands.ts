@@ -45,7 +45,7 @@ function select([, arg]: Args, script: InScript): Reply {
 function publish([, channel = "", message = ""]: Args, script: InScript): Reply {
   const { token } = script;
   if (token && !channel.startsWith(toByteString(token.prefix))) throw beyondPrefix(token);
-  script.server.channels.check([channel]);
+  script.server.channels.checkPublish(channel);
   return integer(script.publish(channel, message));
 }
 

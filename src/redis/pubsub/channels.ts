@@ -18,6 +18,15 @@ import { PATTERN_WEIGHT_MAX, Patterns, weightOf } from "./patterns.ts";
 /** The approximate memory of a subscription apart from its name. */
 const SUBSCRIPTION_BYTES = 256;
 
+export const SWITCH_MASTER = "+switch-master";
+/** The Sentinel events that libraries subscribe to by name, which any token may therefore do. */
+export const SENTINEL_CHANNELS: ReadonlySet<string> = new Set([
+  SWITCH_MASTER,
+  "+sdown",
+  "+replica-reconf-done",
+  "+slave-reconf-done",
+]);
+
 export type Kind = "channel" | "pattern";
 
 export interface Recipient {
@@ -54,7 +63,7 @@ export class Channels {
     this.deliveries = new Deliveries(pendingBytes, logger);
     this.census = new Census(peers, this.local);
     peers.serve("publish", ([channel, message]) => {
-      const isValid = channel !== undefined && message !== undefined;
+      const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;
       if (isValid && channel.length <= MAX_KEY_BYTES) this.#deliver(channel, message);
       return undefined;
     });
@@ -78,6 +87,33 @@ export class Channels {
       }
       if (token !== undefined) checkScope(token, name.startsWith(prefix) ? token.prefix : "");
     }
+  }
+
+  /** Like `check`, for a channel that a client or a script publishes to. */
+  checkPublish(channel: string, token?: Token): void {
+    this.check([channel], token);
+    if (channel !== SWITCH_MASTER) return;
+    throw new ReplyError(`ERR Only nodes publish to ${SWITCH_MASTER}; use another channel.`);
+  }
+
+  /** Delivers a Sentinel event to this node's subscribers, whatever their prefix. */
+  announce(channel: string, message: string): void {
+    this.#visit(channel, new Envelope(channel, message), true);
+  }
+
+  /** Disconnects the subscribers of an isolated node, which would otherwise wait forever. */
+  dropIfIsolated(): void {
+    const { peers, logger } = this.#options;
+    const reason = peers.isolation;
+    if (reason === undefined) return;
+    const dropped = new Set<Recipient>();
+    for (const [name, recipients] of [...this.local.channel, ...this.local.pattern]) {
+      // Jedis would reconnect, ask for the master, and move all its connections to this node.
+      if (reason === "cut-off" && SENTINEL_CHANNELS.has(name)) continue;
+      for (const recipient of recipients) dropped.add(recipient);
+    }
+    for (const { mailbox } of dropped) mailbox.disconnect();
+    if (dropped.size > 0) logger.warn("subscribers.isolated", { count: dropped.size, reason });
   }
 
   /** Sends a message to all nodes, and returns how often this node delivered it. See `check`. */
@@ -148,11 +184,11 @@ export class Channels {
     return count;
   }
 
-  #visit(channel: string, envelope: Envelope | undefined): number {
+  #visit(channel: string, envelope: Envelope | undefined, isPublic = false): number {
     let count = 0;
     const visit = (recipients: Iterable<Recipient> = [], pattern?: string) => {
       for (const { mailbox, client, prefix } of recipients) {
-        if (client.quits || (prefix !== "" && !channel.startsWith(prefix))) continue;
+        if (client.quits || (prefix !== "" && !isPublic && !channel.startsWith(prefix))) continue;
         envelope?.deliver(mailbox, client.protocol, pattern);
         count += 1;
       }

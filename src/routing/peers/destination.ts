@@ -3,7 +3,7 @@ import type { Cancel } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
 import { BACKLOG_BYTES_MAX, Backlog } from "./backlog.ts";
 import { type LinkParts, OutgoingLink } from "./outgoing-link.ts";
-import type { Answer, Message } from "./records.ts";
+import { type Answer, type Message, PROBE } from "./records.ts";
 
 /** Above this backlog, senders wait for a node that responds. */
 export const CONGESTED_BYTES = 4 * 1024 * 1024;
@@ -19,6 +19,7 @@ export interface DestinationParts extends LinkParts {
   readonly logger: Logger;
   /** Called when a backlog stops being congested. */
   relieved(): void;
+  heard(address: string): void;
 }
 
 type OnAnswer = (payload: Answer["payload"]) => void;
@@ -34,6 +35,8 @@ export class Destination {
   /** Whether the node is known not to respond in time. */
   #silent = false;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether it has had a message whose loss matters to a client. */
+  #matters = false;
   #stopped = false;
 
   constructor(address: string, parts: DestinationParts) {
@@ -56,6 +59,7 @@ export class Destination {
   /** Returns true if `onAnswer` will be called, with undefined if the node turns out to be gone. */
   send(message: Message, onAnswer?: OnAnswer): boolean {
     const isReachable = this.#reachable;
+    this.#matters ||= message !== PROBE && message.topic !== "discovery";
     if (this.#backlog.bytes > (isReachable ? BACKLOG_BYTES_MAX : SILENT_BYTES_MAX)) {
       this.#warn("too many messages are waiting for it");
       return false;
@@ -88,7 +92,8 @@ export class Destination {
       },
       responds: (responds) => {
         this.#silent = !responds;
-        if (!responds) this.#giveUp();
+        if (responds) this.#parts.heard(this.#address);
+        else this.#giveUp();
       },
       closed: (reason) => this.#closed(reason, dialedAtMs, waiting),
     });
@@ -133,7 +138,7 @@ export class Destination {
 
   #warn(reason: string): void {
     const { clock, logger } = this.#parts;
-    if (clock.nowMs() - this.#warnedAtMs >= WARN_EVERY_MS) {
+    if (this.#matters && clock.nowMs() - this.#warnedAtMs >= WARN_EVERY_MS) {
       this.#warnedAtMs = clock.nowMs();
       logger.warn("peer.missed", { address: this.#address, reason });
     }

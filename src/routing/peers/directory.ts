@@ -17,6 +17,10 @@ export interface Directory {
   addresses(): readonly string[];
   /** Whether this slot belonged to a member that has been removed. */
   hasRemoved(slot: number): boolean;
+  /** Whether this node is such a member. */
+  isRemoved?(): boolean;
+  /** Whether replication already shows that another node is reachable. */
+  isInContact?(): boolean;
 }
 
 export function admits(directory: Directory, { id, slot }: Identity): boolean {
@@ -43,5 +47,11 @@ export function groupDirectory({ group }: Pick<Node, "group">): Directory {
       );
     },
     hasRemoved: (slot) => isRemoved(group.roster.newest, slot),
+    isRemoved: () => group.roster.removed,
+    isInContact() {
+      const { leader, follower } = group;
+      if (leader === undefined) return follower.leadership !== undefined;
+      return leader.followerSlots.some(({ index }) => leader.followerView(index).connected);
+    },
   };
 }

@@ -1,7 +1,7 @@
 /** Implements Peers with a topic link to each other node, dialed when it is first needed. */
 
 import type { HelloMessage } from "../../api/messages.ts";
-import type { Peers, Topic, TopicHandler } from "../../api/peers.ts";
+import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../api/peers.ts";
 import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
@@ -12,7 +12,10 @@ import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts } from "./destination.ts";
 import type { Directory } from "./directory.ts";
 import { IncomingLink } from "./incoming-link.ts";
-import type { Answer, Message } from "./records.ts";
+import { type Answer, type Message, PROBE } from "./records.ts";
+
+/** Probes are counted instead of seconds, so that a pause of this node does not cut it off. */
+const UNANSWERED_PROBES_MAX = 3;
 
 export interface MeshOptions {
   readonly node: Pick<Node, "hello" | "featureLevel" | "settings" | "acceptors">;
@@ -31,6 +34,9 @@ export class Mesh implements Peers {
   /** Whether `#destinations` has been compared with the directory in this turn. */
   #isCurrent = false;
   #lastQuestion = 0;
+  #unansweredProbes = 0;
+  /** The address of the node that responded last. */
+  #lastHeard = "";
   #room: PromiseWithResolvers<void> | undefined;
   #closed = false;
 
@@ -45,6 +51,10 @@ export class Mesh implements Peers {
         instance === node.hello.instance ||
         this.#destinations.values().some((other) => other.instance === instance),
       relieved: () => this.#relieved(),
+      heard: (address) => {
+        this.#lastHeard = address;
+        this.#unansweredProbes = 0;
+      },
     };
     node.acceptors.topics = (link, from) => this.#accept(link, from);
   }
@@ -58,23 +68,49 @@ export class Mesh implements Peers {
     return this.#incoming.size;
   }
 
+  get count(): number {
+    return this.#options.directory.addresses().length;
+  }
+
+  get isolation(): Isolation | undefined {
+    const { directory } = this.#options;
+    if (directory.isRemoved?.()) return "removed";
+    const isUnanswered = this.#unansweredProbes > UNANSWERED_PROBES_MAX;
+    return isUnanswered && !directory.isInContact?.() ? "cut-off" : undefined;
+  }
+
+  /** Keeps `isolation` current if it is called every second. One node that responds is enough. */
+  probe(): void {
+    const others = this.#options.directory.isInContact?.() ? [] : [...this.#others()];
+    const last = this.#destinations.get(this.#lastHeard);
+    this.#unansweredProbes = others.length === 0 ? 0 : this.#unansweredProbes + 1;
+    for (const other of last && this.#unansweredProbes === 1 ? [last] : others) other.send(PROBE);
+  }
+
   broadcast(topic: Topic, payload: readonly string[]): void {
     const message = { topic, question: 0, payload };
     for (const destination of this.#others()) destination.send(message);
   }
 
-  async ask(topic: Topic, payload: readonly string[]): Promise<(readonly string[])[]> {
+  async ask(
+    topic: Topic,
+    payload: readonly string[],
+    options: AskOptions = {},
+  ): Promise<(readonly string[])[]> {
     const message = { topic, question: ++this.#lastQuestion, payload };
     const answers: (readonly string[])[] = [];
     const { promise, resolve } = Promise.withResolvers<void>();
     let replied = 0;
     const onAnswer = (answer: Answer["payload"]) => {
-      if (answer !== undefined) answers.push(answer);
+      if (answer !== undefined) {
+        answers.push(answer);
+        options.onAnswer?.(answer);
+      }
       if (++replied === asked.length) resolve();
     };
     const asked = [...this.#others()].filter((other) => other.send(message, onAnswer));
     if (asked.length === 0) return answers;
-    const cancel = this.#options.clock.after(this.#parts.timeoutMs, resolve);
+    const cancel = this.#options.clock.after(options.timeoutMs ?? this.#parts.timeoutMs, resolve);
     await promise;
     cancel();
     for (const destination of asked) destination.forget(message.question);

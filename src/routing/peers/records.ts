@@ -28,6 +28,9 @@ export interface Answer {
   readonly payload: readonly string[] | undefined;
 }
 
+/** Only makes a link ping its peer. Every release that has topic links ignores it. */
+export const PROBE: Message = { topic: "subscriptions", question: 0, payload: [] };
+
 const PAYLOAD = list(BYTE_STRING, 4);
 
 export const IDENTITY = fields<Identity>({ id: NAME, slot: UINT32 });

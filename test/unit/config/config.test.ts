@@ -214,6 +214,7 @@ describe("the settings", () => {
       tombstoneMaxBytes: undefined,
       slowlogThresholdMs: 10,
       scriptTimeoutMs: 500,
+      sentinelName: "mymaster",
       scriptMemoryBytes: 64 * 1024 * 1024,
       linkQueueBytes: 16_777_216,
       pendingBytes: 67_108_864,

@@ -16,6 +16,8 @@ const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 function alone(pendingBytes = 64 * MIB, upgraded = true) {
   const peers: Peers = {
     featureLevel: upgraded ? 1 : 0,
+    count: 0,
+    isolation: undefined,
     broadcast() {},
     serve() {},
     ask: async () => [],

@@ -1,0 +1,85 @@
+/** The commands with which clients in Sentinel mode find a node; see ../sentinel/DESIGN.md. */
+import { createHash } from "node:crypto";
+import type { Client, Commands } from "../client.ts";
+import type { Args } from "../parser.ts";
+import { array, bulk, integer, map, nil, type Reply, ReplyError } from "../reply.ts";
+import { type Endpoint, textOf } from "../sentinel/endpoint.ts";
+import { atNode } from "./shapes.ts";
+
+export const SENTINEL: Commands = {
+  role: atNode(1, role),
+  "sentinel|get-master-addr-by-name": atNode(3, masterAddress),
+  "sentinel|master": byName(describeMaster),
+  // redis-py goes on to the next sentinel after an empty list, but not after an error.
+  "sentinel|masters": atNode(2, async (_, client) =>
+    array(client.server.peers.isolation === "removed" ? [] : [await describeMaster(client)]),
+  ),
+  "sentinel|sentinels": byName(describeOthers),
+  "sentinel|replicas": byName(() => array([])),
+  "sentinel|slaves": byName(() => array([])),
+};
+
+const LOOPBACK_IP = /^(::1$|(::ffff:)?127\.)/i;
+
+function role(_: Args, { server, token }: Client): Reply {
+  const offset = token?.prefix ? 0 : server.service.status().watermark;
+  return array([bulk("master"), integer(offset), array([])]);
+}
+
+function byName(reply: (client: Client) => Reply | Promise<Reply>) {
+  return atNode(3, ([, , asked], client) => {
+    const { name } = client.server.discovery;
+    if (asked === name) return reply(client);
+    throw new ReplyError(
+      `ERR No such master with that name; use '${name}', or change SENTINEL_NAME on the nodes.`,
+    );
+  });
+}
+
+async function masterAddress([, , name]: Args, client: Client): Promise<Reply> {
+  if (name !== client.server.discovery.name) return nil(client.protocol, "*");
+  const { host, port } = await masterFor(client);
+  return array([bulk(host), bulk(port)]);
+}
+
+async function masterFor(client: Client): Promise<Endpoint> {
+  const { peers, discovery } = client.server;
+  if (peers.isolation === "removed") {
+    throw new ReplyError("IDONTKNOW This node was removed from its group; ask another node.");
+  }
+  const master = await discovery.master();
+  if (reaches(client, master)) return master;
+  throw new ReplyError(
+    `ERR The master's only known address is ${master.host}, which a client at ${client.ip} ` +
+      "can't use; set REDIS_ADDRESS on each node to the host:port at which clients reach it.",
+  );
+}
+
+function reaches({ ip }: Client, { isLocal }: Endpoint): boolean {
+  return !isLocal || LOOPBACK_IP.test(ip);
+}
+
+async function describeMaster(client: Client): Promise<Reply> {
+  const { discovery, peers } = client.server;
+  return describe(client, await masterFor(client), {
+    name: discovery.name,
+    flags: "master",
+    "role-reported": "master",
+    "config-epoch": discovery.epoch,
+    "num-slaves": 0,
+    "num-other-sentinels": peers.count,
+    quorum: Math.floor((peers.count + 1) / 2) + 1,
+  });
+}
+
+async function describeOthers(client: Client): Promise<Reply> {
+  const others = (await client.server.discovery.others()).filter((one) => reaches(client, one));
+  return array(others.map((one) => describe(client, one, { flags: "sentinel" })));
+}
+
+/** Predis reads the first five fields by position. */
+function describe({ protocol }: Client, at: Endpoint, more: Record<string, string | number>) {
+  const runid = createHash("sha1").update(textOf(at)).digest("hex");
+  const fields = Object.entries({ name: runid, ip: at.host, port: at.port, runid, ...more });
+  return map(protocol, Object.fromEntries(fields.map(([name, is]) => [name, bulk(String(is))])));
+}
