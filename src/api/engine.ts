@@ -4,9 +4,10 @@ import type { KvError } from "../base/errors.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Evictor } from "./memory.ts";
 import type { Proposer } from "./proposer.ts";
+import type { SlotUse } from "./slot.ts";
 import type { Timing } from "./timing.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { SlotUse, Wait, Waiting } from "./wait.ts";
+import type { Wait, Waiting } from "./wait.ts";
 
 /** Decides what becomes of a request that has failed, such as a retry at the next leader. */
 export interface Recovery<Answer> {

@@ -16,12 +16,16 @@ import type {
   ListPage,
   ReadLevel,
 } from "./service.ts";
+import type { Receipt } from "./slot.ts";
 import type { InDoubtRequest, Settled, Transaction, TransactionAnswer } from "./transaction.ts";
-import type { Receipt, Wait, WaitAnswer, Waiting } from "./wait.ts";
+import type { Wait, WaitAnswer, Waiting } from "./wait.ts";
 import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
 /** The path for links and handshakes between nodes. */
 export const PEER_PATH = "/peer";
+
+/** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
+export const FORWARD_MARGIN_MS = 500;
 
 /** Marks a request forwarded by another node. Its value is the sender's ID. */
 export const FORWARDED_HEADER = "x-kvnode-forwarded";

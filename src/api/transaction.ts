@@ -7,6 +7,7 @@ import { KvError, refusal } from "../base/errors.ts";
 import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
 import type { Operation, Result } from "./operations.ts";
+import type { SlotAttempt } from "./slot.ts";
 
 const MIB = 1024 * 1024;
 
@@ -88,6 +89,8 @@ export interface Transaction {
   readonly bytesMax?: number | undefined;
   /** If it writes nothing, makes `acks` count the followers that have all writes up to here. */
   readonly holdersOf?: number | undefined;
+  /** Set by the node that forwards it, from feature level 2 on, so that it can be sent again. */
+  readonly attempt?: SlotAttempt | undefined;
 }
 
 const NO_CONDITIONS: readonly Condition[] = [];

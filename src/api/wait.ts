@@ -3,6 +3,7 @@
 import type { CollectionType } from "../base/collection-types.ts";
 import { refusal } from "../base/errors.ts";
 import type { RedisCall } from "./operations.ts";
+import type { SlotAttempt } from "./slot.ts";
 import type { TransactionAnswer } from "./transaction.ts";
 
 export interface Wait {
@@ -17,24 +18,9 @@ export interface Wait {
   readonly attempt?: Attempt | undefined;
 }
 
-/** Identifies a request that may be sent several times, to one leader or to several. */
-export interface SlotUse {
-  /** Names the record of its outcome. A node uses a slot for one request at a time. */
-  readonly slot: string;
-  /** Grows with each such request of the node. */
-  readonly serial: number;
-}
-
-/** Confirms that a node will never ask for the outcome of this request again. */
-export interface Receipt extends SlotUse {
-  readonly partition: number;
-}
-
-export interface Attempt extends SlotUse {
+export interface Attempt extends SlotAttempt {
   /** Whether it may have been blocked before, so that a key of another type is no error. */
   readonly resumes: boolean;
-  /** Set if an earlier attempt may have taken an element: at most this long ago. */
-  readonly doubtMs: number | undefined;
 }
 
 /** Undefined if the wait timed out. It has then taken nothing, and never will. */

@@ -240,6 +240,13 @@ export class ByteWriter {
     return taken;
   }
 
+  /** Like `take`, as a string with one Latin-1 character per byte. */
+  takeByteString(): string {
+    const taken = this.bytes.latin1Slice(0, this.#length);
+    this.#length = 0;
+    return taken;
+  }
+
   #reserve(bytes: number): void {
     const needed = this.#length + bytes;
     if (needed > this.#buffer.length) {

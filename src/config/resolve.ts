@@ -24,6 +24,8 @@ import { type Parsed, SETTINGS, type SettingsOf, settingsOf } from "./table.ts";
 
 /** A group's quorum counts followers. A partition's counts replicas, including the primary. */
 const DEFAULT_REPLICA_QUORUM = 2;
+/** Enough for the controller's next check, an election, and a retry at the new leader. */
+const ELECTION_MS = 3_000;
 
 /** A write quorum, and the note that follows it in the startup log line. */
 interface Quorum<T> {
@@ -65,7 +67,7 @@ function resolveGroupNode(
   const given = { ...settingsOf(role, parsed), ...common };
   if (role === "leader") refuseItself("FOLLOWERS", role, given.followers, given);
   const quorum = resolveQuorum(role, given.followers.length, parsed);
-  const { settings, notes } = resolveReplicas(parsed);
+  const { settings, notes } = resolveReplicas(parsed, given.failoverMs && 2 * given.failoverMs);
   const defaultQuorum = parsed.WRITE_QUORUM === undefined;
   return {
     settings: { ...given, ...settings, role, writeQuorum: quorum.value, defaultQuorum },
@@ -131,7 +133,7 @@ function resolveWorker(common: Computed, parsed: Parsed): Resolved<WorkerSetting
   }
   const given = { ...settingsOf("worker", parsed), ...common };
   refuseItself("CONTROLLER", "worker", controllers, given);
-  const { settings, notes } = resolveReplicas(parsed);
+  const { settings, notes } = resolveReplicas(parsed, given.heartbeatTimeoutMs);
   const { value: writeQuorum = DEFAULT_REPLICA_QUORUM, note } = resolveReplicaQuorum(parsed);
   checkLiveness(given);
   return {
@@ -195,7 +197,8 @@ function resolveQuorum(
   return { value: followers, note };
 }
 
-function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
+/** `noticedMs` is how long a frozen leader may go unnoticed, if failover is automatic. */
+function resolveReplicas(parsed: Parsed, noticedMs: number | undefined): Resolved<ReplicaSettings> {
   const given = settingsOf("leader", parsed);
   if (given.redisPort === given.port) {
     throw new SettingError(
@@ -205,8 +208,10 @@ function resolveReplicas(parsed: Parsed): Resolved<ReplicaSettings> {
   const delay = resolveDelay(given);
   const memory = resolveMemory(parsed);
   checkScriptTimeout(given);
+  const waitsLonger = noticedMs !== undefined && parsed.REPLICATION_TIMEOUT === undefined;
+  const requestTimeoutMs = waitsLonger ? noticedMs + ELECTION_MS : undefined;
   return {
-    settings: { maxDelayMs: delay.maxMs, ...memory.settings },
+    settings: { maxDelayMs: delay.maxMs, requestTimeoutMs, ...memory.settings },
     notes: { MAX_DELAY: delay.note, ...memory.notes },
   };
 }

@@ -37,6 +37,8 @@ export interface ReplicaSettings {
   /** At least minDelayMs. */
   readonly maxDelayMs: number;
   readonly maxMemoryBytes: number;
+  /** Covers a failover. Undefined if that is manual, or if REPLICATION_TIMEOUT is set. */
+  readonly requestTimeoutMs: number | undefined;
 }
 
 export type GroupNodeSettings = SettingsOf<"leader" | "follower"> &

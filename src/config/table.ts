@@ -277,7 +277,8 @@ export const SETTINGS = {
     aliases: ["REPL_TIMEOUT", "REQUEST_TIMEOUT"],
     meaning:
       "How long a write waits for its quorum before it is reported as indeterminate, and " +
-      "how long a request to a worker waits for a primary before it is refused. A bare " +
+      "how long a request waits for a leader. If it is not set, requests wait through an " +
+      "automatic failover: for twice FAILOVER_TIMEOUT, or HEARTBEAT_TIMEOUT, plus 3s. A bare " +
       "number is seconds.",
   }),
   FAILOVER_TIMEOUT: setting(timeout(1_000, 600_000), {

@@ -110,9 +110,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    * it turned out to need other keys, for which it must wait. That evaluation has no effect.
    */
   add(request: Request): boolean {
-    // An earlier request may have left changes without joining the batch.
-    this.#pending?.endRequest(false);
-    const view = new View(this.#leader, this.#parts.interpreter, this);
+    const view = this.#newView();
     const { expensive } = request;
     const startedAtMs = expensive ? this.#leader.monotonicMs() : 0;
     let error: KvError | undefined;
@@ -132,7 +130,30 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       request.readsAlso?.(awaited);
       if (awaited.length > 0) return false;
     }
-    const wrote = error === undefined && view.writes.items.length > 0;
+    try {
+      if (error === undefined) this.#join(request, view, undefined);
+      else this.#refuse(request, error);
+    } catch (thrown) {
+      const isFull = thrown instanceof KvError && thrown.code === "out_of_memory";
+      if (!isFull || !request.isInDoubt) throw thrown;
+      this.#refuse(request, thrown);
+    }
+    return true;
+  }
+
+  #newView(): View {
+    // An earlier evaluation may have left changes without joining the batch.
+    this.#pending?.endRequest(false);
+    return new View(this.#leader, this.#parts.interpreter, this);
+  }
+
+  #refuse(request: Request, error: KvError): void {
+    const view = this.#newView();
+    this.#join(request, view, request.recordRefusal?.(error, view) ?? error);
+  }
+
+  #join(request: Request, view: View, error: KvError | undefined): void {
+    const wrote = view.writes.items.length > 0;
     if (INJECTED_BUG === "round-split" && wrote) {
       const earlier = new Batch(this.#parts);
       for (const one of this.#participants.splice(0)) earlier.#participants.push(one);
@@ -144,14 +165,13 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       this.#take(request, view);
     } else if (this.#writes === undefined || INJECTED_BUG === "answered-in-batch") {
       void this.#answerUnwritten(request, error);
-      return true;
+      return;
     }
     request.timing?.startQuorum(this.#leader);
     this.#participants.push({ request, wrote, error });
     const bytes = view.touchedBytes + view.readWork + KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
     this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
-    return true;
   }
 
   /** Replicates the writes, if there are any. Nothing may be added afterwards. */

@@ -7,6 +7,7 @@
 import type { Engine, Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
+import type { SlotUse } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import type {
   InDoubtRequest,
@@ -14,7 +15,7 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../api/transaction.ts";
-import type { SlotUse, Wait, Waiting } from "../api/wait.ts";
+import type { Wait, Waiting } from "../api/wait.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import type { Entry } from "../entries/entry.ts";
 import { type ReadEntry, readAt } from "../entries/reading.ts";

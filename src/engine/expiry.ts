@@ -56,7 +56,7 @@ export class Expiry {
     if (INJECTED_BUG === "cutoff-apart" && records.length > 0) {
       leader.propose([clock.store(this.#forgottenMs(records))], undefined);
       leader.propose(records, undefined);
-    } else if (records.length > 0 || clock.isDue(clockMs)) {
+    } else if (records.length > 0 || (clock.isDue(clockMs) && this.#clientKeysExpire())) {
       // One batch: without its cutoff, a missing record would be read as "never applied".
       leader.propose([clock.store(this.#forgottenMs(records)), ...records], undefined);
     }
@@ -76,13 +76,20 @@ export class Expiry {
     this.#cancelNext?.();
   }
 
-  /** A new leader first lets the nodes repeat their waits, however long there was no leader. */
+  /** Records only live longer if the stored clock is old, so they let an idle group stay idle. */
+  #clientKeysExpire(): boolean {
+    return this.#parts.leader.replica.expiredKeys(Number.POSITIVE_INFINITY, 1).length > 0;
+  }
+
+  /** A new leader first lets the nodes repeat their requests, however long there was no leader. */
   #forgetSlots(tombstones: readonly Write[]): number {
     const { leader } = this.#parts;
     const isNew = leader.monotonicMs() - this.#startedAtMs < REMEMBERED_MS_MIN;
     if (tombstones.length === 0 || isNew) return 0;
     this.#parts.receipts.written(tombstones);
-    leader.propose([slotCutoffFor(tombstones, leader.replica), ...tombstones], undefined);
+    const cutoff = slotCutoffFor(tombstones, leader.replica);
+    // A later leader whose clock was behind the cutoff would take every new record for expired.
+    leader.propose([this.#parts.clock.store(), cutoff, ...tombstones], undefined);
     return tombstones.length;
   }
 

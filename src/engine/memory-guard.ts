@@ -147,7 +147,7 @@ function growthOf(
   for (const write of writes) {
     // Members are counted through their collection's metadata.
     if (isMemberKey(write.key)) continue;
-    // The record of a pop is no larger than what the pop removes.
+    // A slot's record replaces the previous one, and a large reply in it is soon released.
     if (isSlotKey(write.key)) continue;
     if (isInternal(write.key)) {
       recordBytes += bytesOf(write);

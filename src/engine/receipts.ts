@@ -7,7 +7,7 @@
  */
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
-import type { SlotUse } from "../api/wait.ts";
+import type { SlotUse } from "../api/slot.ts";
 import type { Write } from "../entries/entry.ts";
 import { encodeSlot, slotKeyOf, storedSerial } from "./slot-record.ts";
 import type { StoredClock } from "./stored-clock.ts";

@@ -3,6 +3,7 @@
 import type { Operation } from "../api/operations.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Timing } from "../api/timing.ts";
+import type { KvError } from "../base/errors.ts";
 import { InvariantError } from "../base/invariant.ts";
 import type { Version } from "../entries/version.ts";
 import type { View } from "./view.ts";
@@ -34,6 +35,10 @@ export interface Request {
   isPlain(): boolean;
   /** Runs it against the view. Throws a refusal if it must not be applied. */
   evaluate(view: View, leader: Proposer): void;
+  /** Whether an earlier attempt was lost, so that a refusal counts only if it is recorded. */
+  readonly isInDoubt?: boolean;
+  /** May write a record of the refusal to this new view. Returns the error to answer with. */
+  recordRefusal?(error: KvError, view: View): KvError;
   /** Set if its evaluation decided nothing, because it is blocked or was canceled. */
   readonly staysOut?: boolean;
   resolve(outcome: Outcome): void;

@@ -1,23 +1,30 @@
 /**
- * The outcome of the latest request in a slot, such as a blocking pop. It is written in the batch
- * of the request, so any later leader has both or neither, and can repeat the reply.
+ * The outcome of the latest request in a slot, a forwarded write or a blocking pop. It is written
+ * in the batch of the request, so any later leader has both or neither, and can repeat the reply.
  */
-import type { SlotUse } from "../api/wait.ts";
-import { valueIn, valueStartAt } from "../entries/body.ts";
+
+import type { Proposer } from "../api/proposer.ts";
+import type { SlotAttempt, SlotUse } from "../api/slot.ts";
+import { KvError, refusal } from "../base/errors.ts";
+import { valueStartAt } from "../entries/body.ts";
 import type { Entry, Write } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
-import { recordedMs } from "./request-record.ts";
+import { REMEMBERED_MS, recordedMs, requestClockMs } from "./request-record.ts";
+import type { View } from "./view.ts";
 
 const PREFIX = `${INTERNAL_PREFIX}pop/`;
 /** Holds the time of the newest record that was deleted, by the request clock. */
 const CUTOFF_KEY = `${INTERNAL_PREFIX}pop-cutoff`;
-/** Enough for any serial number and the space after it. */
-const HEAD_BYTES = 17;
+const SPACE = 0x20;
+const ZERO = 0x30;
+
+/** For an attempt that its node has given up, so that no client sees it. */
+export const OUTDATED = refusal("recovering", "A later attempt has replaced this one; try again.");
 
 export interface SlotRecord {
   readonly serial: number;
-  /** The encoded reply. It is empty if the wait timed out, or once it is released. */
+  /** The encoded reply. It is empty if a wait timed out, if it is too large, or once released. */
   readonly reply: string;
 }
 
@@ -42,13 +49,56 @@ export function decodeSlot(value: string): SlotRecord {
 export function storedSerial(replica: Replica, key: string): number | undefined {
   const body = replica.peek(key);
   if (body === undefined) return undefined;
-  const bodyEnd = Math.min(body.bodyEnd, valueStartAt(body.bytes, body.bodyStart) + HEAD_BYTES);
-  const head = valueIn({ ...body, bodyEnd });
-  return head === undefined ? undefined : decodeSlot(head).serial;
+  const { bytes, bodyStart, bodyEnd } = body;
+  let serial = 0;
+  for (let at = valueStartAt(bytes, bodyStart); at < bodyEnd; at++) {
+    if (bytes[at] === SPACE) return serial;
+    serial = 10 * serial + (bytes[at] as number) - ZERO;
+  }
+  return undefined;
+}
+
+/**
+ * Returns the reply that an earlier attempt got. Throws if this attempt is outdated, or if its
+ * record may have expired.
+ */
+export function recordedReply(
+  attempt: SlotAttempt,
+  view: View,
+  { replica, downtime }: Proposer,
+): string | undefined {
+  const { serial, doubtMs } = attempt;
+  const value = view.getMember(slotKeyOf(attempt));
+  const record = value === undefined ? undefined : decodeSlot(value);
+  if (record?.serial === serial) return record.reply;
+  if (record !== undefined && record.serial > serial) throw OUTDATED;
+  // An older record shows that this request has never overwritten it.
+  if (record !== undefined || doubtMs === undefined) return undefined;
+  if (requestClockMs(view.clockMs, downtime) - doubtMs > slotCutoffMs(replica)) return undefined;
+  throw forgotten();
+}
+
+/** Adds the record to the request's writes. */
+export function putSlot(key: string, record: SlotRecord, view: View, leader: Proposer): void {
+  const value = encodeSlot(record);
+  const expiresAtMs = Math.ceil(requestClockMs(view.clockMs, leader.downtime) + REMEMBERED_MS);
+  view.putMetadata({ key, value, type: "bytes", expiresAtMs, clientVersion: undefined });
+  view.touchedBytes += value.length;
+}
+
+/** Its code is one that the router does not retry. */
+function forgotten(): KvError {
+  return new KvError({
+    code: "interrupted",
+    message:
+      "This node was cut off from the leader for so long that it is unknown whether this " +
+      "request was applied.",
+    outcome: "indeterminate",
+  });
 }
 
 /** Records up to this time may have been deleted. It need not be committed, as it only rises. */
-export function slotCutoffMs(replica: Replica): number {
+function slotCutoffMs(replica: Replica): number {
   return Number(replica.get(CUTOFF_KEY)?.value ?? Number.NEGATIVE_INFINITY);
 }
 

@@ -1,17 +1,22 @@
-/** Evaluates a transaction: its idempotency key, its preconditions, and then its operations. */
+/** Evaluates a transaction: its records, its preconditions, and then its operations. */
 
 import type { Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Operation } from "../api/operations.ts";
 import type { Proposer } from "../api/proposer.ts";
+import type { SlotAttempt } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import { keysIn, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
+import type { KvError } from "../base/errors.ts";
+import { type Entry, versionOf } from "../entries/entry.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { readsKey, runOperations } from "./operations/table.ts";
+import { asRecorded, decodeOutcome, encodeError, encodeResults } from "./recorded-outcome.ts";
 import type { KeyFilter, Outcome, Request } from "./request.ts";
 import { type Earlier, findEarlier, recordKeysOf, remember } from "./request-record.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
+import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./slot-record.ts";
 import { type View, wrongType } from "./view.ts";
 
 const NO_RESULTS: readonly DraftResult[] = [];
@@ -25,6 +30,8 @@ export class TransactionRequest implements Request {
   readonly #answer = Promise.withResolvers<TransactionAnswer>();
   /** The commit watermark on arrival. The request sees every write up to it. */
   readonly #from: number;
+  /** Empty unless it was forwarded. */
+  readonly #slotKey: string;
   /** The undeclared keys that an earlier run of its scripts had to wait for. */
   #discovered = NO_KEYS;
   #results = NO_RESULTS;
@@ -44,6 +51,7 @@ export class TransactionRequest implements Request {
     this.#leader = leader;
     this.#recovery = recovery;
     this.#from = leader.commitWatermark;
+    this.#slotKey = transaction.attempt ? slotKeyOf(transaction.attempt) : "";
   }
 
   get answer(): Promise<TransactionAnswer> {
@@ -71,6 +79,7 @@ export class TransactionRequest implements Request {
   readsOnly(test: KeyFilter): boolean {
     const { conditions, operations, once } = this.#transaction;
     if (once !== undefined && !recordKeysOf(once).every((key) => test.passes(key))) return false;
+    if (this.isInDoubt && !test.passes(this.#slotKey)) return false;
     if (INJECTED_BUG === "decided-on-uncommitted") return true;
     for (const { key } of conditions) {
       if (!test.passes(key)) return false;
@@ -104,14 +113,17 @@ export class TransactionRequest implements Request {
   }
 
   isPlain(): boolean {
-    const { operations } = this.#transaction;
+    const { operations, attempt } = this.#transaction;
+    if (attempt !== undefined) return false;
     const only = operations.length === 1 && this.mayJoin ? operations[0] : undefined;
     if (only?.do !== "put") return only?.do === "delete";
     return typeof only.ttlMs !== "number" && !only.keepsTtl && isText(only);
   }
 
   evaluate(view: View, leader: Proposer): void {
-    const { conditions, operations, once, bytesMax, valuesOnly } = this.#transaction;
+    const { conditions, operations, once, bytesMax, valuesOnly, attempt } = this.#transaction;
+    // This comes before the preconditions, which the request's own writes have made false.
+    if (attempt !== undefined && this.#replays(attempt, view)) return;
     this.#earlier = once && findEarlier(once, leader.replica);
     if (this.#earlier !== undefined) {
       this.#results = this.#earlier.results;
@@ -126,6 +138,44 @@ export class TransactionRequest implements Request {
     this.#results = results;
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);
+    // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
+    if (attempt !== undefined && (this.#wrote || this.isInDoubt)) {
+      this.#record(encodeResults({ results, wrote: this.#wrote }, operations), view);
+    }
+  }
+
+  recordRefusal(error: KvError, view: View): KvError {
+    if (!this.isInDoubt || error.details.recorded) return error;
+    this.#record(encodeError(error), view);
+    return asRecorded(error);
+  }
+
+  get isInDoubt(): boolean {
+    return this.#transaction.attempt?.doubtMs !== undefined;
+  }
+
+  #record(reply: string, view: View): void {
+    const { serial } = this.#transaction.attempt as SlotAttempt;
+    putSlot(this.#slotKey, { serial, reply }, view, this.#leader);
+  }
+
+  /** Takes the outcome of an earlier attempt, if there is one. Throws if that was an error. */
+  #replays(attempt: SlotAttempt, view: View): boolean {
+    const { replica } = this.#leader;
+    const isInBatch = view.written(this.#slotKey) !== undefined;
+    const isUsual = !this.isInDoubt && !isInBatch;
+    if (isUsual && (storedSerial(replica, this.#slotKey) ?? 0) < attempt.serial) return false;
+    const reply = recordedReply(attempt, view, this.#leader);
+    if (reply === undefined) return false;
+    if (!this.isInDoubt) throw OUTDATED;
+    const { results, wrote } = decodeOutcome(reply, this.#transaction.operations);
+    this.#results = results;
+    this.#wrote = wrote;
+    if (wrote && !isInBatch) {
+      const version = versionOf(replica.outline(this.#slotKey) as Entry);
+      this.#earlier = { results, version, required: this.#leader.writeQuorum };
+    }
+    return true;
   }
 
   resolve(outcome: Outcome): void {

@@ -133,7 +133,7 @@ export class View {
 
   /** Returns undefined if the key does not exist or has expired. */
   get(key: string): Item | undefined {
-    return this.live(this.#written(key) ?? this.#committed(key));
+    return this.live(this.written(key) ?? this.#committed(key));
   }
 
   has(key: string): boolean {
@@ -174,7 +174,7 @@ export class View {
    */
   outline(key: string): Outline | undefined {
     if (this.hidden?.has(key)) return undefined;
-    return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key));
+    return this.written(key) ?? this.#asRead(this.#source.replica.outline(key));
   }
 
   /** The bytes of an outlined string, valid until the next write. Only escapes force a copy. */
@@ -240,11 +240,11 @@ export class View {
   }
 
   getMember(key: string): string | undefined {
-    return (this.#written(key) ?? this.#source.replica.get(key))?.value;
+    return (this.written(key) ?? this.#source.replica.get(key))?.value;
   }
 
   outlineMember(key: string): Outline | undefined {
-    return this.#written(key) ?? this.#source.replica.outline(key);
+    return this.written(key) ?? this.#source.replica.outline(key);
   }
 
   /**
@@ -288,7 +288,8 @@ export class View {
     return typeof ttlMs === "number" ? Math.ceil(this.clockMs + ttlMs) : undefined;
   }
 
-  #written(key: string): Write | undefined {
+  /** What this request or an earlier one of its batch has written. */
+  written(key: string): Write | undefined {
     return this.#writes.get(key) ?? this.#earlier?.get(key);
   }
 

@@ -5,6 +5,8 @@ import type { Condition, Once, Span, Transaction, TransactionAnswer } from "../a
 import type { Attempt, Wait } from "../api/wait.ts";
 import {
   BYTE_STRING,
+  type ByteReader,
+  type ByteWriter,
   COUNT,
   type Codec,
   EPOCH,
@@ -23,7 +25,7 @@ import type { Version } from "../entries/version.ts";
 import { CALL_HANDLERS, KEYS } from "./operations/calls.ts";
 import { KEY, VALUE } from "./operations/handler.ts";
 import { handlerOf, OPERATION_NAMES } from "./operations/table.ts";
-import { absent } from "./results.ts";
+import { absent, type DraftResult } from "./results.ts";
 
 const OPERATION_NAME = oneOf(OPERATION_NAMES);
 
@@ -71,25 +73,45 @@ const ONCE = optional(
 );
 const OPTIONAL_COUNT = optional(COUNT);
 
+/** Bits of the byte that is just the flag `unversioned` below feature level 2. */
+const IS = { unversioned: 1, attempt: 2 } as const;
+const DOUBT = optional(NUMBER);
+
 export const TRANSACTION: Codec<Transaction> = {
-  write(to, { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf }) {
-    CONDITIONS.write(to, conditions);
-    OPERATIONS.write(to, operations);
-    ONCE.write(to, once);
-    to.flag(unversioned === true);
-    to.flag(valuesOnly === true);
-    OPTIONAL_COUNT.write(to, bytesMax);
-    OPTIONAL_COUNT.write(to, holdersOf);
+  write(to, transaction) {
+    const { unversioned, attempt } = transaction;
+    CONDITIONS.write(to, transaction.conditions);
+    OPERATIONS.write(to, transaction.operations);
+    ONCE.write(to, transaction.once);
+    to.byte((unversioned ? IS.unversioned : 0) | (attempt ? IS.attempt : 0));
+    to.flag(transaction.valuesOnly === true);
+    OPTIONAL_COUNT.write(to, transaction.bytesMax);
+    OPTIONAL_COUNT.write(to, transaction.holdersOf);
+    if (attempt === undefined) return;
+    to.text(attempt.slot);
+    to.count(attempt.serial);
+    DOUBT.write(to, attempt.doubtMs);
   },
-  read: (from) => ({
-    conditions: CONDITIONS.read(from),
-    operations: OPERATIONS.read(from),
-    once: ONCE.read(from),
-    unversioned: from.flag(),
-    valuesOnly: from.flag() || undefined,
-    bytesMax: OPTIONAL_COUNT.read(from),
-    holdersOf: OPTIONAL_COUNT.read(from),
-  }),
+  read(from) {
+    const conditions = CONDITIONS.read(from);
+    const operations = OPERATIONS.read(from);
+    const once = ONCE.read(from);
+    const is = from.byte();
+    if (is > IS.unversioned + IS.attempt) throw new FrameError("a flag is unknown");
+    return {
+      conditions,
+      operations,
+      once,
+      unversioned: (is & IS.unversioned) !== 0,
+      valuesOnly: from.flag() || undefined,
+      bytesMax: OPTIONAL_COUNT.read(from),
+      holdersOf: OPTIONAL_COUNT.read(from),
+      attempt:
+        is & IS.attempt
+          ? { slot: from.name(), serial: from.count(), doubtMs: DOUBT.read(from) }
+          : undefined,
+    };
+  },
 };
 
 const VERSION: Codec<Version> = {
@@ -116,42 +138,50 @@ const HAS = {
   messages: 128,
 } as const;
 
+/** Writes all but the key. Slot records hold the same bytes, so this is a stored format. */
+export function writeResult(to: ByteWriter, result: Result): void {
+  const { value, type, version, ttlMs, existed, tombstone, failed, written, messages } = result;
+  to.byte(
+    (value === undefined ? 0 : HAS.value) |
+      (version === null ? 0 : HAS.version) |
+      (ttlMs === undefined ? 0 : HAS.ttlMs) |
+      (existed === undefined ? 0 : HAS.existed) |
+      (tombstone === undefined ? 0 : HAS.tombstone) |
+      (failed === undefined ? 0 : HAS.failed) |
+      (written === undefined ? 0 : HAS.written) |
+      (messages === undefined ? 0 : HAS.messages),
+  );
+  if (value !== undefined) VALUE.write(to, { value, type });
+  if (version !== null) VERSION.write(to, version);
+  if (ttlMs !== undefined) NUMBER.write(to, ttlMs);
+  if (existed !== undefined) to.flag(existed);
+  if (tombstone !== undefined) VERSION.write(to, tombstone);
+  if (failed !== undefined) FAILURE.write(to, failed);
+  if (written !== undefined) VERSION.write(to, written);
+  if (messages !== undefined) MESSAGES.write(to, messages);
+}
+
+export function readResult(from: ByteReader, key: string): DraftResult {
+  const result = absent(key);
+  const has = from.byte();
+  if (has & HAS.value) ({ value: result.value, type: result.type } = VALUE.read(from));
+  if (has & HAS.version) result.version = VERSION.read(from);
+  if (has & HAS.ttlMs) result.ttlMs = from.number();
+  if (has & HAS.existed) result.existed = from.flag();
+  if (has & HAS.tombstone) result.tombstone = VERSION.read(from);
+  if (has & HAS.failed) result.failed = FAILURE.read(from);
+  if (has & HAS.written) result.written = VERSION.read(from);
+  if (has & HAS.messages) result.messages = MESSAGES.read(from);
+  return result;
+}
+
 const RESULTS = list<Result>(
   {
-    write(to, { key, value, type, version, ttlMs, existed, tombstone, failed, written, messages }) {
-      to.text(key);
-      to.byte(
-        (value === undefined ? 0 : HAS.value) |
-          (version === null ? 0 : HAS.version) |
-          (ttlMs === undefined ? 0 : HAS.ttlMs) |
-          (existed === undefined ? 0 : HAS.existed) |
-          (tombstone === undefined ? 0 : HAS.tombstone) |
-          (failed === undefined ? 0 : HAS.failed) |
-          (written === undefined ? 0 : HAS.written) |
-          (messages === undefined ? 0 : HAS.messages),
-      );
-      if (value !== undefined) VALUE.write(to, { value, type });
-      if (version !== null) VERSION.write(to, version);
-      if (ttlMs !== undefined) NUMBER.write(to, ttlMs);
-      if (existed !== undefined) to.flag(existed);
-      if (tombstone !== undefined) VERSION.write(to, tombstone);
-      if (failed !== undefined) FAILURE.write(to, failed);
-      if (written !== undefined) VERSION.write(to, written);
-      if (messages !== undefined) MESSAGES.write(to, messages);
+    write(to, result) {
+      to.text(result.key);
+      writeResult(to, result);
     },
-    read(from) {
-      const result = absent(from.text());
-      const has = from.byte();
-      if (has & HAS.value) ({ value: result.value, type: result.type } = VALUE.read(from));
-      if (has & HAS.version) result.version = VERSION.read(from);
-      if (has & HAS.ttlMs) result.ttlMs = from.number();
-      if (has & HAS.existed) result.existed = from.flag();
-      if (has & HAS.tombstone) result.tombstone = VERSION.read(from);
-      if (has & HAS.failed) result.failed = FAILURE.read(from);
-      if (has & HAS.written) result.written = VERSION.read(from);
-      if (has & HAS.messages) result.messages = MESSAGES.read(from);
-      return result;
-    },
+    read: (from) => readResult(from, from.text()),
   },
   5,
 );
@@ -178,7 +208,7 @@ export const ANSWER: Codec<TransactionAnswer> = {
 };
 
 const ATTEMPT = optional(
-  fields<Attempt>({ slot: NAME, serial: COUNT, resumes: FLAG, doubtMs: optional(NUMBER) }),
+  fields<Attempt>({ slot: NAME, serial: COUNT, resumes: FLAG, doubtMs: DOUBT }),
 );
 const COLLECTION_TYPE = oneOf(COLLECTION_TYPES);
 const TIMEOUT = optional(NUMBER);

@@ -23,6 +23,8 @@ export interface GroupSettings extends TombstoneSettings {
   readonly address: string;
   /** How long a write or a linearizable read may wait. */
   readonly replicationTimeoutMs: number;
+  /** How long a request waits for a leader and is retried, if that is longer. */
+  readonly requestTimeoutMs?: number | undefined;
   /**
    * How long a follower waits without a leader before it campaigns; undefined if automatic failover
    * is off.
@@ -121,4 +123,10 @@ export interface GroupAssignment {
   readonly writeQuorum: number;
   /** See GroupIdentity. */
   readonly groupId: string;
+}
+
+export function requestTimeoutOf(
+  settings: Pick<GroupSettings, "requestTimeoutMs" | "replicationTimeoutMs">,
+): number {
+  return settings.requestTimeoutMs ?? settings.replicationTimeoutMs;
 }

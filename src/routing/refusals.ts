@@ -5,6 +5,8 @@ import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
 import { clientKey } from "../entries/databases.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
 
+export const PAUSED = refusal("recovering", "Writes are paused for a backup; try again.");
+
 /** A read requires a newer version than this node has. */
 export function behind(version: Version, timeoutMs: number): KvError {
   return new KvError({

@@ -3,14 +3,16 @@
  *
  * If there is briefly no leader (during an election or handover, or while a node is down), the
  * request waits and is retried, so the client sees a slow response instead of an error. A write is
- * retried only if it was definitely not applied: it was refused or never sent.
+ * retried if it was definitely not applied, or if it has a slot, whose record tells the next leader.
  */
 
 import type { Recovery } from "../api/engine.ts";
-import type { ForwardPort, Sent } from "../api/forward-port.ts";
+import { FORWARD_MARGIN_MS, type ForwardPort, type Sent } from "../api/forward-port.ts";
+import type { SlotAttempt, SlotUse } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
-import { type ErrorCode, KvError } from "../base/errors.ts";
+import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
 import { readLost, writeLost } from "./refusals.ts";
 import type { Router } from "./router.ts";
 import type { Route } from "./topology.ts";
@@ -26,12 +28,24 @@ const RETRYABLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "leader_changed",
   "not_enough_replicas",
   "stopping",
+  "quorum_timeout",
+  "quorum_unreachable",
 ]);
+/** A smaller reply stays recorded until its slot is used again, which saves a receipt. */
+const RELEASED_ABOVE_BYTES = 1_024;
+const LOST = { kind: "lost" } as const;
 
 /** A kind of request that a partition's leader must serve. One object serves all its requests. */
 export interface LeaderCall<Request, Answer> {
   /** Whether the request modifies data. */
   readonly writes: boolean;
+  /** Set if a leader can record its outcome, so that it may be sent again after it was lost. */
+  readonly repeats?: {
+    /** Such a request needs no record. */
+    onlyReads(request: Request): boolean;
+    withAttempt(request: Request, attempt: SlotAttempt): Request;
+    sizeOf(answer: Answer): number;
+  };
   /** Set if `here` passes its rejections to `recovery` itself, which saves a promise. */
   readonly recovers?: true;
   /** Serves the request when this node is the leader. It may throw synchronously. */
@@ -53,6 +67,12 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   readonly #deadlineMs: number;
   #timing: Timing | undefined;
   #retries = 0;
+  /** Created when the request leaves the fast path of a local leader. */
+  #outcome: PromiseWithResolvers<Answer> | undefined;
+  #use: SlotUse | undefined;
+  #sentAtMs = 0;
+  /** Set once an attempt may have been applied. The client gets this error unless a record tells. */
+  #doubt: { readonly sinceMs: number; readonly error: KvError } | undefined;
 
   constructor(
     router: Router,
@@ -65,78 +85,172 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     this.#partition = partition;
     this.#call = call;
     this.#request = request;
-    this.#deadlineMs = clock.nowMs() + node.settings.replicationTimeoutMs;
+    this.#deadlineMs = clock.nowMs() + requestTimeoutOf(node.settings);
   }
 
   /** Resolves to the leader's response, or rejects with a KvError, at the latest on timeout. */
   start(timing?: Timing): Promise<Answer> {
     this.#timing = timing;
-    return this.#attempt();
-  }
-
-  #attempt(): Promise<Answer> {
     const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
-    if (leader === undefined) return this.#forward();
-    // An isolated local leader may have been replaced, so alternate with the newer one.
-    if (this.#retries % 2 === 1 && this.#router.isReplaced(this.#partition, leader)) {
-      return this.#forward();
+    if (leader === undefined) {
+      this.#outcome = Promise.withResolvers();
+      this.#forward();
+      return this.#outcome.promise;
     }
     try {
-      const answer = this.#call.here(leader, this.#request, this.#timing, this);
+      const answer = this.#call.here(leader, this.#request, timing, this);
       return this.#call.recovers ? answer : answer.catch(this.recover.bind(this));
     } catch (error) {
       return this.recover(error);
     }
   }
 
-  /** Retries after this error if that is safe, and otherwise rejects with it. */
+  /** Retries after this error of the first attempt if that is safe, or else rejects with it. */
   recover(error: unknown): Promise<Answer> {
-    const mayRetry = error instanceof KvError && isRetryable(error, this.#call.writes);
-    return mayRetry ? this.#retry(error) : Promise.reject(error);
+    this.#outcome = Promise.withResolvers();
+    this.#failed(error);
+    return this.#outcome.promise;
   }
 
-  #forward(): Promise<Answer> {
+  get #writes(): boolean {
+    return this.#call.writes && !this.#call.repeats?.onlyReads(this.#request);
+  }
+
+  #attempt(): void {
+    const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
+    // An isolated local leader may have been replaced, so alternate with the newer one.
+    if (!leader || (this.#retries % 2 === 1 && this.#router.isReplaced(this.#partition, leader))) {
+      this.#forward();
+      return;
+    }
+    Promise.try(() => this.#call.here(leader, this.#nextRequest(), this.#timing)).then(
+      (answer) => this.#resolve(answer),
+      (error) => this.#failed(error),
+    );
+  }
+
+  /** Returns what the attempt that starts now sends. */
+  #nextRequest(): Request {
+    const { node, clock } = this.#router.parts;
+    const { repeats } = this.#call;
+    this.#sentAtMs = clock.nowMs();
+    if (repeats === undefined || node.featureLevel < 2 || !this.#writes) return this.#request;
+    this.#use ??= this.#router.inFlight(this.#partition).slots.take();
+    const { slot, serial } = this.#use;
+    const doubtMs = this.#doubt && this.#sentAtMs - this.#doubt.sinceMs;
+    return repeats.withAttempt(this.#request, { slot, serial, doubtMs });
+  }
+
+  #forward(): void {
     const { node, topology, forward, clock } = this.#router.parts;
     const where = this.#router.route(this.#partition);
     const to = where.primary;
     if (to === undefined || to === node.settings.address) {
-      return this.#retry(topology.noLeader(where));
+      this.#retry(topology.noLeader(where));
+      return;
     }
     this.#router.sentOn += 1;
-    this.#timing?.start("leader", clock.nowMs());
-    return this.#call
-      .there(forward, to, this.#request)
-      .then((sent) => this.#onSent(sent, to, where));
+    const sending = this.#call.there(forward, to, this.#nextRequest());
+    this.#timing?.start("leader", this.#sentAtMs);
+    // A write that can't be repeated waits for its reply, which a deposed leader may still send.
+    if (this.#use === undefined && this.#writes) {
+      void sending.then((sent) => this.#onSent(sent, to, where));
+      return;
+    }
+    const inFlight = this.#router.inFlight(this.#partition);
+    const end = (sent: Sent<Answer> = LOST) => {
+      cancelTimer?.();
+      if (inFlight.remove(flight)) this.#onSent(sent, to, where);
+    };
+    const flight = { to, index: 0, abandon: end };
+    // The call's own timeout could take a late attempt far beyond the deadline.
+    const leftMs = this.#deadlineMs + FORWARD_MARGIN_MS - this.#sentAtMs;
+    const endsEarly = this.#retries > 0 && node.settings.requestTimeoutMs !== undefined;
+    const cancelTimer = endsEarly ? clock.after(leftMs, end) : undefined;
+    inFlight.add(flight);
+    void sending.then(end);
   }
 
-  #onSent(sent: Sent<Answer>, to: string, where: Route): Answer | Promise<Answer> {
+  #onSent(sent: Sent<Answer>, to: string, where: Route): void {
     const { topology, clock } = this.#router.parts;
     this.#timing?.stop(clock.nowMs());
     switch (sent.kind) {
       case "answer":
-        return sent.answer;
+        this.#resolve(sent.answer);
+        break;
       case "unsent":
-        return this.#retry(topology.noLeader(where));
+        this.#retry(topology.noLeader(where));
+        break;
       case "error":
         this.#router.learn(this.#partition, sent.error);
-        return this.recover(sent.error);
+        this.#failed(sent.error);
+        break;
       case "lost":
-        if (this.#call.writes) throw writeLost(to, topology.leaderFields(where));
-        return this.#retry(readLost(to, topology.leaderFields(where)));
+        if (this.#writes) this.#mayBeApplied(writeLost(to, topology.leaderFields(where)));
+        else this.#retry(readLost(to, topology.leaderFields(where)));
+        break;
     }
   }
 
-  /** Rejects with the last error if there is no time for another attempt. */
-  async #retry(last: KvError): Promise<Answer> {
+  #failed(error: unknown): void {
+    if (!(error instanceof KvError)) {
+      this.#reject(error);
+    } else if (error.details.recorded) {
+      const { recorded: _, ...details } = error.details;
+      this.#reject(refusal(error.code, error.message, details));
+    } else if (isRetryable(error, this.#writes)) {
+      this.#retry(error);
+    } else if (error.outcome === "indeterminate") {
+      // With these codes, the leader says that its record does not have the outcome.
+      if (error.code === "forward_lost" || error.code === "interrupted") this.#reject(error);
+      else this.#mayBeApplied(error);
+    } else if (this.#doubt !== undefined && error.status > 500) {
+      this.#retry(error);
+    } else {
+      this.#reject(this.#doubt?.error ?? error);
+    }
+  }
+
+  #mayBeApplied(error: KvError): void {
+    this.#doubt ??= { sinceMs: this.#sentAtMs, error };
+    if (this.#use === undefined) this.#reject(error);
+    else this.#retry(error);
+  }
+
+  /** Fails if there is no time for another attempt. */
+  #retry(last: KvError): void {
     const { clock, topology } = this.#router.parts;
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
-    if (clock.nowMs() + pauseMs > this.#deadlineMs) throw last;
+    if (clock.nowMs() + pauseMs > this.#deadlineMs) {
+      // A refusal says nothing about a lost attempt, and a library would send the write again.
+      this.#reject(this.#doubt?.error ?? last);
+      return;
+    }
     topology.outdated();
     this.#timing?.start("queue", clock.nowMs());
-    await this.#router.pause(this.#partition, pauseMs);
-    this.#timing?.stop(clock.nowMs());
-    this.#retries += 1;
-    return this.#attempt();
+    const again = () => {
+      this.#timing?.stop(clock.nowMs());
+      this.#retries += 1;
+      this.#attempt();
+    };
+    this.#router
+      .pause(this.#partition, pauseMs)
+      .then(again)
+      .catch((error) => this.#reject(error));
+  }
+
+  #resolve(answer: Answer): void {
+    if (this.#use) this.#giveBack((this.#call.repeats?.sizeOf(answer) ?? 0) > RELEASED_ABOVE_BYTES);
+    this.#outcome?.resolve(answer);
+  }
+
+  #reject(error: unknown): void {
+    if (this.#use) this.#giveBack(this.#doubt !== undefined);
+    this.#outcome?.reject(error);
+  }
+
+  #giveBack(releases: boolean): void {
+    this.#router.inFlight(this.#partition).slots.giveBack(this.#use as SlotUse, releases);
   }
 }
 

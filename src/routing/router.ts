@@ -6,7 +6,7 @@ import type { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
-import { Slots } from "./slots.ts";
+import { InFlight } from "./in-flight.ts";
 import type { Route, Topology } from "./topology.ts";
 
 export interface RouterParts {
@@ -23,12 +23,12 @@ export class Router {
   readonly parts: RouterParts;
   /** How many requests have been forwarded. */
   sentOn = 0;
-  readonly slots: Slots = new Slots(this);
   onWake: (partition: number) => void = () => {};
   /** Leaders learned from refusals that are newer than the topology's, by partition. */
   readonly #hints = new Map<number, Route>();
   /** The requests that are waiting for a leader, by partition. */
   readonly #waiting = new Map<number, Set<() => void>>();
+  readonly #inFlight: InFlight[] = [];
 
   constructor(parts: RouterParts) {
     this.parts = parts;
@@ -39,7 +39,13 @@ export class Router {
     const waiting = this.#waiting.get(partition) ?? [];
     this.#waiting.delete(partition);
     for (const go of waiting) go();
+    this.#inFlight[partition]?.moveTo(this.target(partition));
     this.onWake(partition);
+  }
+
+  inFlight(partition: number): InFlight {
+    this.#inFlight[partition] ??= new InFlight(this, partition);
+    return this.#inFlight[partition];
   }
 
   /** Resolves after the pause, or earlier if `wake` is called. */

@@ -5,6 +5,7 @@
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../api/prefixes.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import type { FoundEntry, KvService } from "../api/service.ts";
+import { sizeOfResults } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import {
   type InDoubtRequest,
@@ -15,17 +16,19 @@ import {
   transactionOf,
 } from "../api/transaction.ts";
 import type { Wait, Waiting } from "../api/wait.ts";
+import { mayWrite } from "../engine/operations/table.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
 import { blockHere } from "./blocking/routed-wait.ts";
 import { RoutedWaits } from "./blocking/routed-waits.ts";
 import { executeWidened } from "./legacy/widened.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
-import { behind, manyPartitions } from "./refusals.ts";
+import { behind, manyPartitions, PAUSED } from "./refusals.ts";
 import { backupFormatOf, databaseStatsOf, entriesOf, sumOver } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
@@ -42,6 +45,12 @@ const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
   writes: false,
   here: (leader, key, timing) => leader.engine.read(key, timing),
   there: (port, to, key) => port.read(to, key, "linearizable"),
+};
+
+const REPEATS: Required<LeaderCall<Transaction, TransactionAnswer>>["repeats"] = {
+  onlyReads: ({ operations, once }) => once === undefined && !operations.some(mayWrite),
+  withAttempt: (transaction, attempt) => ({ ...transaction, attempt }),
+  sizeOf: ({ results }) => sizeOfResults(results),
 };
 
 /** Serves the requests that belong to one partition. With Ranges and Admin, it is a KvService. */
@@ -75,9 +84,12 @@ export class Service {
   readonly #execute: LeaderCall<Transaction, TransactionAnswer> = {
     writes: true,
     recovers: true,
+    repeats: REPEATS,
     here: (leader, transaction, timing, recovery) => {
       const paused = this.#topology.admitWrite();
       if (paused === undefined) return leader.engine.execute(transaction, timing, recovery);
+      // Routing it again would give it a second slot.
+      if (this.#router && transaction.attempt) return paused.then(() => Promise.reject(PAUSED));
       // The leader may change during the pause, so the request is routed again.
       return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
     },
@@ -163,11 +175,11 @@ export class Service {
   }
 
   async holds(key: string, version: Version): Promise<void> {
-    const { replicationTimeoutMs } = this.#node.settings;
+    const timeoutMs = requestTimeoutOf(this.#node.settings);
     const group = this.#topology.replicaOf(this.#topology.partitionOf(key));
     // Without a local replica, the read goes to the leader, which has all its writes.
-    if (group !== undefined && !(await group.holds(version, replicationTimeoutMs))) {
-      throw behind(version, replicationTimeoutMs);
+    if (group !== undefined && !(await group.holds(version, timeoutMs))) {
+      throw behind(version, timeoutMs);
     }
   }
 

@@ -3,48 +3,53 @@
  * replies. A slot is reused, so that a node has as many records as it had such requests at a time.
  */
 import type { ForwardPort } from "../api/forward-port.ts";
-import type { SlotUse } from "../api/wait.ts";
+import type { SlotUse } from "../api/slot.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 
-interface Router {
+export interface SlotRouter {
   readonly parts: { readonly node: Node; readonly forward: Pick<ForwardPort, "confirm"> };
   target(partition: number): GroupLeader | string | undefined;
 }
 
+/** The slots of one partition. */
 export class Slots {
-  readonly #router: Router;
+  readonly #router: SlotRouter;
+  readonly #partition: number;
+  readonly #prefix: string;
   readonly #free: string[] = [];
-  /** The last receipt of each slot, by partition. */
-  readonly #receipts = new Map<number, Map<string, SlotUse>>();
+  /** The last receipt of each slot. */
+  readonly #receipts = new Map<string, SlotUse>();
   #count = 0;
   #serial = 0;
 
-  constructor(router: Router) {
+  /** Waits and writes have separate slots, because an abandoned wait may still write its record. */
+  constructor(router: SlotRouter, partition: number, of: "waits" | "writes") {
     this.#router = router;
+    this.#partition = partition;
+    this.#prefix = router.parts.node.hello.instance + (of === "waits" ? "/" : ":");
   }
 
   take(): SlotUse {
-    const slot = this.#free.pop() ?? `${this.#router.parts.node.hello.instance}/${this.#count++}`;
-    return { slot, serial: ++this.#serial };
+    return { slot: this.#free.pop() ?? this.#prefix + this.#count++, serial: ++this.#serial };
   }
 
-  /** The request is never sent again, so its leader may release the reply, if it may have one. */
-  giveBack(use: SlotUse, partition: number, mayBeRecorded: boolean): void {
+  /** The request is never sent again. With `releases`, its leader may drop the recorded reply. */
+  giveBack(use: SlotUse, releases: boolean): void {
     this.#free.push(use.slot);
-    if (!mayBeRecorded) return;
-    const receipts = this.#receipts.get(partition) ?? new Map<string, SlotUse>();
-    this.#receipts.set(partition, receipts.set(use.slot, use));
-    this.#confirm(partition, use);
+    if (!releases) return;
+    this.#receipts.set(use.slot, use);
+    this.#confirm(use);
   }
 
   /** Called when the partition has a new leader, because the old one may not have acted on them. */
-  confirmAgain(partition: number): void {
-    for (const use of this.#receipts.get(partition)?.values() ?? []) this.#confirm(partition, use);
+  confirmAgain(): void {
+    for (const use of this.#receipts.values()) this.#confirm(use);
   }
 
   /** A receipt that gets lost only leaves the reply stored until its record expires. */
-  #confirm(partition: number, use: SlotUse): void {
+  #confirm(use: SlotUse): void {
+    const partition = this.#partition;
     const { node, forward } = this.#router.parts;
     const target = node.featureLevel >= 2 ? this.#router.target(partition) : undefined;
     if (typeof target !== "string") target?.engine.received(use);

@@ -1,5 +1,5 @@
 /** Assembles the port through which a node forwards requests. */
-import type { LeaderForward } from "../api/forward-port.ts";
+import { FORWARD_MARGIN_MS, type LeaderForward } from "../api/forward-port.ts";
 import { systemClock as clock } from "../base/clock.ts";
 import type { Network } from "../links/network.ts";
 import type { Node } from "../replication/node.ts";
@@ -7,9 +7,6 @@ import { Caller } from "../routing/calls/caller.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { HttpSender } from "../transport/http-sender.ts";
 import { createHttpCalls } from "../transport/legacy/http-calls.ts";
-
-/** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
-export const FORWARD_MARGIN_MS = 500;
 
 /** Requests on keys go over call links, and the others over HTTP. */
 export function createForward(node: Node, network: Network): LeaderForward {

@@ -5,7 +5,7 @@ import { MembershipCheck } from "../replication/membership-check.ts";
 import { Node } from "../replication/node.ts";
 import { createForwardingService, createRedirectingService } from "../routing/group/service.ts";
 import { groupDirectory } from "../routing/peers/directory.ts";
-import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
+import { createForward } from "./forward.ts";
 import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
@@ -15,13 +15,9 @@ const HAND_OVER_MS = 2_000;
 /** Throws CommandError if the port, the directory or a setting is unusable. */
 export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<void> {
   const { configured } = options;
-  const { replicationTimeoutMs, failoverMs } = configured;
-  const timeoutMs = replicationTimeoutMs + FORWARD_MARGIN_MS;
-  const autoFailover = failoverMs !== undefined;
+  const autoFailover = configured.failoverMs !== undefined;
   return servePeerNode({
     ...options,
-    // A forwarded request first waits for a leader, and then for its response.
-    requestMsMax: replicationTimeoutMs + timeoutMs,
     create: (parts) => {
       const node = new Node(parts);
       const forward = createForward(node, parts.network);

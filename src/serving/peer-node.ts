@@ -2,6 +2,7 @@
 
 import { version } from "../../package.json";
 import type { CreateEngine } from "../api/engine.ts";
+import { FORWARD_MARGIN_MS } from "../api/forward-port.ts";
 import type { KvService } from "../api/service.ts";
 import { SlowLog } from "../api/slow-log.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
@@ -22,6 +23,7 @@ import { Metrics } from "../http/metrics/metrics.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
 import { RedisListener } from "../redis/listener.ts";
 import type { Node, NodeParts } from "../replication/node.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
 import { Callee } from "../routing/calls/callee.ts";
 import { PacedCalls } from "../routing/calls/paced-calls.ts";
 import type { Directory } from "../routing/peers/directory.ts";
@@ -62,8 +64,6 @@ export interface Served {
 }
 
 export interface ServeOptions<S> extends ServeInput<S> {
-  /** The longest time that a request may take. */
-  readonly requestMsMax: number;
   create(parts: Omit<NodeParts, "settings"> & { readonly settings: S }): Served;
 }
 
@@ -84,6 +84,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   const { redisPort, dataDirectory: directory } = configured;
   return serveProcess({
     ...options,
+    requestMsMax: longestRequestMs(configured),
     peers: {
       handlers: sockets.handlers,
       // A loading node accepts no links, so the others consider it down.
@@ -147,6 +148,11 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       };
     },
   });
+}
+
+/** A request first waits for a leader, and then for its response. */
+function longestRequestMs(settings: GroupNodeSettings | WorkerSettings): number {
+  return requestTimeoutOf(settings) + settings.replicationTimeoutMs + FORWARD_MARGIN_MS;
 }
 
 function answerLoading(

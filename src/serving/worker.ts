@@ -5,7 +5,7 @@ import type { WorkerSettings } from "../config/settings.ts";
 import { createHttpController } from "../transport/http-controller.ts";
 import { ControllerList } from "../worker/controller-list.ts";
 import { Worker } from "../worker/worker.ts";
-import { createForward, FORWARD_MARGIN_MS } from "./forward.ts";
+import { createForward } from "./forward.ts";
 import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
 
@@ -20,13 +20,11 @@ export function serveWorker(
   options: ServeInput<WorkerSettings> & Pick<ReadSettings, "given">,
 ): Promise<void> {
   const { configured, given } = options;
-  const { controllers, heartbeatIntervalMs, replicationTimeoutMs } = configured;
+  const { controllers, heartbeatIntervalMs } = configured;
   const { least, most } = HEARTBEAT_ANSWER_MS;
   const answerMs = Math.min(most, Math.max(least, 2 * heartbeatIntervalMs));
   return servePeerNode({
     ...options,
-    // A request first waits for a primary, and then for its response.
-    requestMsMax: 2 * replicationTimeoutMs + FORWARD_MARGIN_MS,
     create: ({ settings, ...parts }) => {
       const controller = new ControllerList({
         controllers: controllers.map((address) => {

@@ -15,6 +15,7 @@ import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { cutOffError } from "../replication/contact.ts";
 import type { Node } from "../replication/node.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
 import { measureUsage } from "../routing/prefixes/usage.ts";
 import { backupFormatOf } from "../routing/replicas.ts";
 import type { Router } from "../routing/router.ts";
@@ -63,7 +64,8 @@ export interface RangeParts extends TopologyParts {
 
 /** The listings and the usage of the whole cluster. */
 function clusterScans({ node, map, clock, forward, topology, router, own }: RangeParts) {
-  const { address, replicationTimeoutMs: timeoutMs } = node.settings;
+  const { address } = node.settings;
+  const timeoutMs = requestTimeoutOf(node.settings);
   const primaryOf = (partition: number) => router.route(partition).primary;
 
   /** Lists all partitions, each from its primary's current state. */

@@ -11,9 +11,8 @@ import {
 import type { Cancel } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import type { KeyFilter, Outcome, Request } from "../request.ts";
-import { REMEMBERED_MS, requestClockMs } from "../request-record.ts";
 import { absent } from "../results.ts";
-import { decodeSlot, encodeSlot, slotCutoffMs, slotKeyOf, storedSerial } from "../slot-record.ts";
+import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../slot-record.ts";
 import type { View } from "../view.ts";
 
 /** A timer with a longer delay would fire at once. */
@@ -163,16 +162,7 @@ export class WaitRequest implements Request, Waiting {
   /** Returns the reply that an earlier attempt got. Throws if that can't be known. */
   #recorded(view: View): string | undefined {
     if (this.#recordKey === undefined) return undefined;
-    const { serial, doubtMs } = this.wait.attempt as Attempt;
-    const value = view.getMember(this.#recordKey);
-    const record = value === undefined ? undefined : decodeSlot(value);
-    if (record?.serial === serial) return record.reply;
-    if (record !== undefined && record.serial > serial) throw WAIT_CANCELED;
-    // An older record shows that this wait has never overwritten it.
-    if (record !== undefined || doubtMs === undefined) return undefined;
-    const { replica, downtime } = this.#leader;
-    if (requestClockMs(view.clockMs, downtime) - doubtMs > slotCutoffMs(replica)) return undefined;
-    throw forgotten();
+    return recordedReply(this.wait.attempt as Attempt, view, this.#leader);
   }
 
   /** Runs the command. Returns undefined if it found nothing. */
@@ -190,12 +180,8 @@ export class WaitRequest implements Request, Waiting {
 
   #record(view: View): void {
     if (this.#recordKey === undefined) return;
-    const value = encodeSlot({ serial: (this.wait.attempt as Attempt).serial, reply: this.#reply });
-    const nowMs = requestClockMs(view.clockMs, this.#leader.downtime);
-    const expiresAtMs = Math.ceil(nowMs + REMEMBERED_MS);
-    const record = { key: this.#recordKey, value, type: "bytes", expiresAtMs } as const;
-    view.putMetadata(record);
-    view.touch(record);
+    const { serial } = this.wait.attempt as Attempt;
+    putSlot(this.#recordKey, { serial, reply: this.#reply }, view, this.#leader);
   }
 
   #decide(reply: string): void {
@@ -243,15 +229,4 @@ export class WaitRequest implements Request, Waiting {
     this.#lists.ended(this);
     return true;
   }
-}
-
-/** Its code is one that the router does not retry. */
-function forgotten(): KvError {
-  return new KvError({
-    code: "interrupted",
-    message:
-      "This node was cut off from the leader for so long that it is unknown whether an element " +
-      "was taken for this command.",
-    outcome: "indeterminate",
-  });
 }

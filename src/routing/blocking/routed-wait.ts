@@ -3,15 +3,12 @@
  * leaders, and is sent again even if it may have been applied: the leader has a record of that.
  */
 import type { SentWait } from "../../api/forward-port.ts";
-import {
-  type SlotUse,
-  WAIT_CANCELED,
-  type Wait,
-  type WaitAnswer,
-  type Waiting,
-} from "../../api/wait.ts";
-import { KvError, refusal } from "../../base/errors.ts";
+import type { SlotUse } from "../../api/slot.ts";
+import { WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../api/wait.ts";
+import { KvError } from "../../base/errors.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
+import { requestTimeoutOf } from "../../replication/options.ts";
+import { PAUSED } from "../refusals.ts";
 import type { Router, Target } from "../router.ts";
 import type { Topology } from "../topology.ts";
 
@@ -170,7 +167,7 @@ export class RoutedWait implements Waiting {
       else this.#end(undefined);
       return true;
     }
-    this.#giveUpAtMs ??= nowMs + this.#room.router.parts.node.settings.replicationTimeoutMs;
+    this.#giveUpAtMs ??= nowMs + requestTimeoutOf(this.#room.router.parts.node.settings);
     if (this.#canceled || nowMs >= this.#giveUpAtMs) this.#fail(IN_DOUBT);
     return this.#ended;
   }
@@ -207,7 +204,6 @@ function clearsUp({ code, status }: KvError): boolean {
   return code === "not_leader" || ((status === 503 || status === 504) && code !== "interrupted");
 }
 
-const PAUSED = refusal("recovering", "Writes are paused for a backup; try again.");
 const IN_DOUBT = new KvError({
   code: "forward_lost",
   message:

@@ -2,6 +2,7 @@
 import type { Wait, Waiting } from "../../api/wait.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { Router, Target } from "../router.ts";
+import { Slots } from "../slots.ts";
 import { RoutedWait, type WaitRoom } from "./routed-wait.ts";
 
 /** The pause between attempts starts here, and doubles while they keep failing. */
@@ -23,7 +24,7 @@ export class RoutedWaits {
     const router = this.#router;
     const room = this.#rooms.get(partition) ?? new Room(router, partition);
     this.#rooms.set(partition, room);
-    return room.start(new RoutedWait(wait, router.slots.take(), room));
+    return room.start(new RoutedWait(wait, room.slots.take(), room));
   }
 }
 
@@ -31,6 +32,7 @@ export class RoutedWaits {
 class Room implements WaitRoom {
   readonly router: Router;
   readonly partition: number;
+  readonly slots: Slots;
   /** In order of arrival, which is also the order in which they are sent again. */
   readonly #waits = new Set<RoutedWait>();
   readonly #paused = new Set<RoutedWait>();
@@ -43,6 +45,7 @@ class Room implements WaitRoom {
   constructor(router: Router, partition: number) {
     this.router = router;
     this.partition = partition;
+    this.slots = new Slots(router, partition, "waits");
   }
 
   start(wait: RoutedWait): Waiting {
@@ -60,7 +63,7 @@ class Room implements WaitRoom {
     this.#target = target;
     if (target === undefined) return;
     for (const wait of this.#waits) wait.leaveUnless(target);
-    this.router.slots.confirmAgain(this.partition);
+    this.slots.confirmAgain();
     this.#pauseMs = FIRST_PAUSE_MS;
     if (this.#paused.size > 0) this.#retryAfter(0);
   }
@@ -77,8 +80,7 @@ class Room implements WaitRoom {
 
   ended(wait: RoutedWait, mayBeRecorded: boolean): void {
     this.#paused.delete(wait);
-    if (this.#waits.delete(wait))
-      this.router.slots.giveBack(wait.use, this.partition, mayBeRecorded);
+    if (this.#waits.delete(wait)) this.slots.giveBack(wait.use, mayBeRecorded);
   }
 
   #retryAfter(pauseMs: number): void {

@@ -5,13 +5,14 @@
 import type { ForwardedWait, KeyForward, Sent } from "../../api/forward-port.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
+import type { Receipt } from "../../api/slot.ts";
 import type {
   InDoubtRequest,
   Settled,
   Transaction,
   TransactionAnswer,
 } from "../../api/transaction.ts";
-import type { Receipt, Wait } from "../../api/wait.ts";
+import type { Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";

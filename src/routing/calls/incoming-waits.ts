@@ -1,5 +1,6 @@
 /** The blocking commands on the serving end of one link. None outlives the link. */
-import type { Receipt, Wait, Waiting } from "../../api/wait.ts";
+import type { Receipt } from "../../api/slot.ts";
+import type { Wait, Waiting } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";

@@ -6,7 +6,8 @@
 import type { ForwardedWait, Sent } from "../../api/forward-port.ts";
 import type { HelloMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
-import type { Receipt, Wait } from "../../api/wait.ts";
+import type { Receipt } from "../../api/slot.ts";
+import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";

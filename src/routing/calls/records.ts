@@ -4,7 +4,8 @@
  * numbers and tags of their own.
  */
 
-import type { Receipt, Wait, WaitAnswer } from "../../api/wait.ts";
+import type { Receipt } from "../../api/slot.ts";
+import type { Wait, WaitAnswer } from "../../api/wait.ts";
 import {
   type ByteReader,
   type ByteWriter,
