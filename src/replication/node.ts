@@ -78,6 +78,8 @@ export class Node {
    * Called when this node becomes or stops being a group's leader, or one of its followers syncs.
    */
   groupChanged: (group: number) => void = () => {};
+  /** Called when a replica starts to follow a leader. */
+  followed = () => {};
   /** Filled in by Callee and Mesh. */
   readonly acceptors: LinkAcceptors = {};
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
@@ -277,6 +279,7 @@ export class Node {
       disk: this.disk,
       dialerDisk: (address) => this.#inbound.diskOf(address),
       changed: () => this.groupChanged(group),
+      followed: () => this.followed(),
     });
     this.#groups.set(group, added);
     return added;

@@ -109,6 +109,8 @@ export interface GroupOptions extends GroupSettings, Environment {
   replicaCount(): number;
   /** Called when this node becomes or stops being leader, and when a follower syncs or is lost. */
   changed(): void;
+  /** Called when this node starts to follow a leader. */
+  followed(): void;
   readonly journal: Journal;
   readonly storage: Pick<Storage, "staged">;
   readonly disk: DiskMonitor;

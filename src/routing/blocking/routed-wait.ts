@@ -1,6 +1,6 @@
 /**
- * One blocking command on its way to its partition's leader. Unlike a RoutedRequest, it outlasts
- * leaders, and is sent again even if it may have been applied: the leader has a record of that.
+ * One blocking command on its way to its partition's leader. Unlike a RoutedRequest, it may wait
+ * for days, can be canceled, and keeps its place among the others when it moves to a new leader.
  */
 import type { SentWait } from "../../api/forward-port.ts";
 import type { SlotUse } from "../../api/slot.ts";

@@ -37,6 +37,7 @@ export function createForwardingService(
   const topology = new GroupTopology(node);
   const router = new Router({ node, topology, forward, clock });
   node.groupChanged = () => router.wake(ONLY);
+  node.followed = () => router.wake(ONLY);
   const here = createGroupService(node);
   const timeoutMs = node.settings.replicationTimeoutMs;
   const routed = <R, A>(call: LeaderCall<R, A>, request: R) =>

@@ -225,7 +225,7 @@ test("a request is retried if it certainly changed nothing and a retry may succe
     // Deleting an absent key only reads.
     ["leader_changed", undefined, true, true],
     ["leader_changed", "refused", true, true],
-    ["quorum_timeout", "indeterminate", false, false],
+    ["quorum_timeout", "indeterminate", false, true],
   ] as const;
   for (const [code, outcome, write, read] of table) {
     const error = failed(code, outcome);

@@ -1,0 +1,67 @@
+/** Clients of a surviving node, while real leaders are frozen and killed. */
+import { expect, test } from "bun:test";
+import { freePorts } from "../support/free-port.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { dial, redisNodes } from "./nodes.ts";
+import { OK, times } from "./wire.ts";
+
+const { nodes } = redisNodes();
+const SCRIPT = "local n = redis.call('incr', KEYS[1]) redis.call('publish', 'news', n) return n";
+
+/** Each kind of write increments its own key, and returns the reply that holds the new value. */
+function counters(node: GroupNode, stack: DisposableStack) {
+  const last = (...lines: (string | string[])[]) => {
+    const wire = stack.use(dial(node));
+    return async () => (await wire.pipelined(lines)).at(-1)?.replace("*1\r\n", "");
+  };
+  const overHttp = async () => {
+    const body = JSON.stringify({ do: [{ add: "http", by: 1 }] });
+    const text = await (await fetch(`${node.url}/batch`, { method: "POST", body })).text();
+    return `:${JSON.parse(text).results?.[0].value ?? text}\r\n`;
+  };
+  return [
+    last(["EVAL", SCRIPT, "1", "script"]),
+    last("INCR command"),
+    last("SET other 1", "RPUSH pipeline x"),
+    last("MULTI", "HINCRBY multi n 1", "EXEC"),
+    overHttp,
+  ];
+}
+
+test("forwarded writes are applied once and get their replies, through two failovers", async () => {
+  const ports = freePorts(5);
+  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
+  // The timeout is longer than the test, so only a new leader can end a call to the frozen one.
+  const env = { MEMBERS, FAILOVER_TIMEOUT: "2s", REPLICATION_TIMEOUT: "5m" };
+  let alive = ports.map((port) => nodes.start({ ...env, PORT: String(port) }));
+  await nodes.ready(...alive);
+  for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
+    const leader = await waitUntil(
+      async () => {
+        const all = await Promise.all(alive.map((node) => nodes.ask(node, "GET /status")));
+        const isUpgraded = all.every(({ body }) => body.upgraded);
+        return isUpgraded && alive[all.findIndex(({ body }) => body.role === "leader")];
+      },
+      { what: "a leader" },
+    );
+    alive = alive.filter((node) => node !== leader);
+    using stack = new DisposableStack();
+    stack.defer(() => leader.kill("SIGKILL"));
+    const subscriber = stack.use(dial(alive[0]!));
+    expect(await subscriber.ask("FLUSHALL")).toBe(OK);
+    await subscriber.ask("SUBSCRIBE news");
+    const count = 200;
+    await Promise.all(
+      counters(alive[0]!, stack).map(async (increment, index) => {
+        for (let value = 1; value <= count; value++) {
+          if (index === 0 && value === 50) leader.kill(signal);
+          expect(await increment()).toBe(`:${value}\r\n`);
+        }
+      }),
+    );
+    for (const value of times(count, (index) => index + 1)) {
+      expect(await subscriber.reply()).toEndWith(`\r\n${value}\r\n`);
+    }
+  }
+});
