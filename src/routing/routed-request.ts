@@ -3,7 +3,7 @@
  *
  * If there is briefly no leader (during an election or handover, or while a node is down), the
  * request waits and is retried, so the client sees a slow response instead of an error. A write is
- * retried if it was definitely not applied, or if it has a slot, whose record tells the next leader.
+ * retried if it was definitely not applied, or if it has a slot that records its outcome.
  */
 
 import type { Recovery } from "../api/engine.ts";
@@ -71,7 +71,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   #outcome: PromiseWithResolvers<Answer> | undefined;
   #use: SlotUse | undefined;
   #sentAtMs = 0;
-  /** Set once an attempt may have been applied. The client gets this error unless a record tells. */
+  /** Set once an attempt may have been applied. Only a recorded outcome replaces its error. */
   #doubt: { readonly sinceMs: number; readonly error: KvError } | undefined;
 
   constructor(

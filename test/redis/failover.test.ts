@@ -41,7 +41,7 @@ test("forwarded writes are applied once and get their replies, through two failo
       async () => {
         const all = await Promise.all(alive.map((node) => nodes.ask(node, "GET /status")));
         const isUpgraded = all.every(({ body }) => body.upgraded);
-        return isUpgraded && alive[all.findIndex(({ body }) => body.role === "leader")];
+        return isUpgraded ? alive[all.findIndex(({ body }) => body.role === "leader")] : undefined;
       },
       { what: "a leader" },
     );

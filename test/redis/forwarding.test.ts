@@ -102,7 +102,7 @@ describe("in a group with automatic failover", () => {
   });
 });
 
-test("calls in flight when the leader is killed are indeterminate, and never resent", async () => {
+test("calls in flight when the leader is killed are applied by the next one", async () => {
   const [leader, follower] = await nodes.group({ FAILOVER_TIMEOUT: "1s" });
   using stack = new DisposableStack();
   const wires = times(10, () => stack.use(dial(follower)));
@@ -113,8 +113,6 @@ test("calls in flight when the leader is killed are indeterminate, and never res
   // After two more turns of the follower, it has sent the calls.
   await other.oneByOne(["PING", "PING"]);
   leader.kill("SIGKILL");
-  for (const wire of wires) expect(await wire.reply()).toStartWith("-INDETERMINATE ");
-  let reply = "-";
-  while (reply.startsWith("-")) reply = await other.ask("INCRBY doubtful 0");
-  expect(reply).toBe(":10\r\n");
+  const replies = await Promise.all(wires.map((wire) => wire.reply()));
+  expect(replies.sort()).toEqual(times(10, (index) => `:${11 + index}\r\n`));
 });

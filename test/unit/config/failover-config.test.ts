@@ -54,3 +54,12 @@ test("a worker and a controller warn that the setting has no effect", () => {
     expect(ignored).toEqual([`FAILOVER_TIMEOUT="2s" has no effect on a ${env.ROLE}: remove it.`]);
   }
 });
+
+test.each([
+  [{ FAILOVER_TIMEOUT: "2s" }, 7_000],
+  [{ CONTROLLER: "127.0.0.1:8000" }, 9_000],
+  [{ FAILOVER_TIMEOUT: "2s", REPLICATION_TIMEOUT: "2s" }, undefined],
+  [{}, undefined],
+])("with %j, the deadline that covers a failover is %p", (env, requestTimeoutMs) => {
+  expect(read(env).settings).toMatchObject({ requestTimeoutMs, replicationTimeoutMs: 2_000 });
+});
