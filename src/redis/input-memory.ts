@@ -3,7 +3,7 @@
  * earlier ones are answered, so a burst of them is slow instead of being refused.
  */
 
-/** Reservations end when none has been released for this long, so a stalled client blocks nobody. */
+/** Reservations end when none is released for this long, so a stalled client blocks nobody. */
 const STUCK_MS = 2_000;
 
 export interface Receiver {

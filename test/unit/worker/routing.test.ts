@@ -87,7 +87,7 @@ describe("a primary that is gone", () => {
     expect(read).toMatchObject({ value: "2" });
   });
 
-  test("leaves a write whose answer was lost indeterminate, and it is never retried", async () => {
+  test("leaves a write indeterminate if every answer is lost, and applies it once", async () => {
     const group = await cluster();
     const primary = group.primaryOf("key");
     const other = group.otherThan(primary);
