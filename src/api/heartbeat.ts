@@ -29,6 +29,13 @@ export const HEARTBEAT_PROTOCOL = 1;
 /** The feature level of workers. Level 2 added hash tags; older workers send none. */
 export const WORKER_BUILD = 2;
 
+/**
+ * The shorter heartbeat interval that applies while requests wait for a newer map, before the first
+ * map, while a partition lacks its primary or its quorum, and after a map change. Moving a
+ * partition takes several steps, and each would otherwise wait for a full interval.
+ */
+export const FAST_INTERVAL_MS = 200;
+
 /** The same limits as for the corresponding settings. */
 const PARTITIONS_MAX = 65_536;
 const REPLICAS_MAX = 31;
@@ -106,6 +113,10 @@ export const HEARTBEAT = object({
     flag(false, "It is about to stop, and wants to hand over its primaries."),
   ),
   disk: rare(DISK),
+  refusing: rare(
+    list(NAME, { maxItems: PARTITIONS_MAX }),
+    "The primaries that the worker has lost, and whose ports refuse its connections.",
+  ),
   copies: orElse(
     [],
     list(REPLICA_REPORT, {
@@ -130,6 +141,7 @@ export const HEARTBEAT_ANSWER = {
     "For a worker that is stopping: whether it should wait, because others will soon lead its " +
       "partitions or hold the data that depends on its replicas.",
   ),
+  expectsChange: rare(TRUE, "A primary has gone silent, so the worker should ask again soon."),
   spares: rare(
     textsByName({}, "By ID, the addresses of the running workers that no assignment names."),
   ),

@@ -68,6 +68,8 @@ export class Worker {
   stopping = false;
   /** From its last heartbeat. Releases 0.1 and 0.2 report none. */
   disk: DiskStatus | undefined;
+  /** Since when it has reported that each of these primaries refuses its connections. */
+  refusedSinceMs: ReadonlyMap<Worker, number> = new Map();
   /** The highest feature level that it supports, according to its last heartbeat. */
   featureLevelMax = 0;
   /** Whether the controller has a complete set of its reports. */

@@ -22,7 +22,7 @@ import { firstEpoch } from "../entries/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
 import { createCluster } from "./create-cluster.ts";
 import { type ClusterEvent, EventLog } from "./events.ts";
-import { assignmentsSince, hasSuccessors, sparesOf } from "./heartbeat-answer.ts";
+import { assignmentsSince, expectsChange, hasSuccessors, sparesOf } from "./heartbeat-answer.ts";
 import {
   ClusterSettingError,
   type ClusterSettings,
@@ -201,6 +201,7 @@ export class Controller implements ControllerPort {
         mapVersion: state.mapVersion,
         assignments: assignmentsSince(state, heartbeat.mapVersion),
         wantsAll,
+        ...(expectsChange(state) && { expectsChange: true }),
         ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
         ...(state.featureLevel >= 1 && {
           upgraded: true,

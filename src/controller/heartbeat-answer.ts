@@ -11,6 +11,19 @@ export function assignmentsSince(state: ClusterState, mapVersion: number): Assig
     .flatMap((number) => state.partitions[number]?.assignment ?? []);
 }
 
+/**
+ * Whether a primary may be declared down at the next check. Workers that share no partition with it
+ * can't tell, and would leave their forwarded requests there for another heartbeat interval.
+ */
+export function expectsChange({ workers, settings, lastTickMs, nowMs }: ClusterState): boolean {
+  const { checkIntervalMs, heartbeatTimeoutMs } = settings;
+  const dueMs = lastTickMs + checkIntervalMs - heartbeatTimeoutMs;
+  const silentSinceMs = Math.min(dueMs, nowMs - heartbeatTimeoutMs / 2);
+  return workers.some(({ liveness, primaries, lastHeartbeatMs }) => {
+    return liveness !== "down" && primaries > 0 && lastHeartbeatMs < silentSinceMs;
+  });
+}
+
 /** The workers that the map does not name. They serve clients too, so they need every message. */
 export function sparesOf(state: ClusterState): Pick<HeartbeatAnswer, "spares"> {
   const spares: [id: string, address: string][] = [];

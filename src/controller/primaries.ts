@@ -2,6 +2,7 @@
 
 import type { AssignedReplica } from "../api/assignment.ts";
 import { isMuchFaster } from "../api/disk.ts";
+import { hasCrashed, isWitness } from "./crashes.ts";
 import { nextGeneration, type Step } from "./step.ts";
 import { isOverdue } from "./tick.ts";
 import {
@@ -24,12 +25,13 @@ import {
 /**
  * Why a primary needs replacing:
  * - down: it sends no heartbeats.
+ * - crashed: it is not down yet, but it is silent and its port refuses connections.
  * - forgot: it is up but has lost its data.
  * - idle: it is up but has failed to lead for too long.
  * - starved: it leads but has reached too few members for too long.
  * - leaving: it is about to stop.
  */
-type Trouble = "down" | "forgot" | "idle" | "starved" | "leaving";
+type Trouble = "down" | "crashed" | "forgot" | "idle" | "starved" | "leaving";
 
 /** Assigns another member as primary if the current one has failed or is about to stop. */
 export function replacePrimary(view: View): Step | "lost" | undefined {
@@ -104,6 +106,9 @@ function troubleOf(view: View): Trouble | undefined {
   if (primary.liveness === "down") {
     return "down";
   }
+  if (hasCrashed(view)) {
+    return "crashed";
+  }
   const own = assignment.members.find((copy) => copy.worker === assignment.primary);
   // A bootstrapping primary starts empty, and its followers may report before it does.
   if (
@@ -123,6 +128,7 @@ function troubleOf(view: View): Trouble | undefined {
 /**
  * Picks the best other member: by fitness, then by how little it has to fetch, then by the speed of
  * its disk, then by ideal order. A primary that is still leading hands over only to a synced one.
+ * After a crash, only the witnesses are known to have survived.
  */
 function successorOf(view: View, trouble: Trouble): AssignedReplica | undefined {
   const { assignment } = view;
@@ -132,7 +138,7 @@ function successorOf(view: View, trouble: Trouble): AssignedReplica | undefined 
   const candidates =
     trouble === "leaving"
       ? others.filter((copy) => isFit(view, copy) && isSynced(view, copy))
-      : others;
+      : others.filter((copy) => trouble !== "crashed" || isWitness(view, copy));
   // The sort is stable, so ties keep the ideal order.
   return candidates.sort((one, other) => {
     return compareCosts(costsOf(view, one), costsOf(view, other));

@@ -53,6 +53,7 @@ export function receiveHeartbeat(
     }
   }
   receiveDisk(state, worker, heartbeat.disk);
+  receiveRefusing(state, worker, heartbeat.refusing ?? []);
   if (heartbeat.complete) {
     if (!worker.reported) {
       // From now on, a replica that the worker does not report is one that it does not have.
@@ -250,6 +251,16 @@ function receiveDisk(state: ClusterState, worker: Worker, disk: DiskStatus | und
   if (changed || (disk?.slow === true && worker.primaries > 0)) {
     markAll(state, worker);
   }
+}
+
+function receiveRefusing(state: ClusterState, worker: Worker, ids: readonly string[]): void {
+  const sinceMs = new Map<Worker, number>();
+  for (const primary of new Set(ids.flatMap((id) => state.byId.get(id) ?? []))) {
+    sinceMs.set(primary, worker.refusedSinceMs.get(primary) ?? state.nowMs);
+    // Each report reevaluates its silence, which must not wait for the periodic check.
+    if (primary.liveness === "up") markAll(state, primary);
+  }
+  worker.refusedSinceMs = sinceMs;
 }
 
 function setRecord(

@@ -80,6 +80,8 @@ export class Node {
   groupChanged: (group: number) => void = () => {};
   /** Called when a replica starts to follow a leader. */
   followed = () => {};
+  /** Called when a link closes on which this node followed a leader. */
+  leaderDisconnected: () => void = () => {};
   /** Filled in by Callee and Mesh. */
   readonly acceptors: LinkAcceptors = {};
   /** Why this node is not a member of its configured group; set by MembershipCheck. */
@@ -345,6 +347,7 @@ export class Node {
     if (reason !== undefined) {
       this.#parts.logger.warn("leader.lost", { leader, reason });
       this.#leaderless.logged();
+      this.leaderDisconnected();
     }
   }
 

@@ -8,6 +8,7 @@
 
 import {
   type ControllerPort,
+  FAST_INTERVAL_MS,
   HEARTBEAT_PROTOCOL,
   type Heartbeat,
   type HeartbeatAnswer,
@@ -19,12 +20,6 @@ import type { Logger } from "../base/log.ts";
 
 /** The minimum time between two heartbeats. */
 const SPACING_MS = 50;
-/**
- * The shorter interval that applies while requests wait for a newer map, before the first map,
- * while a replica has no primary (this worker may be next), and after a map change. Moving a
- * partition takes several steps, and each would otherwise wait for a full interval.
- */
-const FAST_INTERVAL_MS = 200;
 
 export interface HeartbeatsOptions {
   readonly controller: ControllerPort;
@@ -34,7 +29,7 @@ export interface HeartbeatsOptions {
   /** Returns the heartbeat's fields other than the reports. */
   readonly describeWorker: () => Omit<Heartbeat, "protocol" | "copies" | "complete">;
   readonly reports: () => Iterable<ReplicaReport>;
-  /** Whether one of this worker's replicas has lost its primary. */
+  /** Whether one of this worker's replicas has lost its primary, or leads without a quorum. */
   readonly orphaned: () => boolean;
   /**
    * Processes a response. If it throws a KvError, that is treated as a refusal by the controller.
@@ -130,13 +125,14 @@ export class Heartbeats {
     this.#plan(this.#lastSentMs + (this.#hasChanges ? SPACING_MS : waitMs));
   }
 
-  #isSteady({ mapVersion, assignments }: HeartbeatAnswer): boolean {
+  #isSteady({ mapVersion, assignments, expectsChange }: HeartbeatAnswer): boolean {
     const { clock, intervalMs, orphaned } = this.#options;
     const nowMs = clock.nowMs();
     if (assignments.length > 0) {
       this.#lastMapChangeMs = nowMs;
     }
-    return mapVersion > 0 && !orphaned() && nowMs - this.#lastMapChangeMs >= intervalMs;
+    const isChanging = expectsChange || nowMs - this.#lastMapChangeMs < intervalMs;
+    return mapVersion > 0 && !isChanging && !orphaned();
   }
 
   #collect() {

@@ -4,7 +4,12 @@
  * forwarding are injected, so that tests run the same code with substitutes.
  */
 
-import { type Assignment, type ClusterIdentity, replicasOf } from "../api/assignment.ts";
+import {
+  type AssignedReplica,
+  type Assignment,
+  type ClusterIdentity,
+  replicasOf,
+} from "../api/assignment.ts";
 import type { CreateEngine } from "../api/engine.ts";
 import type { ForwardPort } from "../api/forward-port.ts";
 import {
@@ -19,11 +24,13 @@ import { delay } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { randomId } from "../base/random.ts";
 import { createEngine } from "../engine/engine.ts";
+import { generationOf } from "../entries/epoch.ts";
 import { Node, type NodeParts } from "../replication/node.ts";
 import type { NodeSettings } from "../replication/options.ts";
 import { WorkerDirectory } from "./directory.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { checkCluster } from "./other-cluster.ts";
+import { PrimaryProbes } from "./primary-probes.ts";
 import { createWorkerService, type WorkerService } from "./service.ts";
 import { MAP_GROUP, WorkerMap } from "./worker-map.ts";
 
@@ -58,6 +65,7 @@ export class Worker {
   readonly heartbeats: Readonly<Heartbeats>;
   readonly #parts: WorkerParts;
   readonly #forward: ForwardPort;
+  readonly #probes: PrimaryProbes;
   readonly #instance: string;
   #leaving = false;
   /** Whether another worker could replace this one; see HeartbeatAnswer. */
@@ -90,6 +98,8 @@ export class Worker {
       orphaned: () => this.#hasOrphan(),
       onResponse: (answer) => this.#onResponse(answer),
     });
+    this.#probes = new PrimaryProbes({ ...parts, onRefused: () => this.heartbeats.sendNow() });
+    this.node.leaderDisconnected = () => this.heartbeats.sendNow();
     this.service = createWorkerService({
       node: this.node,
       map: this.map,
@@ -141,22 +151,39 @@ export class Worker {
   /** Closes every link and stops writing to storage. */
   stop(): void {
     this.heartbeats.stop();
+    this.#probes.stop();
     this.service.stop();
     this.node.stop();
     this.#forward.close();
   }
 
-  /** Whether this worker is a member of a partition whose primary it has lost contact with. */
+  /**
+   * Whether this worker is a member that has lost its primary, and may be next, or a primary that
+   * has lost its quorum, and must show the controller that it has not crashed.
+   */
   #hasOrphan(): boolean {
     const { nodeId } = this.#parts.settings;
     return this.node.groups.values().some(({ leader, follower, assignment }) => {
       const isMember = assignment?.members.some(({ worker }) => worker === nodeId);
-      return isMember && leader === undefined && follower.leadership === undefined;
+      return isMember && (leader ? !leader.reachesQuorum : follower.leadership === undefined);
+    });
+  }
+
+  /** The assigned primary of each replica that has data and does not follow that primary. */
+  #missingPrimaries(): AssignedReplica[] {
+    const { nodeId } = this.#parts.settings;
+    return [...this.node.groups.values()].flatMap(({ follower, assignment, blank }) => {
+      if (blank || assignment === undefined || assignment.primary === nodeId) return [];
+      const { generation, members, primary } = assignment;
+      const follows = generationOf(follower.leadership?.epoch ?? 0) >= generation;
+      if (follows || !members.some(({ worker }) => worker === nodeId)) return [];
+      return members.filter(({ worker }) => worker === primary);
     });
   }
 
   #describeWorker(): Omit<Heartbeat, "protocol" | "copies" | "complete"> {
     const { nodeId, address, cluster, partitions, replicas, writeQuorum } = this.#parts.settings;
+    const refusing = this.#probes.check(this.#missingPrimaries());
     return {
       build: WORKER_BUILD,
       peerProtocol: PROTOCOL,
@@ -170,6 +197,7 @@ export class Worker {
       mapVersion: this.map.version,
       stopping: this.#leaving,
       disk: this.node.disk.status,
+      ...(refusing.length > 0 && { refusing }),
     };
   }
 
