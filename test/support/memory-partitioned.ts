@@ -112,6 +112,12 @@ export class WorkerPlace {
     worker.stop();
   }
 
+  /** Closes the links to it and refuses new ones, like a firewall. It keeps running. */
+  refuseLinks(): void {
+    this.#running?.stopListening();
+    this.#cluster.network.cut(this.address);
+  }
+
   #losingAnswers(here: KvService): CalledService {
     const lose = <T>(answer: Promise<T>) =>
       this.answersLost ? answer.catch(() => {}).then(() => new Promise<T>(() => {})) : answer;

@@ -74,7 +74,7 @@ export function welcomeToPartitioned(
       `${program} put greeting hello --node ${first?.plan.address}`,
       `${program} get greeting --node ${last?.plan.address}    # any worker serves any key`,
       `${program} status --node ${url}`,
-      `kill -9 ${victim?.pid}    # kills ${victim?.plan.id}; failover takes ${failoverTime(plan)}`,
+      `kill -9 ${victim?.pid}    # kills ${victim?.plan.id}; failover takes about 1s`,
       `${program} check --node ${url}`,
     ],
   };

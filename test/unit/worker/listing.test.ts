@@ -76,10 +76,12 @@ describe("the list", () => {
     const partitions = [...second!.worker.node.groups]
       .filter(([, { leader }]) => leader !== undefined)
       .map(([partition]) => partition);
+    group.stopController();
     second!.stop();
     const error = await kvErrorOf(() => page(group, first!.service, {}));
     expect(error.code).toBe("recovering");
     expect(error.details.partitions).toEqual(partitions.toSorted((a, b) => a - b));
+    group.startController();
     await group.untilHolds(() => first!.service.readiness().ready);
     const { items } = await page(group, first!.service, {});
     expect(items.map(({ key }) => key)).toEqual(ORDERED);

@@ -75,11 +75,13 @@ describe("a primary that is gone", () => {
     const group = await cluster();
     const primary = group.primaryOf("key");
     const other = group.otherThan(primary);
+    group.stopController();
     primary.stop();
     const error = await kvErrorOf(() => write(group, other, "key", "1"));
     expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
     expect(error.message).toContain("can't be reached");
 
+    group.startController();
     await group.untilHolds(() => group.controllerSays("key") !== primary.id);
     const answer = await write(group, other, "key", "2");
     expect(answer.entry.epoch).toBeGreaterThanOrEqual(2);

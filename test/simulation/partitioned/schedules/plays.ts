@@ -215,3 +215,12 @@ export function twoNames(stage: ClusterStage): void {
   stage.breakLinks("A", "C");
   stage.until("the write is acknowledged", written);
 }
+
+/** A crashes. Another member must lead before the controller considers A down. */
+export function crashIsNoticed(stage: ClusterStage): void {
+  stage.kill("A");
+  stage.pass(3_000);
+  if (!stage.leads("B") && !stage.leads("C")) {
+    stage.world.broken("slow", "A has crashed, but its partition waits for the heartbeat timeout");
+  }
+}
