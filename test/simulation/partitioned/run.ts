@@ -16,6 +16,7 @@ import { isUnexpected } from "../rollback/warnings.ts";
 import { ClusterClients } from "./clients.ts";
 import { drawClusterParameters } from "./draw-parameters.ts";
 import { ClusterFaults } from "./faults/faults.ts";
+import { UNDRAIN_AFTER_MS } from "./faults/operators.ts";
 import type { ClusterParameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "./schedules/schedules.ts";
@@ -83,6 +84,8 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   const stopReviving = faults.heal();
   world.runUntil(() => clients.inFlight === 0, world.clientTimeoutMs + 100);
   recovery.untilWritable();
+  // The placement is not final until the operators have canceled their drains.
+  world.runUntil(() => false, UNDRAIN_AFTER_MS);
   recovery.untilInPlace();
   const unjudged = collections.conclude();
   stopReviving();

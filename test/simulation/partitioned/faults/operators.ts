@@ -19,11 +19,13 @@ export function drainWorker(world: ClusterWorld, random: Random): void {
   }
 }
 
+/** A controller that is still restarting has no state yet, so `undrainAll` waits this long. */
+export const UNDRAIN_AFTER_MS = 1_000;
+
 /** Cancels all drains in half of the runs, and whenever too few workers would remain. */
 export function undrainAll(world: ClusterWorld, random: Random): void {
   const all = chance(random, 0.5);
-  // Wait, because a controller that is still restarting has no state yet.
-  world.clock.after(1_000, () => {
+  world.clock.after(UNDRAIN_AFTER_MS, () => {
     const workers = world.controller.process?.controller.state?.workers ?? [];
     const kept = workers.filter(({ record }) => !record.draining);
     for (const { record } of workers) {
