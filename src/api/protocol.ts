@@ -20,3 +20,5 @@ export const FEATURE_LEVEL_MAX = 2;
 
 /** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
 export const REFUSED = "the connection was refused; start the node, or check the address";
+/** The close reason for a link to a node that is still starting. */
+export const LOADING = "it is not available yet, and may be loading its data directory";

@@ -149,6 +149,11 @@ export class LinkPool {
     });
   }
 
+  /** Called when the node at this address has dialed this one, and so is running. */
+  retryNow(address: string): void {
+    this.#kept.get(address)?.connection.retryNow();
+  }
+
   /** Called every 500 ms to close connections that were silent for too long and ping the others. */
   tick(): void {
     for (const pooled of [...this.#kept.values()]) {

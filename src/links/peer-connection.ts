@@ -7,7 +7,7 @@
 
 import type { DiskStatus } from "../api/disk.ts";
 import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../api/messages.ts";
-import { REFUSED } from "../api/protocol.ts";
+import { LOADING, REFUSED } from "../api/protocol.ts";
 import { minOf } from "../base/arrays.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
@@ -149,6 +149,14 @@ export class PeerConnection {
     this.#link?.close(reason);
   }
 
+  /** Ends the backoff, unless the peer answered the last attempt and was unusable. */
+  retryNow(): void {
+    if (this.#link === undefined && !this.#greeted && this.#rejection === "" && !this.#stopped) {
+      this.#cancelRetry();
+      this.#dial();
+    }
+  }
+
   /** Reconnects because the address now points to another node. */
   redial(): void {
     this.#link?.close("its address now points to another node");
@@ -278,7 +286,7 @@ export class PeerConnection {
       this.#options.logger.warn(event, { address: this.address, reason });
     }
     // A refusal costs little, and an empty node must hear of its group before it starts another.
-    if (reason === REFUSED) this.#failures = Math.min(this.#failures, 1);
+    if (reason === REFUSED || reason === LOADING) this.#failures = Math.min(this.#failures, 1);
     const backoffMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** this.#failures);
     this.#failures += 1;
     const jitter = 0.5 + this.#options.random.next() / 2;

@@ -445,13 +445,21 @@ export class Group implements Participant {
     this.#roles.checkForRollback(message);
   }
 
-  /** Returns true if that was the leader's link. For `lastHeardMs`, see ElectionTimer.lost. */
+  /** Returns true if that was the leader's link. For `lastHeardMs`, see Roles.leaderLost. */
   linkClosed(link: Link, lastHeardMs: number): boolean {
     this.#loader.linkClosed(link);
     if (this.follower.leadership?.link !== link) return false;
     this.follower.unfollow();
     this.#roles.leaderLost(lastHeardMs);
     return true;
+  }
+
+  awaits(link: Link): boolean {
+    return this.#roles.awaits(link);
+  }
+
+  peerCrashed(address: string): void {
+    this.#roles.peerCrashed(address);
   }
 
   takeChanges(): readonly GroupChange[] {

@@ -42,6 +42,8 @@ export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "net
   readonly groups: ReadonlyMap<number, Group>;
   /** Called when the link to a group's leader closes, or without a reason if the leader leaves. */
   leaderLost(leader: HelloMessage, reason: string | undefined): void;
+  /** Called when the link of a candidate that has this node's vote closes. */
+  candidateLost(address: string): void;
   /** Called with the address of each node that opens a link. */
   dialed(address: string): void;
   readonly acceptors: LinkAcceptors;
@@ -198,6 +200,8 @@ export class InboundLinks {
     }
     if (led && hello !== undefined) {
       this.#options.leaderLost(hello, reason);
+    } else if (hello && this.#options.groups.values().some((group) => group.awaits(link))) {
+      this.#options.candidateLost(hello.address);
     }
   }
 }

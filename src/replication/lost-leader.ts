@@ -1,6 +1,7 @@
 /**
- * Dials a leader that has been lost, for as long as its port refuses and there is no other. If it
- * restarts empty, it thereby learns that its group exists, even without automatic failover.
+ * Dials a leader that has been lost, for as long as its port refuses and there is no other. A
+ * refusal shows that it has crashed. If it restarts empty, it learns from the connection that its
+ * group exists, even without automatic failover.
  */
 import type { HelloMessage } from "../api/messages.ts";
 import { REFUSED } from "../api/protocol.ts";
@@ -10,12 +11,16 @@ import type { Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 
 const REDIAL_MS = 100;
+/** A process that is exiting may close its links before its port, and still accept connections. */
+const RETRIES = 3;
 
 export interface LostLeaderParts {
   readonly hello: HelloMessage;
   readonly network: Network;
   readonly clock: Clock;
   hasLeader(): boolean;
+  /** Called each time the port refuses. */
+  crashed(address: string): void;
 }
 
 export class LostLeader {
@@ -26,20 +31,20 @@ export class LostLeader {
     this.#parts = parts;
   }
 
-  /** Replaces any earlier address. A leader that is stopping may still answer once. */
-  dial(address: string, mayAnswer = true): void {
-    const { clock, hasLeader } = this.#parts;
+  /** Replaces any earlier address. */
+  dial(address: string, retries = RETRIES): void {
+    const { clock, hasLeader, crashed } = this.#parts;
     this.stop();
     if (hasLeader()) return;
-    let hasAnswered = false;
     let isWanted = true;
     const link = dial(address, this.#parts, {
-      greeted: () => (hasAnswered = true),
+      greeted() {},
       message() {},
       closed: (reason) => {
         cancelTimeout();
-        if (!isWanted || (reason !== REFUSED && !(hasAnswered && mayAnswer))) return;
-        this.#cancel = clock.after(REDIAL_MS, () => this.dial(address, false));
+        if (!isWanted || (reason !== REFUSED && retries <= 0)) return;
+        this.#cancel = clock.after(REDIAL_MS, () => this.dial(address, retries - 1));
+        if (reason === REFUSED && !hasLeader()) crashed(address);
       },
     });
     this.#cancel = () => {

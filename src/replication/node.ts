@@ -139,11 +139,16 @@ export class Node {
       ...linkParts,
       groups: this.#groups,
       leaderLost: (leader, reason) => this.#leaderLost(leader, reason),
-      dialed: (dialer) => this.dialed(dialer),
+      candidateLost: (candidate) => this.#checkForCrash(candidate),
+      dialed: (dialer) => {
+        this.#pool.retryNow(dialer);
+        this.dialed(dialer);
+      },
       acceptors: this.acceptors,
     });
     const hasLeader = () => (this.group.leader ?? this.group.follower.leadership) !== undefined;
-    this.#lostLeader = new LostLeader({ ...linkParts, hasLeader });
+    const crashed = (peer: string) => this.group.peerCrashed(peer);
+    this.#lostLeader = new LostLeader({ ...linkParts, hasLeader, crashed });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);
     if (role !== "worker") {
@@ -343,12 +348,16 @@ export class Node {
 
   #leaderLost({ node: leader, address }: HelloMessage, reason: string | undefined): void {
     if (this.#stopping) return;
-    if (this.settings.role !== "worker") this.#lostLeader.dial(address);
+    this.#checkForCrash(address);
     if (reason !== undefined) {
       this.#parts.logger.warn("leader.lost", { leader, reason });
       this.#leaderless.logged();
       this.leaderDisconnected();
     }
+  }
+
+  #checkForCrash(address: string): void {
+    if (!this.#stopping && this.settings.role !== "worker") this.#lostLeader.dial(address);
   }
 
   /** Returns the state that the warning about a missing leader depends on. Not for workers. */

@@ -8,6 +8,7 @@
 import { hash, randomBytes } from "node:crypto";
 import type { Socket as TcpSocket } from "node:net";
 import { PEER_PATH } from "../api/forward-port.ts";
+import { LOADING } from "../api/protocol.ts";
 import { headerIn, requestTo, writeRequest } from "../base/http-connection.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 
@@ -121,7 +122,7 @@ export class WebSocketClient implements Socket {
       this.readyState = WebSocket.OPEN;
       this.#events.opened();
     } else if (head.startsWith("HTTP/1.1 503")) {
-      this.#end("it is not available yet, and may be loading its data directory");
+      this.#end(LOADING);
     } else {
       const reason = head.startsWith("HTTP/1.1 401")
         ? "it requires a peer secret; give all nodes the same PEER_SECRET"

@@ -171,7 +171,7 @@ export class Acceptor {
     }
     state.update(state.follower.core.blank ? { ...promised, identity, slot } : promised);
     if (INJECTED_BUG !== "no-fence") {
-      this.#roles.yieldTo(epoch);
+      this.#roles.yieldTo({ link, epoch, address });
     }
     state.afterwards(() => {
       if (!this.#fences(link, epoch)) {
@@ -236,7 +236,7 @@ export class Acceptor {
       link.send({ type: "fenced", group, epoch, promised: followed });
       return;
     }
-    this.#roles.yieldTo(epoch);
+    this.#roles.yieldTo({ link, epoch, address });
     if (state.leader !== undefined) {
       return;
     }

@@ -19,6 +19,7 @@ import type {
   VoteMessage,
 } from "../../api/messages.ts";
 import { withKeptData } from "../../api/replica-state.ts";
+import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
 import type { Member } from "../../links/peer-link.ts";
@@ -46,6 +47,9 @@ import type { ElectionDecision, VoteCount } from "./vote-count.ts";
 const MANUAL_MS_MAX = 10_000;
 /** Upper limit of the random delay before a retry, which keeps rivals from colliding repeatedly. */
 const RETRY_DELAY_MS_MAX = 300;
+/** The first and the last interval of a hurried pre-vote. It doubles each time. */
+const HURRY_FIRST_MS = 25;
+const HURRY_LAST_MS = 200;
 
 /** How a campaign ends: with a victory, or with a result of the pre-vote. */
 export type Outcome = ({ readonly step: "lead" } & Victory) | PreVoteEnd;
@@ -80,6 +84,7 @@ export class Candidate {
   /** Why this node is not leader yet. A manual campaign that times out fails with this error. */
   #waitsFor: KvError;
   #lastReason = "";
+  #cancelHurry: Cancel = () => {};
 
   constructor(options: CandidateOptions) {
     this.#options = options;
@@ -122,6 +127,18 @@ export class Candidate {
     if (this.campaign.assigned !== undefined && this.#phase === "pre-vote") {
       this.#state.options.clock.after(LAST_LEADER_MS, () => this.#evaluatePreVote());
     }
+  }
+
+  /** Repeats the pre-vote between ticks, because the others are about to lose their leader too. */
+  hurry(delayMs = HURRY_FIRST_MS): void {
+    const preVote = this.#preVote;
+    this.#cancelHurry();
+    this.#cancelHurry = this.#state.options.clock.after(delayMs, () => {
+      if (this.#phase === "pre-vote" && this.#preVote === preVote) {
+        preVote.queryFollowers();
+        if (delayMs < HURRY_LAST_MS) this.hurry(2 * delayMs);
+      }
+    });
   }
 
   /** Ends the campaign; later messages are ignored. */

@@ -1,6 +1,7 @@
 /**
- * The timer of automatic failover: a follower campaigns after FAILOVER_TIMEOUT without a leader.
- * This file only measures time; the safety of an election does not depend on it.
+ * The timer of automatic failover: a follower campaigns after FAILOVER_TIMEOUT without a leader,
+ * or sooner if the leader has left or crashed. This file only measures time; the safety of an
+ * election does not depend on it.
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
@@ -10,6 +11,13 @@ import type { Random } from "../../base/random.ts";
  * leader at the same moment, and the delay usually lets one win before the next starts.
  */
 const SPREAD = 0.1;
+/**
+ * After a failure, the voters campaign in order of their `rank` instead, at most this far apart.
+ * The first then need not wait, and no two start together by chance.
+ */
+const STAGGER_MS_MAX = 150;
+/** Lets a leader that resumes right at the timeout reconnect before it is replaced. */
+const RECONNECT_MS = 100;
 
 export class ElectionTimer {
   readonly #timeoutMs: number;
@@ -28,17 +36,24 @@ export class ElectionTimer {
 
   /** Restarts the timer, because there is a leader or this node has just granted a vote. */
   reset(): void {
-    this.lost(this.#clock.nowMs());
+    this.#cancel();
+    this.#dueAtMs = this.#clock.nowMs() + this.#timeoutMs + this.#spreadMs();
   }
 
-  /**
-   * Restarts the timer from the lost leader's last message. `-Infinity` means that the leader
-   * announced that it stepped down.
-   */
-  lost(lastHeardMs: number): void {
-    const nowMs = this.#clock.nowMs();
-    const spreadMs = this.#random.next() * SPREAD * this.#timeoutMs;
-    this.#dueAtMs = Math.max(nowMs, lastHeardMs + this.#timeoutMs) + spreadMs;
+  /** The leader has announced that it stepped down. */
+  left(): void {
+    this.#dueAtMs = this.#clock.nowMs() + this.#spreadMs();
+  }
+
+  /** Restarts the timer from the last message of a leader that may still be running. */
+  lost(lastHeardMs: number, rank: number): void {
+    const timedOutAtMs = Math.max(this.#clock.nowMs(), lastHeardMs + this.#timeoutMs);
+    this.#dueAtMs = timedOutAtMs + RECONNECT_MS + this.#staggerMs(rank);
+  }
+
+  /** The leader's process is gone, so there is nothing to wait for. */
+  crashed(rank: number): void {
+    this.#dueAtMs = Math.min(this.#dueAtMs, this.#clock.nowMs() + this.#staggerMs(rank));
   }
 
   expire(): void {
@@ -50,15 +65,28 @@ export class ElectionTimer {
     return Math.max(0, this.#dueAtMs - this.#clock.nowMs());
   }
 
-  /** Calls back when the timer expires. Replaces any earlier callback. */
+  /** Calls back when the timer expires, unless it is reset. Replaces any earlier callback. */
   whenDue(startCampaign: () => void): void {
     this.#cancel();
-    if (!this.#stopped) this.#cancel = this.#clock.after(this.leftMs, startCampaign);
+    if (this.#stopped) return;
+    this.#cancel = this.#clock.after(this.leftMs, () => {
+      // A timer may fire a fraction of a millisecond early, which would cost a whole tick.
+      this.expire();
+      startCampaign();
+    });
   }
 
   /** A pending timer would keep a stopped node's process alive for FAILOVER_TIMEOUT. */
   stop(): void {
     this.#stopped = true;
     this.#cancel();
+  }
+
+  #spreadMs(): number {
+    return this.#random.next() * SPREAD * this.#timeoutMs;
+  }
+
+  #staggerMs(rank: number): number {
+    return rank * Math.min(STAGGER_MS_MAX, SPREAD * this.#timeoutMs);
   }
 }

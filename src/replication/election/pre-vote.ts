@@ -97,6 +97,13 @@ export class PreVote {
     links.peers[index]?.send({ type: "preVote", group, copy, generation, defers, positions });
   }
 
+  /** Queries the members again that still had a leader when they replied. */
+  queryFollowers(): void {
+    for (const [slot, { leader }] of this.#answers) {
+      if (leader !== "") this.query(this.#options.links.indexOf(slot));
+    }
+  }
+
   /** Records a reply. Returns false if it describes a different replica than the expected one. */
   onState(slot: number, reply: StateMessage): boolean {
     if (reply.copy !== copyOf(this.#options.campaign, slot)) {

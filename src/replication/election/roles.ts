@@ -10,8 +10,10 @@ import type { AnswerMessage, GroupMessage } from "../../api/messages.ts";
 import { maxOf } from "../../base/arrays.ts";
 import { refusal } from "../../base/errors.ts";
 import { generationOf } from "../../entries/epoch.ts";
+import type { Link } from "../../links/network.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { PeerLinks } from "../../links/peer-links.ts";
+import type { Leadership } from "../follower/group-follower.ts";
 import { REMOVED } from "../membership/roster.ts";
 import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
 import { see } from "../votes.ts";
@@ -37,6 +39,8 @@ export class Roles {
   #backOffUntilMs = 0;
   /** Set from the naming of a successor until the leader's link closes or another node leads. */
   #expectsSuccessor = false;
+  /** The leader, or the candidate with this node's vote, that the election timer waits for. */
+  #awaited: Leadership | undefined;
   #stopped = false;
 
   constructor(state: RolesHost) {
@@ -168,22 +172,57 @@ export class Roles {
     }
   }
 
-  /** Called when the leader's link closes; see ElectionTimer.lost. */
+  /** Called when the leader's link closes. `lastHeardMs` is `-Infinity` if it sent `leave`. */
   leaderLost(lastHeardMs: number): void {
-    // A rival could depose the successor right after its election, which would fail its writes.
-    if (this.#expectsSuccessor) this.#electionTimer?.reset();
-    else this.#electionTimer?.lost(lastHeardMs);
-    this.#expectsSuccessor = false;
-    this.#electionTimer?.whenDue(() => this.#considerCampaign());
+    const timer = this.#electionTimer;
+    if (this.#expectsSuccessor || lastHeardMs === Number.NEGATIVE_INFINITY) {
+      // A rival could depose the successor right after its election, which would fail its writes.
+      if (this.#expectsSuccessor) timer?.reset();
+      else timer?.left();
+      this.#expectsSuccessor = false;
+      this.#awaited = undefined;
+      timer?.whenDue(() => this.#considerCampaign());
+    } else {
+      timer?.lost(lastHeardMs, this.#rank);
+      timer?.whenDue(() => this.#campaignNow());
+    }
   }
 
-  /** Campaigns without waiting for the timer, because a candidate defers to this node. */
+  /** Whether the election timer waits for the node that opened this link. */
+  awaits(link: Link): boolean {
+    return this.#electionTimer !== undefined && this.#awaited?.link === link;
+  }
+
+  /** Called when a node's link has closed and its port refuses connections. */
+  peerCrashed(address: string): void {
+    if (this.#awaited?.address === address) {
+      this.#electionTimer?.crashed(this.#rank);
+      this.#electionTimer?.whenDue(() => this.campaignEarly());
+      this.#awaited = undefined;
+    }
+  }
+
+  /** How many voters campaign before this one if the awaited node fails. */
+  get #rank(): number {
+    const { roster, record } = this.#state;
+    const failed = this.#awaited?.address;
+    return roster.electors.filter(({ slot, address }) => slot < record.slot && address !== failed)
+      .length;
+  }
+
+  /** Campaigns at once, because the leader has crashed or a candidate defers to this node. */
   campaignEarly(): void {
     if (this.#electionTimer !== undefined) {
       this.#electionTimer.expire();
-      this.#backOffUntilMs = 0;
-      this.#considerCampaign();
+      this.#campaignNow();
+      this.candidate?.hurry();
     }
+  }
+
+  /** A backoff only protects the winner of the last election, so it ends when that node fails. */
+  #campaignNow(): void {
+    this.#backOffUntilMs = 0;
+    this.#considerCampaign();
   }
 
   applyVictory(): void {
@@ -204,13 +243,15 @@ export class Roles {
   }
 
   /** Ends every role in an older epoch, because another node leads this one or has this vote. */
-  yieldTo(epoch: number): void {
+  yieldTo(rival: Leadership): void {
+    const { epoch } = rival;
     const { leader } = this.#state;
     if (leader !== undefined && leader.epoch < epoch) {
       this.#leaderRole.stepDown();
     }
     this.#electionTimer?.reset();
     this.#expectsSuccessor = false;
+    this.#awaited = rival;
     this.#candidateRole.yieldToRival(epoch);
     const { follower } = this.#state;
     if (follower.leadership !== undefined && follower.leadership.epoch < epoch) {
