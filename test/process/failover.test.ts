@@ -1,19 +1,26 @@
 /** Automatic failover in a group of three real nodes with FAILOVER_TIMEOUT. */
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
+import { Credentials } from "../support/credentials.ts";
 import { freePorts } from "../support/free-port.ts";
+import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { type GroupNode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
+
+/** A FAILOVER_TIMEOUT that no test outlasts, so only a detected crash can start an election. */
+const NEVER = "600s";
+const makeDirectory = temporaryDirectories();
 
 /**
  * The nodes have the same settings except for their ports. The first member is the first leader.
  */
-async function startThree(): Promise<[GroupNode, GroupNode, GroupNode]> {
+async function startThree(failoverTimeout = "2s"): Promise<[GroupNode, GroupNode, GroupNode]> {
   const ports = freePorts(3);
   const common = {
     HOST: "127.0.0.1",
     LOG_FORMAT: "json",
-    FAILOVER_TIMEOUT: "2s",
+    FAILOVER_TIMEOUT: failoverTimeout,
     MEMBERS: ports.map((port) => `127.0.0.1:${port}`).join(","),
   };
   const nodes = ports.map((port) => startNode({ ...common, PORT: String(port) }));
@@ -60,12 +67,24 @@ async function stop(...nodes: readonly GroupNode[]): Promise<void> {
 
 describe("with automatic failover, a leader", () => {
   test("is replaced after it is killed, and no acknowledged write is lost", async () => {
-    const [leader, ...others] = await startThree();
+    const [leader, ...others] = await startThree(NEVER);
     const keys = await writeSome(leader);
     leader.kill("SIGKILL");
     const next = await nextLeader(others);
     await expectAll(next, keys);
     await stop(...others);
+  });
+
+  test("is replaced without the timeout after it is killed, also with TLS", async () => {
+    await using nodes = new GuardedNodes(new Credentials(makeDirectory()));
+    const [leader, other] = await nodes.group({
+      ...nodes.credentials.env,
+      FAILOVER_TIMEOUT: NEVER,
+    });
+    leader.kill("SIGKILL");
+    await leader.finished;
+    const write = () => nodes.ask(other, "PUT /kv/after", { as: "admin", body: { value: 1 } });
+    await waitUntil(async () => (await write()).status === 200, { what: "a write to succeed" });
   });
 
   test("is replaced while it is frozen, and becomes a follower when it resumes", async () => {

@@ -32,7 +32,7 @@ export function laggardFirst(stage: Stage): void {
     // It never catches up, so a winner that waited for it would accept no write.
     stage.onceSent("lead", winner, 4, () => stage.cut([4], [winner]));
   }
-  stage.kill(0);
+  killUnnoticed(stage, 0);
   const leads = () => world.leader?.service.readiness().ready === true;
   if (!world.runUntil(leads, 2_500) || stage.leads(4) || fetched > 0) {
     world.broken("prefers", `the failover waited for node4, or fetched ${fetched} entries`);
@@ -58,7 +58,7 @@ export function slowNodeStaysFollower(stage: Stage): void {
   stage.cut([0], [stage.world.leader?.slot ?? 0]);
   // Its timer expires, so it is the first to find the others leaderless.
   writeFor(stage, 4_000);
-  stage.kill(stage.world.leader?.slot ?? 0);
+  killUnnoticed(stage, stage.world.leader?.slot ?? 0);
   stage.pass(4_000);
   expectFastAndStable(stage);
 }
@@ -105,6 +105,12 @@ export function allDisksSlow(stage: Stage): void {
   if (!stage.leads(0) || stage.epochOf(0) !== epoch) {
     stage.world.broken("slow", "leadership moved although no disk was much faster");
   }
+}
+
+/** Its links close, but no node finds its port closed, so the followers wait for their timers. */
+function killUnnoticed(stage: Stage, slot: number): void {
+  stage.misroute(slot, undefined);
+  stage.kill(slot);
 }
 
 function expectFastAndStable(stage: Stage): void {

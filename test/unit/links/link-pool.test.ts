@@ -130,6 +130,16 @@ function groupOf(group: number, ...addresses: string[]): TestGroup {
   return made;
 }
 
+test("the backoff ends when the peer is known to be running again", async () => {
+  const address = "http://w3";
+  const group = groupOf(1, address);
+  await clock.advance(1_000);
+  new OtherNode(network, "w3");
+  pool.retryNow(address);
+  await clock.advance(1);
+  expect(group.connected).toEqual([true]);
+});
+
 describe("groups with the same peer", () => {
   test("share one link, and each is notified when it is up", async () => {
     const groups = Array.from({ length: 1_024 }, (_, group) => groupOf(group));
