@@ -145,8 +145,9 @@ describe("with automatic failover, any node", () => {
 
   test("holds a write for REPLICATION_TIMEOUT if there is no leader, then refuses it", async () => {
     const [leader, follower, other] = await startThree();
-    leader.kill("SIGKILL");
+    // In the other order, the two followers could elect a leader in between.
     other.kill("SIGKILL");
+    leader.kill("SIGKILL");
     await Promise.all([leader.finished, other.finished]);
     const lone = await call("PUT", `${follower.url}/kv/a`, { value: 1 });
     expect(lone).toMatchObject({ status: 503, body: { error: "recovering", outcome: "refused" } });
