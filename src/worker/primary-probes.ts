@@ -3,7 +3,7 @@
  * connection suggests a crash, because a frozen process accepts it and a lost host stays silent.
  */
 import type { AssignedReplica } from "../api/assignment.ts";
-import { REFUSED } from "../api/protocol.ts";
+import { LOADING, REFUSED } from "../api/protocol.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Link, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
@@ -49,7 +49,8 @@ export class PrimaryProbes {
       closed: (reason) => {
         cancelTimeout();
         this.#dialing.delete(worker);
-        if (reason !== REFUSED) {
+        // A process that was restarted at once may need a long time to load its data.
+        if (reason !== REFUSED && reason !== LOADING) {
           this.#refusing.delete(worker);
         } else if (!this.#refusing.has(worker)) {
           this.#refusing.add(worker);

@@ -123,10 +123,12 @@ test("in a cluster, a prefix delete is refused until every partition has a prima
   const { service } = cluster.place("w1");
   const keys = Array.from({ length: 200 }, (_, at) => `p/${at}`);
   await cluster.outcome(Promise.all(keys.map((key) => putAt(service, key, "1"))));
+  cluster.stopController();
   cluster.place("w2").stop();
   const options = { prefix: "p/", limit: 1 };
   const error = await kvErrorOf(() => cluster.outcome(service.deletePrefix(options)));
   expect(error).toMatchObject({ code: "recovering", outcome: "refused" });
+  cluster.startController();
   await cluster.clock.runUntil(() => false, 20_000);
   expect(await cluster.outcome(service.usage(options))).toMatchObject({ keys: 200 });
   expect(await cluster.outcome(service.deletePrefix(options))).toBe(200);

@@ -1,5 +1,6 @@
 /** Which failures replace a primary before HEARTBEAT_TIMEOUT. All times are virtual. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
+import { LOADING, REFUSED } from "../../../src/api/protocol.ts";
 import { delay } from "../../../src/base/clock.ts";
 import {
   MemoryPartitioned,
@@ -34,6 +35,17 @@ describe("a crashed primary", () => {
     expect(assignment()).toMatchObject({ members, learners: [] });
     await pass(6_000);
     expect(assignment()?.members.map(({ worker }) => worker)).not.toContain(primary.id);
+  });
+
+  test("is replaced while its next process is still loading", async () => {
+    const { cluster, primary, writeEverywhere } = await steady();
+    const connect = cluster.network.connect.bind(cluster.network);
+    spyOn(cluster.network, "connect").mockImplementation((address, events) => {
+      const closed = (reason: string) => events.closed(reason === REFUSED ? LOADING : reason);
+      return connect(address, { ...events, closed });
+    });
+    primary.stop();
+    expect(await cluster.outcome(writeEverywhere(), 1_000)).toHaveLength(3);
   });
 
   test("is replaced just as fast if it crashes before it has led", async () => {
