@@ -134,7 +134,8 @@ describe("a follower that lags", () => {
     for (let key = 0; key < MISSED_WRITES; key++) {
       expect((await call("PUT", `${leader.url}/kv/${key}`, { value: key })).status).toBe(200);
     }
-    await kill(leader);
+    // After a crash, the other follower would campaign without being asked.
+    leader.kill("SIGSTOP");
     const returned = start(laggard.env);
     expect((await untilOneLeads([current, returned])).id).toBe(current.id);
     expect(returned.stdout()).toContain(`${current.url} has newer data`);
