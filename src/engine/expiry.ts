@@ -53,10 +53,12 @@ export class Expiry {
     const records = internal.filter(({ key }) => !isSlotKey(key));
     const slots = this.#forgetSlots(internal.filter(({ key }) => isSlotKey(key)));
     const keys = this.#tombstonesFor(replica.expiredKeys(clockMs, limit));
+    // An old clock only makes records live longer, so they let an idle group stay idle.
+    const needsClock = replica.expiringKeys > 0 && clock.isDue(clockMs);
     if (INJECTED_BUG === "cutoff-apart" && records.length > 0) {
       leader.propose([clock.store(this.#forgottenMs(records))], undefined);
       leader.propose(records, undefined);
-    } else if (records.length > 0 || (clock.isDue(clockMs) && this.#clientKeysExpire())) {
+    } else if (records.length > 0 || needsClock) {
       // One batch: without its cutoff, a missing record would be read as "never applied".
       leader.propose([clock.store(this.#forgottenMs(records)), ...records], undefined);
     }
@@ -74,11 +76,6 @@ export class Expiry {
 
   stop(): void {
     this.#cancelNext?.();
-  }
-
-  /** Records only live longer if the stored clock is old, so they let an idle group stay idle. */
-  #clientKeysExpire(): boolean {
-    return this.#parts.leader.replica.expiredKeys(Number.POSITIVE_INFINITY, 1).length > 0;
   }
 
   /** A new leader first lets the nodes repeat their requests, however long there was no leader. */

@@ -81,7 +81,9 @@ export function recordedReply(
 /** Adds the record to the request's writes. */
 export function putSlot(key: string, record: SlotRecord, view: View, leader: Proposer): void {
   const value = encodeSlot(record);
-  const expiresAtMs = Math.ceil(requestClockMs(view.clockMs, leader.downtime) + REMEMBERED_MS);
+  // Equal times make it cheap to replace a record in the expiry index.
+  const seconds = Math.ceil(requestClockMs(view.clockMs, leader.downtime) / 1_000);
+  const expiresAtMs = 1_000 * seconds + REMEMBERED_MS;
   view.putMetadata({ key, value, type: "bytes", expiresAtMs, clientVersion: undefined });
   view.touchedBytes += value.length;
 }

@@ -233,9 +233,11 @@ export class Replica {
 
   /**
    * Merges one entry. Returns true if it was newer than the key's current entry and replaced it.
+   * With `mayRepeat`, a duplicate may count as newer, so that a whole batch needs no lookups.
    */
-  apply(entry: Entry): boolean {
-    const isNewest = entry.sequence > this.#newest && entry.epoch === this.#newestEpoch;
+  apply(entry: Entry, mayRepeat = false): boolean {
+    const above = mayRepeat ? this.#newest - 1 : this.#newest;
+    const isNewest = entry.sequence > above && entry.epoch === this.#newestEpoch;
     if (!isNewest || this.#recent !== undefined || this.#walks.size > 0) {
       this.flush();
       return this.#merge(entry);

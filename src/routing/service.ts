@@ -49,7 +49,11 @@ const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
 
 const REPEATS: Required<LeaderCall<Transaction, TransactionAnswer>>["repeats"] = {
   onlyReads: ({ operations, once }) => once === undefined && !operations.some(mayWrite),
-  withAttempt: (transaction, attempt) => ({ ...transaction, attempt }),
+  // Unlike a spread, this gives all forwarded transactions one shape.
+  withAttempt: (it, attempt): Required<Transaction> => {
+    const { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf } = it;
+    return { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf, attempt };
+  },
   sizeOf: ({ results }) => sizeOfResults(results),
 };
 

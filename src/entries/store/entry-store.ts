@@ -7,8 +7,8 @@
  */
 
 import { invariant } from "../../base/invariant.ts";
-import { SCORED_KIND } from "../collections/member-entry.ts";
-import { databaseOf } from "../databases.ts";
+import { KIND_AT, SCORED_KIND } from "../collections/member-entry.ts";
+import { DATABASE_PREFIX, databaseOf } from "../databases.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
@@ -120,7 +120,8 @@ export class EntryStore {
   /** The database of the record's key, or undefined if the key is internal. */
   databaseOf(number: number): number | undefined {
     if (!this.records.mayBeInternal(number)) return 0;
-    if (this.records.memberKind(number) !== 0) return undefined;
+    const kind = this.records.reservedByte(number, KIND_AT);
+    if (kind !== 0 && kind !== DATABASE_PREFIX.charCodeAt(KIND_AT)) return undefined;
     const key = this.records.key(number);
     return isInternal(key) ? undefined : databaseOf(key);
   }

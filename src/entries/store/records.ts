@@ -80,14 +80,19 @@ export class Records {
 
   /** For the key of a collection's member, the code of its kind. Otherwise 0. */
   memberKind(number: number): number {
+    const kind = this.reservedByte(number, KIND_AT);
+    return isMemberKind(kind) && this.#keyLength >= PREFIX_LENGTH ? kind : 0;
+  }
+
+  /** The byte at this position of a key that has the reserved prefix. Otherwise 0. */
+  reservedByte(number: number, position: number): number {
     const { bytes } = this.#locate(number);
     const start = this.#offset + HEADER;
-    if (bytes[start] !== 0 || this.#keyLength < PREFIX_LENGTH) return 0;
+    if (bytes[start] !== 0 || this.#keyLength <= position) return 0;
     for (let at = 1; at < KIND_AT; at++) {
       if (bytes[start + at] !== INTERNAL_PREFIX.charCodeAt(at)) return 0;
     }
-    const kind = bytes[start + KIND_AT] as number;
-    return isMemberKind(kind) ? kind : 0;
+    return bytes[start + position] as number;
   }
 
   keyBytes(number: number): number {

@@ -83,7 +83,7 @@ export class OwnState {
     } else {
       this.#before?.putManually(entry);
     }
-    if (this.target.replica.apply(entry)) {
+    if (this.target.replica.apply(entry, true)) {
       this.#changes.put(entry);
     }
   }

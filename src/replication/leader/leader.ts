@@ -237,7 +237,10 @@ export class Leader<Waiter> {
     let bytes = 0;
     for (const write of writes) {
       const entry = toEntry(write, this.epoch, sequence);
-      invariant(this.#replica.apply(entry), "a leader's new entry is newer than all it holds");
+      invariant(
+        this.#replica.apply(entry, true),
+        "a leader's new entry is newer than all it holds",
+      );
       entries.push(entry);
       bytes += write.key.length + (write.value?.length ?? 0);
     }
