@@ -48,6 +48,19 @@ describe("a crashed primary", () => {
     expect(await cluster.outcome(writeEverywhere(), 1_000)).toHaveLength(3);
   });
 
+  test("is replaced although the first connections to it hang", async () => {
+    const { cluster, primary, pass, writeEverywhere } = await steady();
+    const connect = cluster.network.connect.bind(cluster.network);
+    cluster.network.stall("http://silent");
+    const hanging = spyOn(cluster.network, "connect").mockImplementation((_, events) => {
+      return connect("http://silent", events);
+    });
+    primary.stop();
+    await pass(100);
+    hanging.mockRestore();
+    expect(await cluster.outcome(writeEverywhere(), 1_000)).toHaveLength(3);
+  });
+
   test("is replaced just as fast if it crashes before it has led", async () => {
     const five = { workers: 5, replicas: 5, writeQuorum: 3 };
     const { cluster, primary, assignment, writeEverywhere } = await steady(five);
