@@ -41,6 +41,8 @@ type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest">;
 /** Enough for two connections from every member of the largest group. */
 const LINKS_MAX = 64;
 
+/** The runtime checks timeouts every 4 seconds, so this means 8 to 12. */
+const UNREAD_SECONDS_MAX = 10;
 const POLL_INTERVAL_MS = 250;
 const WARN_EVERY_MS = 10_000;
 /** File descriptors reserved for links between nodes, storage and the log. */
@@ -98,6 +100,11 @@ export class Connections {
   /** Disables the idle timeout for this request. */
   disableTimeout(request: Request): void {
     this.#servers?.newest.timeout(this.#originals.get(request) ?? request, 0);
+  }
+
+  /** Closes the request's connection once nothing could be sent on it for a short time. */
+  shortenTimeout(request: Request): void {
+    this.#servers?.newest.timeout(this.#originals.get(request) ?? request, UNREAD_SECONDS_MAX);
   }
 
   /** Copies the request with another URL, keeping its association with the connection. */

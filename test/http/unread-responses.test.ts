@@ -1,9 +1,11 @@
 /** The limit on the total size of responses that clients have not read. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, mock, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
+import type { WatchEvent } from "../../src/api/watch.ts";
 import { jsonText } from "../../src/http/response/answers.ts";
 import { ResponseMemory, ROOM_WAIT_MS_MAX } from "../../src/http/response/response-memory.ts";
+import { streamOf } from "../../src/http/watch/watch-stream.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
@@ -56,15 +58,56 @@ test.each(["resume", "destroy"] as const)(
   },
 );
 
-test("reads beyond the budget are refused if no room becomes free", async () => {
+function createMemory() {
   const clock = new VirtualClock();
-  const connections = { isUnderWay: () => true };
+  const connections = { isUnderWay: () => true, shortenTimeout: mock(), disableTimeout: mock() };
   const limits = { maxMemoryBytes: 256 * MIB, maxValueBytes: MIB, connections };
+  return { clock, connections, memory: new ResponseMemory(limits, clock) };
+}
+
+test("reads beyond the budget are refused if no room becomes free", async () => {
+  const { clock, connections, memory } = createMemory();
   const text = "é".repeat(MIB / 2);
-  const handle = new ResponseMemory(limits, clock).around(() => jsonText(text));
+  const handle = memory.around(() => jsonText(text));
   const answers = Array.from({ length: 18 }, () => handle(new Request("http://a/kv/large")));
   await clock.advance(ROOM_WAIT_MS_MAX);
   const statuses = (await Promise.all(answers)).map(({ status }) => status);
   expect(statuses).toEqual([...Array(16).fill(200), 503, 503]);
+  expect(connections.shortenTimeout).toHaveBeenCalledTimes(16);
   expect(clock.waiting).toBe(0);
+});
+
+test("without room for a large event, a live watch waits and one that catches up ends", async () => {
+  const { connections, memory } = createMemory();
+  const change = (bytes: number): WatchEvent => ({
+    type: "changes",
+    token: "",
+    entries: [{ key: "key", value: "x".repeat(bytes), epoch: 1, sequence: 1 }],
+  });
+  async function open(...events: WatchEvent[]) {
+    const reader = streamOf(
+      { next: async () => events.splice(0, 1), close() {} },
+      {
+        request: new Request("http://a/watch"),
+        memory,
+        bytesOf: () => new Uint8Array(1),
+        keepAlive: { first: ":", later: ":", everyMs: 60_000 },
+      },
+    ).getReader();
+    await reader.read();
+    return async () => !(await reader.read()).done;
+  }
+  const stalled = await open(change(16 * MIB));
+  const catchingUp = await open(change(1), change(MIB));
+  const live = await open({ type: "caught-up", token: "" }, change(MIB));
+  await stalled();
+  await live();
+  const waiting = live();
+  expect([await catchingUp(), await catchingUp()]).toEqual([true, false]);
+  expect(Bun.peek.status(waiting)).toBe("pending");
+  expect(connections.shortenTimeout).toHaveBeenCalledTimes(1);
+
+  await stalled();
+  expect(connections.disableTimeout).toHaveBeenCalledTimes(1);
+  expect([await waiting, await live()]).toEqual([true, false]);
 });

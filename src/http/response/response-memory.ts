@@ -20,7 +20,11 @@ type Handle = (request: Request) => Response | Promise<Response>;
 interface Options {
   readonly maxMemoryBytes?: number;
   readonly maxValueBytes: number;
-  readonly connections?: { isUnderWay(request: Request): boolean };
+  readonly connections?: {
+    isUnderWay(request: Request): boolean;
+    shortenTimeout(request: Request): void;
+    disableTimeout(request: Request): void;
+  };
 }
 
 interface Waiter {
@@ -39,6 +43,8 @@ export class ResponseMemory {
   readonly #waiters = new Set<Waiter>();
   /** The sizes that waiting reads have found, by URL, so that a burst builds none in vain. */
   readonly #knownBytes = new Map<string, number>();
+  /** The holders whose timeout has been shortened. Doing that again would restart it. */
+  readonly #hurried = new WeakSet<Request>();
   #bytes = 0;
   #sweepAtSize = SWEEP_EVERY;
   #isPolling = false;
@@ -67,6 +73,22 @@ export class ResponseMemory {
   async reserve(request: Request, bytes: number): Promise<void> {
     if ((this.#held.get(request) ?? 0) >= bytes) return;
     if (!(await this.#wait(request, bytes))) throw noRoom();
+  }
+
+  /** Like `reserve`, for one chunk of an endless response. Resolves to whether it got room. */
+  async reserveChunk(request: Request, bytes: number, mayWait: boolean): Promise<boolean> {
+    this.#serve();
+    if (mayWait || this.#bytes < this.#budgetBytes) return this.#wait(request, bytes);
+    this.#hurryHolders();
+    return false;
+  }
+
+  /** Called when the OS has taken the chunk. */
+  releaseChunk(request: Request): void {
+    if (!this.#held.has(request)) return;
+    if (this.#hurried.delete(request)) this.#connections?.disableTimeout(request);
+    this.#hold(request, 0);
+    this.#serve();
   }
 
   #admit(request: Request, response: Response, handle: Handle): Response | Promise<Response> {
@@ -114,6 +136,7 @@ export class ResponseMemory {
       const hasRoom = !isGone && this.#bytes < this.#budgetBytes;
       if (hasRoom) this.#hold(waiter.request, waiter.bytes);
       else if (!isGone && this.#clock.nowMs() < waiter.untilMs) break;
+      else if (!isGone) this.#hurryHolders();
       this.#waiters.delete(waiter);
       this.#knownBytes.delete(waiter.request.url);
       waiter.resolve(hasRoom);
@@ -124,6 +147,14 @@ export class ResponseMemory {
       this.#isPolling = false;
       this.#serve();
     });
+  }
+
+  /** Once others are refused, the clients that hold the room must keep reading. */
+  #hurryHolders(): void {
+    for (const request of this.#held.keys()) {
+      if (!this.#hurried.has(request)) this.#connections?.shortenTimeout(request);
+      this.#hurried.add(request);
+    }
   }
 
   #sweep(): void {

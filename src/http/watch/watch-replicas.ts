@@ -13,6 +13,7 @@ import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { LINES_HEADERS } from "../response/answers.ts";
+import { ResponseMemory } from "../response/response-memory.ts";
 import { rawRoute } from "../route.ts";
 import { changeText } from "./watch.ts";
 import { streamOf } from "./watch-stream.ts";
@@ -24,10 +25,10 @@ const KEEP_ALIVE = { first: "\n", later: "\n", everyMs: 2_000 };
 
 const encoder = new TextEncoder();
 
-export function watchReplicas(
-  { bodies, connections }: HttpParts,
-  { watchReplicas: watch }: PartitionedService,
-) {
+export function watchReplicas(parts: HttpParts, { watchReplicas: watch }: PartitionedService) {
+  const { bodies, connections } = parts;
+  // With one budget, a client's watch could wait for room that its own sources hold.
+  const memory = new ResponseMemory(parts);
   return rawRoute("POST /watch", DOC, async (request) => {
     const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
     const flags = new URL(request.url).searchParams;
@@ -38,10 +39,9 @@ export function watchReplicas(
       requireLeader: flags.get("stale") !== "true",
     });
     connections?.disableTimeout(request);
-    const { signal } = request;
     const bytesOf = (events: readonly ReplicaEvent[]) =>
       encoder.encode(events.map((event) => eventText(event, isBackup)).join(""));
-    const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE });
+    const events = streamOf(watching, { request, memory, bytesOf, keepAlive: KEEP_ALIVE });
     return new Response(events, { headers: LINES_HEADERS });
   });
 }

@@ -7,6 +7,7 @@ import { formatVersion } from "../../entries/version.ts";
 import { DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { NO_STORE, quote } from "../response/answers.ts";
+import { ResponseMemory } from "../response/response-memory.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { route } from "../route.ts";
 import { streamOf } from "./watch-stream.ts";
@@ -25,6 +26,7 @@ const encoder = new TextEncoder();
 
 export function watch(parts: HttpParts) {
   const encoded = new Encoded();
+  const memory = new ResponseMemory(parts);
   return route("GET /watch", WATCH_DOC, (request, query) => {
     // An EventSource reconnects with its original URL, and sends its position in this header.
     const after = request.headers.get("last-event-id") ?? query.get("after");
@@ -36,10 +38,9 @@ export function watch(parts: HttpParts) {
       return new Response(null, { headers: HEADERS });
     }
     connections?.disableTimeout(request);
-    const { signal } = request;
     const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
     const ended = parts.watches.add(request, "stream", prefix);
-    const events = streamOf(watching, { signal, bytesOf, keepAlive: KEEP_ALIVE, ended });
+    const events = streamOf(watching, { request, memory, bytesOf, keepAlive: KEEP_ALIVE, ended });
     return new Response(events, { headers: HEADERS });
   });
 }
