@@ -163,6 +163,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     }
     if (wrote) {
       this.#take(request, view);
+      if (request.expensive) this.#parts.cleanup.written(request.expensive, view.writes.items);
     } else if (this.#writes === undefined || INJECTED_BUG === "answered-in-batch") {
       void this.#answerUnwritten(request, error);
       return;

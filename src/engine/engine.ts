@@ -160,6 +160,7 @@ class LeaderEngine implements Engine {
   #isReady(request: Request, batch: Batch): boolean {
     if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
     const { expensive } = request;
+    if (expensive && this.#parts.cleanup.holdsBack(expensive)) return false;
     return !expensive || (this.#parts.interpreter.admits?.(expensive, this.#advance) ?? true);
   }
 

@@ -9,7 +9,7 @@ const GAIN = 3;
 /** A step is larger than this only if steps of this size do not keep up. */
 export const STEP_ENTRIES = 32_768;
 /** The gain of those larger steps. It is lower, to keep their turns short. */
-const DEBT_GAIN = 1.5;
+export const DEBT_GAIN = 1.5;
 /** A step pays at least this share of the debt, which spreads a burst over many turns. */
 const DEBT_SHARE = 1 / 8;
 

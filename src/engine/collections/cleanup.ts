@@ -7,11 +7,13 @@
  * Nothing records the work that is left: a new leader checks every ID once.
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Operation } from "../../api/operations.ts";
 import type { Proposer } from "../../api/proposer.ts";
+import { kindOf } from "../../api/transaction.ts";
 import type { Cancel } from "../../base/clock.ts";
 import { prefixOf } from "../../entries/collections/member-entry.ts";
 import type { Write } from "../../entries/entry.ts";
-import { Quota, STEP_ENTRIES } from "../../entries/quota.ts";
+import { DEBT_GAIN, Quota, STEP_ENTRIES } from "../../entries/quota.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 
 /** How many IDs one step checks, and how many members it deletes. Each takes about 10 ms. */
@@ -20,6 +22,10 @@ const DELETED_AT_ONCE = 2_000;
 const NEXT_AFTER_MS = 2;
 /** Beyond this many suspects, all IDs are checked again instead. */
 const SUSPECTS_MAX = 50_000;
+/** The quota for a request with more writes than this would make a step too long. */
+const LARGE_WRITES = 4_000;
+/** Large writers wait above the first debt. Above the second, waiting has not been enough. */
+const DEBT = { holding: STEP_ENTRIES, max: 8 * STEP_ENTRIES };
 
 export class Cleanup {
   readonly #leader: Proposer;
@@ -34,6 +40,11 @@ export class Cleanup {
   #awaited = 0;
   /** The sequence number of the last deletion that went beyond its quota. */
   #lastExtra = 0;
+  /** The deletions that are owed for large requests, and the kinds of those requests. */
+  #debt = 0;
+  readonly #debtors = new Set<string>();
+  /** All values that have counted toward the debt, and so do not count toward the quota. */
+  #exempt = 0;
   #cancelNext: Cancel | undefined;
 
   constructor(leader: Proposer) {
@@ -47,19 +58,38 @@ export class Cleanup {
     this.#sweepsAgain = true;
   };
 
+  /** Records the writes of a request that may be large. */
+  written(operations: readonly Operation[], writes: readonly Write[]): void {
+    if (writes.length <= LARGE_WRITES || this.#debt > DEBT.max) return;
+    const values = writes.reduce((sum, { value }) => sum + Number(value !== undefined), 0);
+    if (values <= LARGE_WRITES) return;
+    this.#exempt += values;
+    this.#debt += DEBT_GAIN * values;
+    this.#debtors.add(kindOf(operations));
+  }
+
+  /** Whether the request must wait for deletions. Their commits make the engine ask again. */
+  holdsBack(operations: readonly Operation[]): boolean {
+    const isBehind = this.#debt > DEBT.holding && this.#orphans.length > 0;
+    return isBehind && this.#debtors.has(kindOf(operations));
+  }
+
   /** Called periodically. It continues by itself while there is work. */
   step(): void {
     const leader = this.#leader;
     if (this.#orphans.length === 0) this.#findOrphans();
     const isSettled = leader.commitWatermark >= this.#awaited || INJECTED_BUG === "cleaned-early";
     // A step that waits takes its quota too, or a slow commit would be followed by a long turn.
-    const owed = this.#quotas.deleted.take(leader.replica);
+    const owed = this.#quotas.deleted.take({ stored: leader.replica.stored - this.#exempt });
     if (this.#orphans.length > 0) {
       if (leader.refusal !== undefined) return;
       if (isSettled) this.#deleteOwed(owed);
     }
     const isDone = this.#sweepFrom === undefined && !this.#sweepsAgain;
-    if (isDone && this.#orphans.length + this.#suspects.length === 0) return;
+    if (isDone && this.#orphans.length + this.#suspects.length === 0) {
+      this.#repay(this.#debt);
+      return;
+    }
     this.#quotas.deleted.carryOver();
     this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {
       this.#cancelNext = undefined;
@@ -97,15 +127,19 @@ export class Cleanup {
   /** Clients do not wait for earlier deletions to commit, so only work beyond the quota does. */
   #deleteOwed(owed: number): void {
     const leader = this.#leader;
-    if (owed < DELETED_AT_ONCE && leader.commitWatermark >= this.#lastExtra) {
-      this.#deleteMembers(DELETED_AT_ONCE);
-      this.#lastExtra = leader.sequence;
-      return;
-    }
+    const usual = this.#debt > 0 ? LARGE_WRITES : Math.max(0, DELETED_AT_ONCE - owed);
+    const extra = leader.commitWatermark >= this.#lastExtra ? usual : 0;
     // Each batch must fit in a frame.
-    for (let left = owed; left > 0 && leader.refusal === undefined; left -= STEP_ENTRIES) {
+    for (let left = owed + extra; left > 0 && leader.refusal === undefined; left -= STEP_ENTRIES) {
       this.#deleteMembers(Math.min(left, STEP_ENTRIES));
     }
+    if (extra > 0) this.#lastExtra = leader.sequence;
+    this.#repay(extra);
+  }
+
+  #repay(deletions: number): void {
+    this.#debt = Math.max(0, this.#debt - deletions);
+    if (this.#debt === 0) this.#debtors.clear();
   }
 
   #deleteMembers(limit: number): void {

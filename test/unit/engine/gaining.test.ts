@@ -98,6 +98,7 @@ test.each([
 test("cleanup spreads what it owes over steps that do not wait for a commit", async () => {
   const leader = new ViewLeader();
   await addSets(leader, ["replaced"], 36_000);
+  leader.cleanUp();
   await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
   leader.engine.tick();
   // Real writes of this size would only make the test slow.
@@ -106,6 +107,26 @@ test("cleanup spreads what it owes over steps that do not wait for a commit", as
   expect(leader.batches.at(-1)?.length).toBe(STEP_ENTRIES);
   leader.engine.tick();
   expect(leader.replica.collections.members).toBe(0);
+});
+
+test("a large writer waits for short steps of cleanup, and other commands do not", async () => {
+  const leader = new ViewLeader();
+  leader.engine.tick();
+  await addSets(leader, ["replaced"], 28_000);
+  await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
+  const earlier = leader.batches.length;
+  leader.engine.tick();
+  const repeated = leader.repeat("replaced", 0);
+  await addSets(leader, ["other"]);
+  expect(leader.engine.busy).toBe(true);
+  leader.engine.tick();
+  leader.commit();
+  leader.engine.tick();
+  expect(Math.max(...leader.batches.slice(earlier).map(({ length }) => length))).toBeLessThan(
+    5_000,
+  );
+  leader.commit();
+  await leader.finish(repeated);
 });
 
 test("the check of all collections gains on a steady writer that creates them", async () => {

@@ -18,8 +18,13 @@ export class ViewLeader extends ManualLeader {
     this.#works = works;
   }
 
-  async start(key: string, work: Work): Promise<void> {
-    const args = [String(this.#works.push(work) - 1)];
+  start(key: string, work: Work): Promise<void> {
+    return this.repeat(key, this.#works.push(work) - 1);
+  }
+
+  /** Sends the command with this index, counted from the first `start`. */
+  async repeat(key: string, index: number): Promise<void> {
+    const args = [String(index)];
     await this.redis({
       do: "call",
       key,
