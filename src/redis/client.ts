@@ -11,6 +11,7 @@ import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
 import type { InputMemory } from "./input-memory.ts";
+import { backlogBudgetOf } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
 import type { Args } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
@@ -19,6 +20,13 @@ import { Subscriber } from "./pubsub/subscriber.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
 import { type ReplyMemory, ReplyRoom } from "./reply-memory.ts";
 import type { Rewind } from "./rewind.ts";
+
+/**
+ * How long the commands of a closed connection keep running. Without a limit, clients that time out
+ * and reconnect would pile up work that outlasts the overload. A client that has only stopped
+ * sending may be gone too, so one of its commands waits for no longer than this either.
+ */
+export const LEFTOVER_MS = 2_000;
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
@@ -233,7 +241,9 @@ export class Client implements Session {
         `ERR The command or transaction is larger than ${bytesMax} bytes; send it in parts.`,
       );
     }
-    if (counts.heldBytes - bytes <= pendingBytes) return undefined;
+    // A paused connection keeps its last read, and does not notice that its client has left.
+    const mayWait = counts.backlogBytes <= 2 * backlogBudgetOf(this.server);
+    if (mayWait && counts.heldBytes - bytes <= pendingBytes) return undefined;
     return new ReplyError(
       "TRYAGAIN Too much data is being received; try again, or raise PENDING_BYTES.",
     );

@@ -8,7 +8,7 @@ import { systemClock } from "../base/clock.ts";
 import { InvariantError } from "../base/invariant.ts";
 import { Scheduler } from "../base/scheduler.ts";
 import type { TextBytes } from "../base/utf8.ts";
-import { Client, type Plan, type Server } from "./client.ts";
+import { Client, LEFTOVER_MS, type Plan, type Server } from "./client.ts";
 import { CommandTimer } from "./command-timer.ts";
 import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
@@ -23,12 +23,6 @@ import type { Reply } from "./reply.ts";
 
 /** Replies are batched up to about this size. Then other connections get a turn. */
 const GATHERED_UNITS_MAX = 64 * 1024;
-/**
- * How long the commands of a closed connection keep running. Without a limit, clients that time out
- * and reconnect would pile up work that outlasts the overload. A client that has only stopped
- * sending may be gone too, so one of its commands waits for no longer than this either.
- */
-const LEFTOVER_MS = 2_000;
 const GAVE_UP =
   "-TRYAGAIN The node is overloaded, so this command and the following ones did not run.\r\n";
 /** A reply is built as a string, flattened and encoded. */
@@ -117,7 +111,8 @@ export class Connection {
   drained(): void {
     this.client.room.readAtMs = performance.now();
     this.#throttle.drained();
-    this.#dueAtMs = undefined;
+    // The runtime also reports this right after the client has stopped sending.
+    if (this.#outbox.blocked) this.#dueAtMs = undefined;
     this.#outbox.drain();
     this.#resume();
   }

@@ -4,14 +4,12 @@
  */
 import type { Socket } from "bun";
 import type { Client } from "./client.ts";
-import type { Receiver } from "./input-memory.ts";
+import { backlogBudgetOf, type Receiver } from "./input-memory.ts";
 import { Overflow } from "./overflow.ts";
 import type { Parser } from "./parser.ts";
 
 /** This much input may always be buffered. */
 const READ_AHEAD_BYTES = 128 * 1024;
-/** The share of MAX_MEMORY for the input of all clients that do not read their replies yet. */
-const BACKLOG = { share: 1 / 16, bytesMax: 512 * 1024 * 1024 };
 /** A client that can't send, and has read nothing for this long, is waiting for the node. */
 const DEADLOCK_MS = 3_000;
 /** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
@@ -59,7 +57,7 @@ export class InputThrottle implements Receiver {
   /** `isBusy` while a command runs or waits for its turn, `isBlocked` while replies are unsent. */
   update(parser: Parser, isBusy: boolean, isBlocked: boolean): void {
     const client = this.#client;
-    const { counts, pendingBytes, maxMemoryBytes } = client.server;
+    const { server } = client;
     const isIdle = !isBusy && !isBlocked;
     const waits = isIdle && this.#waitsForRoom(parser.expectedBytes + client.heldBytes);
     const waitingBytes = parser.heldBytes;
@@ -68,8 +66,7 @@ export class InputThrottle implements Receiver {
     this.#hold(waitingBytes - backlogBytes + takenBytes, backlogBytes);
     // A paused socket would not report that a blocked client has disconnected.
     const isHeldUp = isBlocked || client.unblock !== undefined;
-    const budget = Math.min(BACKLOG.bytesMax, BACKLOG.share * maxMemoryBytes);
-    const hasBudget = counts.backlogBytes < Math.max(budget, pendingBytes / 2);
+    const hasBudget = server.counts.backlogBytes < backlogBudgetOf(server);
     const mayBorrow = isHeldUp && client.admitted && hasBudget;
     const refusesAll = this.overflow !== undefined;
     const pauses = backlogBytes > 0 && !mayBorrow && (isBusy || !refusesAll);

@@ -5,6 +5,8 @@ import { joined, type Reply } from "./reply.ts";
 const SHORT_BYTES = 32;
 /** A larger reply is written by itself, because joining it with others would copy it. */
 const LARGE_UNITS = 4 * 1024 * 1024;
+/** The runtime scans or encodes all of a string, however little of it the socket takes. */
+const DRAINED_BYTES = 1024 * 1024;
 const scratch = Buffer.alloc(SHORT_BYTES);
 /** Views of the scratch buffer's first bytes, indexed by length. */
 const VIEWS = Array.from({ length: SHORT_BYTES + 1 }, (_, bytes) => scratch.subarray(0, bytes));
@@ -20,8 +22,8 @@ export type Output = Pick<Outbox, "blocked" | "add" | "flush" | "drain" | "close
 export class Outbox {
   readonly #sink: Sink;
   #gathered: Reply[] = [];
-  /** The data that the sink has not accepted yet. */
-  readonly #unsent: Buffer[] = [];
+  /** The data that the sink has not accepted yet. Its strings are ASCII. */
+  readonly #unsent: Reply[] = [];
   #closed = false;
 
   constructor(sink: Sink) {
@@ -50,19 +52,18 @@ export class Outbox {
     const bytes = typeof whole === "string" ? Buffer.byteLength(whole) : whole.length;
     const taken = this.blocked ? 0 : Math.max(0, this.#sink.write(whole));
     if (taken === bytes || this.#closed) return;
-    const mayKeep = typeof whole !== "string" && whole !== VIEWS[bytes];
-    this.#unsent.push((mayKeep ? whole : Buffer.from(whole)).subarray(taken));
+    const mayKeep = whole.length === bytes && whole !== VIEWS[bytes];
+    this.#unsent.push(partOf(mayKeep ? whole : Buffer.from(whole), taken));
   }
 
   /** Called when the sink can accept more data. */
   drain(): void {
     for (let first = this.#unsent[0]; first !== undefined; first = this.#unsent[0]) {
-      const taken = Math.max(0, this.#sink.write(first));
+      const taken = Math.max(0, this.#sink.write(partOf(first, 0, DRAINED_BYTES)));
       if (taken < first.length && !this.#closed) {
-        this.#unsent[0] = first.subarray(taken);
-        return;
-      }
-      this.#unsent.shift();
+        this.#unsent[0] = partOf(first, taken);
+        if (taken < DRAINED_BYTES) return;
+      } else this.#unsent.shift();
     }
   }
 
@@ -71,6 +72,10 @@ export class Outbox {
     this.#closed = true;
     this.#unsent.length = 0;
   }
+}
+
+function partOf(reply: Reply, from: number, to?: number): Reply {
+  return typeof reply === "string" ? reply.slice(from, to) : reply.subarray(from, to);
 }
 
 /**

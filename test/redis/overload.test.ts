@@ -140,3 +140,11 @@ test("a pipeline that does not fit is applied up to a point, and the rest is ref
   expect(answered.length + refusals.length).toBe(2 * count);
   expect(await other.ask("GET sent")).toBe(bulk(String(Math.floor(answered.length / 2))));
 });
+
+test("the waiting scripts of clients that have stopped sending do not all run", async () => {
+  using wires = dialMany(pair.leader, 16);
+  const replies = wires.map((wire) => wire.ask(RUNAWAY));
+  await Promise.race(replies);
+  for (const wire of wires) wire.socket.end();
+  expect((await Promise.all(replies)).join("")).toContain("the following ones did not run");
+});

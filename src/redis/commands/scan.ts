@@ -3,7 +3,7 @@
 import { systemClock } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { toInteger } from "../arguments.ts";
-import type { Client, Commands } from "../client.ts";
+import { type Client, type Commands, LEFTOVER_MS } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import { compileGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
@@ -108,6 +108,7 @@ class KeyArray {
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
   const { pattern, rewind, type } = range;
   const slice = new TimeSlice(systemClock);
+  const abandonAtMs = performance.now() + LEFTOVER_MS;
   // However many scans are pipelined or run on other connections, only one runs in each turn.
   await slice.next();
   const prefix = prefixOfGlob(pattern);
@@ -116,6 +117,11 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   const undo = rewind?.pagesAfter(client.database, range.after);
   let { after } = range;
   for (let left = range.limit; ; ) {
+    if (client.ended && performance.now() > abandonAtMs) {
+      throw new ReplyError(
+        "TRYAGAIN The connection is closing, so this scan was stopped; keep it open, or use SCAN.",
+      );
+    }
     const limit = Math.min(left, PAGE_MAX);
     const page = await client.keyspace.list(client.database, {
       prefix,
