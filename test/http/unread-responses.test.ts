@@ -77,7 +77,7 @@ test("reads beyond the budget are refused if no room becomes free", async () => 
   expect(clock.waiting).toBe(0);
 });
 
-test("without room for a large event, a live watch waits and one that catches up ends", async () => {
+test("without room for an event, a live watch waits and one that catches up ends", async () => {
   const { connections, memory } = createMemory();
   const change = (bytes: number): WatchEvent => ({
     type: "changes",
