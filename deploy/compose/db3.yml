@@ -9,6 +9,7 @@ services:
     environment:
       NODE_ID: db3
       ADDRESS: http://db3:5000
+      REDIS_PORT: 6379
       DATA_DIR: /data
       MEMBERS: db1:5000,db2:5000,db3:5000
       FAILOVER_TIMEOUT: 2s

@@ -1,6 +1,8 @@
 # A partitioned cluster on one machine: three etcd members, two controllers and four workers.
 #   docker compose -f deploy/compose/etcd.yml -p kvnode-etcd up -d --build
 # Clients connect to ports 8001 to 8004. The web console is at ports 8101 and 8102.
+# Redis clients list ports 6381 to 6384 as their sentinels. Unless they run directly on this
+# machine, set PUBLIC_HOST to the name by which they reach it.
 
 x-etcd: &etcd
   image: gcr.io/etcd-development/etcd:v3.5.21
@@ -49,6 +51,7 @@ x-worker: &worker
 x-worker-environment: &worker-environment
   CONTROLLER: http://controller1:8101,http://controller2:8102
   DATA_DIR: /data
+  REDIS_PORT: 6379
 
 services:
   etcd1:
@@ -102,42 +105,46 @@ services:
   worker1:
     <<: *worker
     volumes: ["worker1_data:/data"]
-    ports: ["8001:8001"]
+    ports: ["8001:8001", "6381:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker1
       PORT: 8001
       ADDRESS: http://worker1:8001
+      REDIS_ADDRESS: ${PUBLIC_HOST:-127.0.0.1}:6381
 
   worker2:
     <<: *worker
     volumes: ["worker2_data:/data"]
-    ports: ["8002:8002"]
+    ports: ["8002:8002", "6382:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker2
       PORT: 8002
       ADDRESS: http://worker2:8002
+      REDIS_ADDRESS: ${PUBLIC_HOST:-127.0.0.1}:6382
 
   worker3:
     <<: *worker
     volumes: ["worker3_data:/data"]
-    ports: ["8003:8003"]
+    ports: ["8003:8003", "6383:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker3
       PORT: 8003
       ADDRESS: http://worker3:8003
+      REDIS_ADDRESS: ${PUBLIC_HOST:-127.0.0.1}:6383
 
   worker4:
     <<: *worker
     volumes: ["worker4_data:/data"]
-    ports: ["8004:8004"]
+    ports: ["8004:8004", "6384:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker4
       PORT: 8004
       ADDRESS: http://worker4:8004
+      REDIS_ADDRESS: ${PUBLIC_HOST:-127.0.0.1}:6384
 
 networks:
   default:

@@ -1,13 +1,15 @@
 # Three nodes on three different machines: kubectl apply -f deploy/kubernetes/kvnode.yaml
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh. Needs Kubernetes 1.28.
 # Clients in the cluster connect to http://kvnode:5000, which routes to any ready node.
+# Redis clients use port 6379 there, or list kvnode-0.kvnode-nodes:6379 and the other pods
+# as their sentinels.
 
 apiVersion: v1
 kind: Service
 metadata: { name: kvnode }
 spec:
   selector: { app: kvnode }
-  ports: [{ name: http, port: 5000 }]
+  ports: [{ name: http, port: 5000 }, { name: redis, port: 6379 }]
 ---
 # The DNS names by which the nodes find each other, even before they are ready.
 apiVersion: v1
@@ -17,7 +19,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app: kvnode }
-  ports: [{ name: http, port: 5000 }]
+  ports: [{ name: http, port: 5000 }, { name: redis, port: 6379 }]
 ---
 # Drains and rollout.sh may evict a pod only while the other two are ready.
 apiVersion: policy/v1
@@ -49,7 +51,7 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
           labelSelector: { matchLabels: { app: kvnode } }
-      # A Service named "redis" would otherwise set REDIS_PORT, which is a setting of kvnode.
+      # The variables of Services could be mistaken for settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -62,12 +64,16 @@ spec:
         - name: kvnode
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
-          ports: [{ name: http, containerPort: 5000 }]
+          ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-nodes:5000" }
             - name: MEMBERS
               value: kvnode-0.kvnode-nodes:5000,kvnode-1.kvnode-nodes:5000,kvnode-2.kvnode-nodes:5000
+            - { name: REDIS_PORT, value: "6379" }
+            # Sentinel clients are sent to this address, so it must resolve in their namespace too.
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: REDIS_ADDRESS, value: "$(NODE_ID).kvnode-nodes.$(POD_NAMESPACE).svc:6379" }
             - { name: DATA_DIR, value: /data }
             - { name: FAILOVER_TIMEOUT, value: 2s }
           # Every node holds all data in memory: raise the request as the data grows. If you add a

@@ -3,13 +3,15 @@
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh, first with
 # STATEFULSET=kvnode-controller and then with STATEFULSET=kvnode-worker.
 # Clients in the cluster connect to http://kvnode-partitioned:5000, which routes to any ready worker.
+# Redis clients use port 6379 there, or list kvnode-worker-0.kvnode-workers:6379 and the other pods
+# as their sentinels.
 
 apiVersion: v1
 kind: Service
 metadata: { name: kvnode-partitioned }
 spec:
   selector: { app: kvnode-worker }
-  ports: [{ name: http, port: 5000 }]
+  ports: [{ name: http, port: 5000 }, { name: redis, port: 6379 }]
 ---
 # The controllers' DNS names. Workers send heartbeats to each, whether or not it is ready.
 apiVersion: v1
@@ -92,7 +94,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app: kvnode-worker }
-  ports: [{ name: http, port: 5000 }]
+  ports: [{ name: http, port: 5000 }, { name: redis, port: 6379 }]
 ---
 # Any two workers share partitions, so only one may be evicted at a time.
 apiVersion: policy/v1
@@ -134,12 +136,16 @@ spec:
         - name: kvnode
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
-          ports: [{ name: http, containerPort: 5000 }]
+          ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-workers:5000" }
             - name: CONTROLLER
               value: kvnode-controller-0.kvnode-controllers:5000,kvnode-controller-1.kvnode-controllers:5000
+            - { name: REDIS_PORT, value: "6379" }
+            # Sentinel clients are sent to this address, so it must resolve in their namespace too.
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: REDIS_ADDRESS, value: "$(NODE_ID).kvnode-workers.$(POD_NAMESPACE).svc:6379" }
             - { name: DATA_DIR, value: /data }
           # A worker holds its replicas in memory: raise the request as the data grows. If you add a
           # memory limit, a worker refuses new data at 70% of it (MAX_MEMORY).

@@ -42,6 +42,15 @@ async function leaderSeenBy(name: string): Promise<string> {
   return nodes.find(({ role }) => role === "leader")?.node ?? "";
 }
 
+/** Waits until a Sentinel client on one machine is sent to `leader` by the node on another. */
+async function untilNamed(leader: string, [client = "", sentinel]: readonly string[]) {
+  const request = "SENTINEL get-master-addr-by-name mymaster\\r\\nQUIT\\r\\n";
+  const script = `exec 3<>/dev/tcp/${sentinel}/6379; printf '${request}' >&3; cat <&3`;
+  const isNamed = async () =>
+    (await run("docker", "exec", client, "bash", "-c", script)).includes(`${leader}\r\n$4\r\n6379`);
+  await waitUntil(isNamed, { what: `${sentinel} to name ${leader}` });
+}
+
 beforeAll(async () => {
   await run("docker", "network", "create", NETWORK);
   for (const name of MACHINES) {
@@ -66,9 +75,12 @@ test(
     const lost = await leaderSeenBy("db1");
     expect(MACHINES).toContain(lost);
     const left = MACHINES.filter((name) => name !== lost);
+    await untilNamed(lost, left);
     await onMachine(lost, "stop");
     for (const name of left) await put(name, `without-${name}`);
-    expect(left).toContain(await leaderSeenBy(left[0] ?? ""));
+    const next = await leaderSeenBy(left[0] ?? "");
+    expect(left).toContain(next);
+    await untilNamed(next, left);
     await onMachine(lost, "start");
     expect(await kvnodeOn(lost, "check", "--wait", "60s")).toEndWith(
       "All 3 nodes are equal: 5 keys.",

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { EventReader } from "../support/event-stream.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
@@ -16,7 +17,8 @@ const newDirectory = temporaryDirectories();
 
 // Only Linux routes all of 127.0.0.0/8 to loopback by default.
 describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
-  const [port = 0, dnsPort = 0] = freePorts(2);
+  const [port = 0, dnsPort = 0, redisPort = 0] = freePorts(3);
+  let redisProxyPort = 0;
   const hosts = { db1: "127.0.0.1", db2: "127.0.0.2", db3: "127.0.0.3" };
   const records = new Map<string, string>();
   const nodes = new Map<string, KvnodeProcess>();
@@ -28,9 +30,12 @@ describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
     proxies.at(-1)?.kill("SIGKILL");
     const url = new URL(`http://127.0.0.1:${freePort()}`);
     const file = join(newDirectory(), "haproxy.cfg");
+    redisProxyPort = freePort();
     const local = config
       .replace("parse-resolv-conf", `nameserver test 127.0.0.1:${dnsPort}`)
       .replace("bind :8080", `bind ${url.host}`)
+      .replace("bind :6380", `bind 127.0.0.1:${redisProxyPort}`)
+      .replaceAll(":6379", `:${redisPort}`)
       .replaceAll(":5000", `:${port}`);
     writeFileSync(file, local);
     // With zero attempts, the C library never queries this machine's DNS servers.
@@ -68,7 +73,10 @@ describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
     for (const [NODE_ID, HOST] of Object.entries(hosts)) {
       const group = { MEMBERS: MEMBERS.join(), FAILOVER_TIMEOUT: "2s", PORT: String(port) };
       const env = { ...group, NODE_ID, HOST, ADDRESS: `http://${HOST}:${port}` };
-      nodes.set(NODE_ID, startKvnode(["serve"], { env }));
+      nodes.set(
+        NODE_ID,
+        startKvnode(["serve"], { env: { ...env, REDIS_PORT: String(redisPort) } }),
+      );
     }
     for (const member of MEMBERS) {
       await waitUntil(async () => (await fetch(`http://${member}/ready`)).ok, { what: member });
@@ -124,7 +132,17 @@ describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
         () => "closed",
       ),
     );
+    const connectToLeader = async () => {
+      const wire = new Wire(redisProxyPort);
+      if ((await wire.ask("CLIENT INFO")).includes(" node=db1 ")) return wire;
+      wire.socket.destroy();
+      return undefined;
+    };
+    using atLeader = await waitUntil(connectToLeader, { what: "a Redis connection to db1" });
     nodes.get("db1")?.kill("SIGSTOP");
+    expect(await atLeader.rest()).toBe("");
+    using reconnected = new Wire(redisProxyPort);
+    expect(await reconnected.ask("PING")).toBe("+PONG\r\n");
     expect(await Promise.race(outcomes)).toBe("closed");
     expect((await call("PUT", `${proxy}/kv/key`, { value: 1 })).status).toBe(200);
     expect((await Promise.all(outcomes)).sort()).toEqual([

@@ -22,7 +22,11 @@ interface Container {
   /** Undefined for kvnode, which is the entry point of its image. */
   readonly command?: readonly string[];
   readonly ports: readonly [Port, ...Port[]];
-  readonly env: readonly { readonly name: string; readonly value?: string }[];
+  readonly env: readonly {
+    readonly name: string;
+    readonly value?: string;
+    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+  }[];
   readonly livenessProbe: Probe;
   readonly readinessProbe: Probe;
 }
@@ -71,7 +75,7 @@ export class Kubelet {
 
   /** Replaces the pods' host names by their local addresses. */
   translate(text: string): string {
-    return text.replace(POD_ADDRESS, (address) => {
+    return text.replaceAll(".default.svc:", ":").replace(POD_ADDRESS, (address) => {
       if (!this.#ports.has(address)) this.#ports.set(address, freePort());
       return `127.0.0.1:${this.#ports.get(address)}`;
     });
@@ -128,12 +132,13 @@ export class Kubelet {
     const volume = await this.#volumeOf(pod);
     const env: Record<string, string> =
       command === undefined ? { HOST: "127.0.0.1", PORT: new URL(url).port } : {};
-    // The only variable without a value refers to the pod's name.
-    for (const { name: variable, value = name } of variables) {
+    for (const { name: variable, value: given, valueFrom } of variables) {
+      const value = given ?? (valueFrom?.fieldRef.fieldPath === "metadata.name" ? name : "default");
       env[variable] = this.translate(value.replace(/\$\((\w+)\)/g, (_, other) => env[other] ?? ""))
         .replace(/0\.0\.0\.0:(\d+)/, (_, port) => this.#addressOf(pod, Number(port)))
         .replace(/^\/data/, volume);
     }
+    env.REDIS_PORT &&= this.#addressOf(pod, Number(env.REDIS_PORT)).replace(/.*:/, "");
     const launch = { command: command ?? [...KVNODE_COMMAND, "serve"], env, cwd: volume };
     return { ...startKvnode([], launch), id: name, url, env };
   }

@@ -78,7 +78,8 @@ describe("the files in deploy", () => {
     ];
     for (const environment of environments) {
       const unknown = Object.keys(environment).filter((name) => !(name in SETTINGS));
-      expect(unknown.filter((name) => !RUNTIME.includes(name))).toEqual([]);
+      expect(unknown.filter((name) => ![...RUNTIME, "POD_NAMESPACE"].includes(name))).toEqual([]);
+      expect(String(environment.REDIS_PORT)).toBe("6379");
       // An explicit quorum would stay the same when the group grows.
       expect(environment.WRITE_QUORUM).toBeUndefined();
       expect(environment.FAILOVER_TIMEOUT).toBe("2s");
@@ -103,7 +104,7 @@ describe("the files in deploy", () => {
       expect(services.kvnode.environment.ADDRESS).toEndWith(`:${port}`);
     }
     for (const file of ["haproxy.cfg", "monitoring/prometheus.yml", "systemd/kvnode.env"]) {
-      const named = [...read(`deploy/${file}`).matchAll(/\bdb\d:(\d+)/g)];
+      const named = [...read(`deploy/${file}`).matchAll(/\bdb\d:(?!6379)(\d+)/g)];
       expect(new Set(named.map(([address]) => address)).size).toBe(3);
       expect([...new Set(named.map(([, text]) => Number(text)))]).toEqual([port]);
     }

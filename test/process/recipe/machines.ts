@@ -119,7 +119,11 @@ export class Machines {
         return [key, value.join("=")];
       }),
     );
-    const where = { HOST: "127.0.0.1", PORT: String(this.#portOf(name)) };
+    const where = {
+      HOST: "127.0.0.1",
+      PORT: String(this.#portOf(name)),
+      REDIS_PORT: String(freePorts(1)[0]),
+    };
     const command = valuesOf("ExecStart").map((path) => this.#translate(path, name));
     this.#running.set(name, startKvnode([], { command, env: { ...env, ...where } }));
   }
