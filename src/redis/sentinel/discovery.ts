@@ -60,6 +60,8 @@ export class Discovery {
   /** Only for a node with a Redis port. */
   async master(): Promise<Endpoint> {
     if (this.#lacksLeaderAddress()) await this.#refresh();
+    // Only the failure of a node that is already known can be announced.
+    else if (this.#isOneOfMany()) void this.#refresh();
     const current = this.#current();
     this.#used = true;
     this.#stoodIn ||= current === undefined;
