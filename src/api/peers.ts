@@ -1,7 +1,7 @@
 /**
  * Messages between any two nodes that store keys, for state that is not replicated: subscriptions,
- * loaded scripts, connections and Redis addresses. Nothing is stored or resent.
- * Payloads are byte strings.
+ * loaded scripts, connections and Redis addresses. Nothing is stored or resent. Payloads are byte
+ * strings.
  */
 
 /** A name's position is its byte on the wire, so only append. */
