@@ -9,6 +9,7 @@
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
+import { madeProgress } from "../base/progress.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/entry.ts";
 import type { Waiters } from "./blocking/waiters.ts";
@@ -27,6 +28,8 @@ import { type Interpreter, type OpenBatch, View } from "./view.ts";
 const BYTES_MAX = 1024 * 1024;
 /** The work counted on top of the values, for each key that a request writes and at least once. */
 const KEY_BYTES = 1024;
+/** The same for each member that it reads. */
+const READ_BYTES = 64;
 /** Fewer writes are too far apart in an index to gain from sorting. */
 const SORTED_ABOVE = 512;
 
@@ -105,6 +108,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     return this.#leader.isCommitted(this.#leader.replica.sequenceOf(key));
   }
 
+  isFree(key: string): boolean {
+    return this.passes(key) && !this.#parts.waiters.ready.has(key) && !this.#parts.queues.has(key);
+  }
+
   /**
    * Evaluates a request whose reads all pass. Throws if writes are being refused. Returns false if
    * it turned out to need other keys, for which it must wait. That evaluation has no effect.
@@ -116,6 +123,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     let error: KvError | undefined;
     try {
       request.evaluate(view, this.#leader);
+      view.work.checkFrame(view.writes.items);
     } catch (thrown) {
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
       error = thrown;
@@ -170,7 +178,11 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     }
     request.timing?.startQuorum(this.#leader);
     this.#participants.push({ request, wrote, error });
-    const bytes = view.touchedBytes + view.readWork + KEY_BYTES * (view.writes.items.length || 1);
+    const { writtenBytes, membersRead } = view.work;
+    const bytes =
+      Math.max(view.touchedBytes, writtenBytes) +
+      READ_BYTES * membersRead +
+      KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";
     this.#bytes += isLast ? Number.POSITIVE_INFINITY : bytes;
   }
@@ -211,6 +223,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
 
   /** A member that was added and removed within the batch needs no tombstone. */
   #hasEffect(write: Write): boolean {
+    madeProgress();
     return !removesMember(write) || this.#leader.replica.sequenceOf(write.key) > 0;
   }
 
@@ -246,7 +259,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (this.#writes === undefined) {
       this.#writes = view.writes;
     } else {
-      for (const write of view.writes.items) this.#writes.set(write);
+      for (const write of view.writes.items) {
+        this.#writes.set(write);
+        madeProgress();
+      }
     }
   }
 
@@ -275,7 +291,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
 function withMembersSorted(writes: Write[]): Write[] {
   if (writes.length <= SORTED_ABOVE) return writes;
   const members = writes.filter(({ key }) => isMemberKey(key));
-  members.sort((one, other) => (one.key < other.key ? -1 : 1));
+  members.sort((one, other) => {
+    madeProgress();
+    return one.key < other.key ? -1 : 1;
+  });
   return members.concat(writes.filter(({ key }) => !isMemberKey(key)));
 }
 

@@ -11,18 +11,19 @@ export class ByKey<Item extends { readonly key: string }> {
     return position < 0 ? undefined : this.items[position];
   }
 
-  /** Adds the item, or replaces the one with its key. */
-  set(item: Item): void {
+  /** Adds the item, or replaces the one with its key. Returns true if it was added. */
+  set(item: Item): boolean {
     const { items } = this;
     const position = this.#positionOf(item.key);
     if (position >= 0) {
       items[position] = item;
-      return;
+      return false;
     }
     this.#positions?.set(item.key, items.length);
     if (items.push(item) === SEARCHED_MAX + 1) {
       this.#positions = new Map(items.map(({ key }, at) => [key, at]));
     }
+    return true;
   }
 
   #positionOf(key: string): number {

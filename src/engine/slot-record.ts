@@ -84,7 +84,8 @@ export function putSlot(key: string, record: SlotRecord, view: View, leader: Pro
   // Equal times make it cheap to replace a record in the expiry index.
   const seconds = Math.ceil(requestClockMs(view.clockMs, leader.downtime) / 1_000);
   const expiresAtMs = 1_000 * seconds + REMEMBERED_MS;
-  view.putMetadata({ key, value, type: "bytes", expiresAtMs, clientVersion: undefined });
+  // It is no key of the client, so it does not count toward the limits of the request.
+  view.writes.set({ key, value, type: "bytes", expiresAtMs, clientVersion: undefined });
   view.touchedBytes += value.length;
 }
 

@@ -25,10 +25,7 @@ import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
-
-/** A request is atomic and can't yield, so these limits bound how long it blocks the node. */
-export const MEMBERS_READ_MAX = 250_000;
-export const MEMBERS_WRITTEN_MAX = 50_000;
+import { Work } from "./work.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
 const MEASURED_ABOVE = 24;
@@ -42,6 +39,8 @@ export interface Item extends Outline {
 export interface OpenBatch {
   readonly writes: ByKey<Write> | undefined;
   readonly pending: PendingMembers;
+  /** Whether the key is committed, and no request is waiting for it. */
+  isFree?(key: string): boolean;
 }
 
 /** For a view that only reads. */
@@ -74,11 +73,12 @@ export interface Interpreted {
   readonly isNil?: boolean;
 }
 
-/** What an entry counts for besides its key and value. */
-const ENTRY_BYTES = 64;
+/** Beyond this many undeclared keys, only those that the request may have to wait for are kept. */
+const DISCOVERED_KEPT = 1_000;
 
 export class View {
   readonly interpreter: Interpreter;
+  readonly work: Work;
   readonly #source: ReadSource;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
@@ -89,8 +89,6 @@ export class View {
   /** The bytes of the values that were read or written, which is a measure of the work done. */
   touchedBytes = 0;
   touchedBytesMax = BATCH_TOUCHED_BYTES_MAX;
-  /** The size of the keys and values that were written, however often they were replaced. */
-  writtenBytes = 0;
   /** How long its scripts have run. */
   scriptMs = 0;
   /** The keys that its scripts used without declaring them. They may be uncommitted. */
@@ -105,12 +103,11 @@ export class View {
   isRemoving = false;
   /** Whether a value was stored while `isRemoving` was not set. */
   addsFirst = false;
-  #membersRead = 0;
-  #membersWritten = 0;
 
   constructor(source: ReadSource, interpreter = NO_INTERPRETER, batch = noBatch()) {
     this.#batch = batch;
     this.#source = source;
+    this.work = new Work(source);
     this.interpreter = interpreter;
     this.#earlier = batch.writes;
   }
@@ -143,7 +140,9 @@ export class View {
   /** Must be called before a key is used that the request did not declare. */
   discover(key: string): void {
     this.discovered ??= new Set();
-    this.discovered.add(key);
+    if (this.discovered.size < DISCOVERED_KEPT || !this.#batch.isFree?.(key)) {
+      this.discovered.add(key);
+    }
   }
 
   /**
@@ -153,7 +152,9 @@ export class View {
   *walk({ prefix, after }: KeyRange, matches: (key: string) => boolean) {
     const isInRange = (key: string) =>
       covers(prefix, key) && (after === null || compareKeys(key, after) > 0);
-    const written = [...this.#writes.items, ...(this.#earlier?.items ?? [])].map(({ key }) => key);
+    const written = [this.#writes.items, this.#earlier?.items ?? []].flatMap((writes) =>
+      writes.filter(({ value }) => value !== undefined).map(({ key }) => key),
+    );
     // In descending order, so that the next one is last.
     const ahead = [...new Set(written.filter(isInRange))].sort((a, b) => compareKeys(b, a));
     const step = (key: string) => ({ key, exists: matches(key) && this.has(key) });
@@ -162,6 +163,7 @@ export class View {
         const next = ahead.pop() as string;
         if (next !== key) yield step(next);
       }
+      this.work.foundKey(key);
       if (!this.#source.isCommitted(sequence) && matches(key)) this.discover(key);
       yield step(key);
     }
@@ -201,10 +203,9 @@ export class View {
     clientVersion?: Version,
   ): Item {
     const item = { key, value, type, expiresAtMs, clientVersion };
-    this.#writes.set(item);
+    this.work.wrote("keys", this.#writes.set(item), key.length + value.length);
     this.touch(item);
     this.addsFirst ||= !this.isRemoving;
-    this.writtenBytes += ENTRY_BYTES + key.length + value.length;
     return item;
   }
 
@@ -220,8 +221,7 @@ export class View {
   }
 
   delete(key: string): void {
-    this.#writes.set({ key, value: undefined });
-    this.writtenBytes += ENTRY_BYTES + key.length;
+    this.work.wrote("keys", this.#writes.set({ key, value: undefined }), key.length);
   }
 
   // The following methods are for types/collection.ts.
@@ -247,40 +247,30 @@ export class View {
     return this.written(key) ?? this.#source.replica.outline(key);
   }
 
-  /**
-   * Stores or deletes a member's entry. Throws `too_large` after too many. `readBytes` is what a
-   * read of the member has already counted.
-   */
-  putMember(key: string, value: string | undefined, readBytes = 0): void {
-    if (++this.#membersWritten > MEMBERS_WRITTEN_MAX) throw tooManyMembers("writes");
-    if (value === undefined) this.delete(key);
-    else this.put(key, { value, type: "bytes" });
-    // The keys of that many members would otherwise take a batch beyond the size of a frame.
-    this.touchedBytes += Math.max(0, key.length - readBytes);
-    this.checkTouched();
+  /** Stores or deletes a member's entry. */
+  putMember(key: string, value: string | undefined): void {
+    const write: Write = value === undefined ? { key, value } : { key, value, type: "bytes" };
+    this.work.wrote("members", this.#writes.set(write), key.length + (value?.length ?? 0));
+    this.addsFirst ||= value !== undefined && !this.isRemoving;
   }
 
-  /** Unlike `put`, it counts no work, because it is repeated for each member. */
+  /** Unlike `put`, it counts only once, because it is repeated for each member. */
   putMetadata(item: Item): void {
-    this.#writes.set(item);
+    if (this.#writes.set(item)) this.work.wrote("keys", true, item.key.length + item.value.length);
   }
 
-  /** Counts a lookup. Throws `too_large` after too many. */
-  countRead(member: CollectionMember | undefined): void {
-    this.checkReads(1);
-    this.#membersRead += 1;
+  /** Counts a lookup in the collection with this prefix. */
+  countRead(prefix: string, member: CollectionMember | undefined): void {
+    this.work.readMember(prefix, member?.name);
     if (member !== undefined) this.touchedBytes += member.name.length + member.value.length;
     this.checkTouched();
   }
 
-  /** Throws `too_large` unless this many further members may be read. */
-  checkReads(count: number): void {
-    if (this.#membersRead + count > MEMBERS_READ_MAX) throw tooManyMembers("reads");
-  }
-
-  /** The work of its reads, in the unit of `touchedBytes`. */
-  get readWork(): number {
-    return this.#membersRead * ENTRY_BYTES;
+  /** Called after each command of a script, which keeps what it needs in Lua's own memory. */
+  forgetReads(): void {
+    this.touchedBytes = 0;
+    this.work.membersHeld = 0;
+    this.#read = undefined;
   }
 
   /** The expiry time for this TTL; undefined for none. */
@@ -307,6 +297,7 @@ export class View {
     if (entry === undefined || isHidden(entry, this.#source)) return undefined;
     const { key, value, type, valueBytes, expiresAtMs, epoch, sequence } = entry;
     if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
+    this.work.foundKey(key);
     const clientVersion = versionOf(entry);
     return { key, value, type, valueBytes, expiresAtMs, clientVersion, epoch, sequence };
   }
@@ -320,13 +311,4 @@ export function isHidden({ epoch }: Entry, { partition }: ReadSource): boolean {
 export function wrongType(key: string): KvError {
   const message = "The key holds another type of value; delete it first, or use another key.";
   return refusal("wrong_type", message, { key });
-}
-
-export function tooManyMembers(does: "reads" | "writes"): KvError {
-  const [limit, advice] =
-    does === "reads"
-      ? [MEMBERS_READ_MAX, "read ranges, or use HSCAN, SSCAN or ZSCAN"]
-      : [MEMBERS_WRITTEN_MAX, "change them in parts"];
-  const count = limit.toLocaleString("en-US");
-  return refusal("too_large", `The request ${does} more than ${count} members; ${advice}.`);
 }

@@ -1,6 +1,7 @@
 /** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
 
 import { systemClock } from "../base/clock.ts";
+import { madeProgress } from "../base/progress.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { isAscii, toByteString } from "../base/utf8.ts";
 
@@ -99,9 +100,20 @@ export function fromBytes(bytes: string): Reply {
   return isAscii(bytes) ? bytes : Buffer.from(bytes, "latin1");
 }
 
-/** A header followed by byte strings, which is much faster than `array` for many of them. */
+/** An ASCII header followed by byte strings. For many of them, it is much faster than `array`. */
 export function bulks(header: string, items: readonly string[]): Reply {
   let reply = header;
-  for (const item of items) reply += `$${item.length}\r\n${item}\r\n`;
-  return fromBytes(reply);
+  let isText = true;
+  // The test also flattens each part. As one rope, the reply would take many times its size.
+  for (let start = 0; start < items.length; start += ITEMS_PER_PART) {
+    let part = "";
+    const end = Math.min(items.length, start + ITEMS_PER_PART);
+    for (let at = start; at < end; at++) part += `$${items[at]?.length}\r\n${items[at]}\r\n`;
+    isText = isAscii(part) && isText;
+    reply += part;
+    madeProgress();
+  }
+  return isText ? reply : Buffer.from(reply, "latin1");
 }
+
+const ITEMS_PER_PART = 1_024;

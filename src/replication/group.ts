@@ -188,7 +188,7 @@ export class Group implements Participant {
 
   /** See KvService.readSource. */
   readSource(): ReadSource | undefined {
-    const { leader, shown, clock } = this.#state;
+    const { leader, shown, clock, options } = this.#state;
     const { replica, follower } = this;
     const hasGaps =
       replica.newest > follower.core.view.shownUpTo && INJECTED_BUG !== "read-with-gaps";
@@ -196,7 +196,15 @@ export class Group implements Participant {
       shown === replica ? !this.showsHalf && !hasGaps : INJECTED_BUG === "command-split";
     if (leader === undefined && !isWhole) return undefined;
     const clockMs = this.#hiddenUpToMs;
-    return { replica, partition: undefined, clockMs, downtime: clock, isCommitted: () => true };
+    return {
+      replica,
+      partition: undefined,
+      clockMs,
+      downtime: clock,
+      isCommitted: () => true,
+      featureLevel: options.builds.featureLevel,
+      workBytesMax: options.memory.workBytesMax,
+    };
   }
 
   /** Yields this replica's keys in order. Deleted and expired ones have no value. */

@@ -20,6 +20,8 @@ const SLACK = { share: 0.2, bytesMax: 32 * MIB };
 const MARGIN_SHARE = 1 / 16;
 /** The overdraft ends at this multiple of the limit. The rest up to 1.25 is left for requests. */
 const OVERDRAFT_FACTOR = 1.1;
+/** What a request may use beyond the free memory, so that a full node can be emptied. */
+const WORK = { share: 1 / 8, bytesMin: 48 * MIB };
 /** Limits this close count as equal, because the defaults of similar machines differ a little. */
 const SIMILAR_SHARE = 1 / 20;
 
@@ -95,6 +97,12 @@ export class Memory {
   /** The estimate of the whole process's memory. */
   get usedBytes(): number {
     return limitFor(this.#dataBytes);
+  }
+
+  /** The memory that one request may use while it runs. */
+  get workBytesMax(): number {
+    const freeBytes = Math.max(0, this.limitBytes - this.usedBytes);
+    return Math.max(WORK.bytesMin, freeBytes + WORK.share * this.limitBytes);
   }
 
   get status(): MemoryStatus {

@@ -3,7 +3,7 @@
  * on top. The replica does not change while a batch is open, so the changes refer to its ranks.
  */
 
-import { countWhile } from "../../base/arrays.ts";
+import { BlockList } from "../../base/block-list.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { AFTER_ALL, type CollectionIndex } from "../../entries/store/collection-index.ts";
 
@@ -16,7 +16,7 @@ export interface MemberChange {
 
 interface Added {
   readonly sortKey: string;
-  readonly member: CollectionMember;
+  member: CollectionMember;
   /** How many of the collection's stored members sort before it. */
   readonly storedBefore: number;
 }
@@ -27,8 +27,8 @@ export class MemberOrder {
   readonly #start: number;
   readonly #stored: number;
   /** The ranks of the stored members that were removed or replaced, ascending. */
-  readonly #removed: number[] = [];
-  readonly #added: Added[] = [];
+  readonly #removed = new BlockList<number>();
+  readonly #added = new BlockList<Added>();
 
   constructor(index: CollectionIndex, prefix: string) {
     this.#index = index;
@@ -48,44 +48,57 @@ export class MemberOrder {
 
   /** The member with this rank, which must be below `size`. */
   at(rank: number, values = true): CollectionMember {
-    const [added, removed] = [this.#added, this.#removed];
-    const before = added.length && countWhile(added.length, (at) => this.#rankOfAdded(at) < rank);
-    if (before < added.length && this.#rankOfAdded(before) === rank) {
-      return (added[before] as Added).member;
-    }
-    const kept = rank - before;
-    const skipped =
-      removed.length && countWhile(removed.length, (at) => (removed[at] as number) - at <= kept);
-    return this.#index.memberAt(this.#start + kept + skipped, values);
+    const found = this.#find(rank);
+    return typeof found === "number" ? this.#index.memberAt(found, values) : found;
+  }
+
+  /** Whether the element of a list with this rank has this value. It copies nothing. */
+  hasValueAt(rank: number, value: string): boolean {
+    const found = this.#find(rank);
+    return typeof found === "number" ? this.#index.hasValueAt(found, value) : found.value === value;
   }
 
   apply({ sortKey, member }: MemberChange): void {
     const at = this.#addedBefore(sortKey);
-    const known = this.#added[at];
+    const known = this.#added.at(at);
     if (known?.sortKey === sortKey) {
-      if (member === undefined) this.#added.splice(at, 1);
-      else this.#added[at] = { ...known, member };
+      if (member === undefined) this.#added.remove(at);
+      else known.member = member;
       return;
     }
     const storedBefore = this.#index.rank(sortKey) - this.#start;
-    if (member !== undefined) this.#added.splice(at, 0, { sortKey, member, storedBefore });
+    if (member !== undefined) this.#added.insert(at, { sortKey, member, storedBefore });
     if (!this.#index.isAt(this.#start + storedBefore, sortKey)) return;
     const place = this.#removedBefore(storedBefore);
-    if (this.#removed[place] !== storedBefore) this.#removed.splice(place, 0, storedBefore);
+    if (this.#removed.at(place) !== storedBefore) this.#removed.insert(place, storedBefore);
   }
 
-  #rankOfAdded(at: number): number {
-    const { storedBefore } = this.#added[at] as Added;
+  /** Returns a member that the batch has added, or the rank of a stored one in the index. */
+  #find(rank: number): CollectionMember | number {
+    let kept = rank;
+    if (this.#added.length > 0) {
+      const before = this.#added.countWhile((added, at) => this.#rankOf(added, at) < rank);
+      const next = this.#added.at(before);
+      if (next !== undefined && this.#rankOf(next, before) === rank) return next.member;
+      kept -= before;
+    }
+    return this.#start + kept + (this.#removed.length && this.#removedAmong(kept));
+  }
+
+  /** How many members were removed before the stored one that has this many kept before it. */
+  #removedAmong(kept: number): number {
+    return this.#removed.countWhile((removed, at) => removed - at <= kept);
+  }
+
+  #rankOf({ storedBefore }: Added, at: number): number {
     return storedBefore - this.#removedBefore(storedBefore) + at;
   }
 
   #removedBefore(storedRank: number): number {
-    const removed = this.#removed;
-    return countWhile(removed.length, (at) => (removed[at] as number) < storedRank);
+    return this.#removed.length && this.#removed.countWhile((removed) => removed < storedRank);
   }
 
   #addedBefore(sortKey: string): number {
-    const added = this.#added;
-    return countWhile(added.length, (at) => (added[at] as Added).sortKey < sortKey);
+    return this.#added.length && this.#added.countWhile((added) => added.sortKey < sortKey);
   }
 }

@@ -4,6 +4,7 @@
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { CollectionType } from "../../base/collection-types.ts";
+import { madeProgress } from "../../base/progress.ts";
 import { collectionId } from "../../entries/collections/metadata.ts";
 import type { CollectionIndex } from "../../entries/store/collection-index.ts";
 import { type MemberChange, MemberOrder } from "./member-order.ts";
@@ -13,6 +14,8 @@ interface Changes {
   order: MemberOrder | undefined;
   /** How many of them are in `order`. */
   ordered: number;
+  /** Whether any may have written a member, as opposed to removing one. */
+  stores: boolean;
 }
 
 export class PendingMembers {
@@ -38,12 +41,14 @@ export class PendingMembers {
   record(prefix: string, change: MemberChange): void {
     const changes = this.#changesOf(prefix);
     changes.list.push(change);
+    changes.stores ||= change.member !== undefined;
     this.#undo.push(changes);
   }
 
-  /** The keys of the members that were changed. They may repeat. */
+  /** The keys of the members that were written, among others. They may repeat. */
   keysOf(prefix: string): string[] {
-    return this.#byPrefix.get(prefix)?.list.map(({ key }) => key) ?? [];
+    const changes = this.#byPrefix.get(prefix);
+    return changes?.stores ? changes.list.map(({ key }) => key) : [];
   }
 
   orderOf(prefix: string, index: CollectionIndex): MemberOrder {
@@ -51,6 +56,7 @@ export class PendingMembers {
     changes.order ??= new MemberOrder(index, prefix);
     for (; changes.ordered < changes.list.length; changes.ordered++) {
       changes.order.apply(changes.list[changes.ordered] as MemberChange);
+      madeProgress();
     }
     return changes.order;
   }
@@ -70,7 +76,7 @@ export class PendingMembers {
   #changesOf(prefix: string): Changes {
     let changes = this.#byPrefix.get(prefix);
     if (changes === undefined) {
-      changes = { list: [], order: undefined, ordered: 0 };
+      changes = { list: [], order: undefined, ordered: 0, stores: false };
       this.#byPrefix.set(prefix, changes);
     }
     return changes;

@@ -54,6 +54,7 @@ export const CALL_HANDLERS: Handlers<RedisCall> = {
     run(call, view) {
       const touchedBefore = view.touchedBytes;
       const { reply, messages } = view.interpreter.run(call, view);
+      view.work.membersHeld = 0;
       // The key tells the caller which partition has the write.
       const result = absent(call.key || (view.discovered?.values().next().value ?? ""));
       result.value = reply;

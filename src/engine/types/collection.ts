@@ -132,10 +132,10 @@ export class Collection {
     return old !== undefined;
   }
 
-  /** Deletes a member that was just read with its value, without reading or counting it again. */
+  /** Deletes a member that was just read with its value, without reading it again. */
   remove(old: MemberOutline, key = memberKey(this.#prefix, old.name)): void {
-    const { name, value } = old;
-    this.#view.putMember(key, undefined, name.length + value.length);
+    const { name } = old;
+    this.#view.putMember(key, undefined);
     this.#record(key, old, undefined);
     this.#size = this.#size > 1 ? this.#size - 1 : this.length;
     this.#bytes = Math.max(0, this.#bytes - name.length - valueLengthOf(old));
@@ -153,13 +153,35 @@ export class Collection {
   /** The member with this rank, from 0 to `length` − 1. Without `values`, it may have none. */
   at(rank: number, values = true): CollectionMember {
     const member = this.#order.at(rank, values);
-    this.#view.countRead(member);
+    this.#view.work.membersHeld += 1;
+    this.#view.countRead(this.#prefix, member);
     return member;
+  }
+
+  /** Yields the ranks of a list's elements with this value, among `searched` from one end. */
+  *ranksOf(value: string, from: End, searched = Number.POSITIVE_INFINITY): Generator<number> {
+    const { length } = this;
+    const steps = Math.min(length, searched);
+    for (let step = 0; step < steps; step++) {
+      step = this.#search(value, from, step, steps);
+      if (step < steps) yield from === "first" ? step : length - 1 - step;
+    }
+  }
+
+  /** Returns the first step at which it finds the value, or `end`. A generator would be slower. */
+  #search(value: string, from: End, start: number, end: number): number {
+    const order = this.#order;
+    for (let step = start; step < end; step++) {
+      const rank = from === "first" ? step : order.size - 1 - step;
+      this.#view.work.readMember(this.#prefix, rank);
+      if (order.hasValueAt(rank, value)) return step;
+    }
+    return end;
   }
 
   /** The members from rank `start` up to but not including `end`. */
   slice(start = 0, end = this.length, values = true): CollectionMember[] {
-    this.#view.checkReads(end - start);
+    this.#view.work.expectReads(end - start);
     const members: CollectionMember[] = [];
     for (let rank = start; rank < end; rank++) members.push(this.at(rank, values));
     return members;
@@ -223,7 +245,6 @@ export class Collection {
       }
       keys.add(key);
       last = slot;
-      this.#view.checkReads(keys.size);
     }
     for (const key of this.#view.pending.keysOf(prefix)) {
       if (slotOf(key) >= cursor && (next === 0 || slotOf(key) < next)) keys.add(key);
@@ -238,7 +259,7 @@ export class Collection {
   #read(key: string): CollectionMember | undefined {
     const stored = this.#view.getMember(key);
     const member = stored === undefined ? undefined : memberOf(key, stored);
-    this.#view.countRead(member);
+    this.#view.countRead(this.#prefix, member);
     return member;
   }
 
@@ -246,7 +267,7 @@ export class Collection {
     if (!isNamedByKey(key)) return this.#read(key);
     const { value, valueBytes } = this.#view.outlineMember(key) ?? {};
     const member = value === undefined ? undefined : { name, value, valueBytes };
-    this.#view.countRead(member);
+    this.#view.countRead(this.#prefix, member);
     return member;
   }
 

@@ -94,6 +94,16 @@ export class CollectionIndex {
     return memberOf(key, stored as string);
   }
 
+  /** Whether the member with this rank stores exactly this byte string. */
+  hasValueAt(rank: number, value: string): boolean {
+    const { bytes, bodyStart, bodyEnd } = this.#records.body(this.#members.at(rank));
+    const start = valueStartAt(bytes, bodyStart);
+    if (bodyEnd - start !== value.length) return false;
+    let at = 0;
+    while (at < value.length && bytes[start + at] === value.charCodeAt(at)) at++;
+    return at === value.length;
+  }
+
   /** The lowest ID from this one on that has members. */
   firstId(from: string): string | undefined {
     const number = this.#membersAt(prefixOf(from)).first();

@@ -43,8 +43,9 @@ export const LISTS: Commands = {
     const count = toInteger(args[2]);
     const list = open(args[1], session, view);
     const limit = Math.abs(count) || Number.POSITIVE_INFINITY;
-    const found = [...indexesOf(list, args[3], count < 0).take(Math.min(limit, list.length))];
-    for (const { name } of found.map((index) => list.at(index))) list.delete(name);
+    const ranks = list.ranksOf(args[3] ?? "", count < 0 ? "last" : "first");
+    const found = [...ranks.take(Math.min(limit, list.length))];
+    for (const { name } of found.map((index) => list.at(index, false))) list.delete(name);
     return integer(found.length);
   }),
   ltrim: writes(4, trim),
@@ -74,20 +75,6 @@ function indexIn({ length }: List, arg: string | undefined): number | undefined 
   return index >= length || index < -length ? undefined : index < 0 ? index + length : index;
 }
 
-/** Yields the indexes of an element, among the first `searched` from one end. */
-function* indexesOf(
-  list: List,
-  element: string | undefined,
-  reverse: boolean,
-  searched = Infinity,
-) {
-  const { length } = list;
-  for (let step = 0; step < Math.min(length, searched); step++) {
-    const index = reverse ? length - 1 - step : step;
-    if (list.at(index).value === element) yield index;
-  }
-}
-
 function pushing(end: End, creates: boolean): Command {
   return writes(-3, (args, session, view) => {
     const list = open(args[1], session, view);
@@ -102,7 +89,7 @@ function insert(args: Args, session: Session, view: View): Reply {
   if (side !== "BEFORE" && side !== "AFTER") throw syntaxError();
   const list = open(args[1], session, view);
   if (!list.exists) return integer(0);
-  const [pivot] = indexesOf(list, args[3], false);
+  const [pivot] = list.ranksOf(args[3] ?? "", "first");
   if (pivot === undefined) return integer(-1);
   list.insert(side === "AFTER" ? pivot + 1 : pivot, toValue(args[4], session.server.maxValueBytes));
   return integer(list.size);
@@ -119,7 +106,8 @@ function position(args: Args, session: Session, view: View): Reply {
   const { rank, count, searched } = positionOptions(args);
   const list = open(args[1], session, view);
   const { length } = list;
-  const matches = indexesOf(list, args[2], rank < 0, searched || Number.POSITIVE_INFINITY)
+  const matches = list
+    .ranksOf(args[2] ?? "", rank < 0 ? "last" : "first", searched || length)
     .drop(Math.min(Math.abs(rank) - 1, length))
     .take(count === undefined ? 1 : Math.min(count || length, length));
   const found = [...matches].map(integer);

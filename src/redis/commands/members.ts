@@ -2,7 +2,8 @@
 
 import { hasScores } from "../../base/collection-types.ts";
 import type { Collection, MemberPage } from "../../engine/types/collection.ts";
-import { MEMBERS_READ_MAX, tooManyMembers, type View } from "../../engine/view.ts";
+import type { View } from "../../engine/view.ts";
+import { MEMBERS_READ_MAX, tooMany } from "../../engine/work.ts";
 import { type CollectionMember, SLOTS } from "../../entries/collections/member-entry.ts";
 import { toInteger } from "../arguments.ts";
 import type { Command, Session } from "../client.ts";
@@ -14,6 +15,7 @@ import { reads, writes } from "./shapes.ts";
 
 /** Redis returns a collection of up to this size in one page of a scan. */
 const SMALL_SIZE = 128;
+const PAGE_SIZE_MAX = 25_000;
 
 /** Opens the collection that an argument names. Throws if the key has another type. */
 export type Open<C extends Collection> = (
@@ -51,7 +53,7 @@ export function scanning(
     const cursor = toCursor(at);
     const collection = open(key, session, view);
     const { pattern, limit } = scanOptionsOf(collection.exists ? words : [], "members");
-    const page = pageOf(collection, cursor, Math.min(limit, MEMBERS_READ_MAX / 10));
+    const page = pageOf(collection, cursor, Math.min(limit, PAGE_SIZE_MAX));
     const matches = pattern === "*" ? undefined : compileGlob(pattern);
     const items = page.members.flatMap((one) =>
       matches?.(one.name) === false ? [] : itemsOf(one),
@@ -118,7 +120,7 @@ export function randomMembers(
   const { length } = collection;
   if (length === 0) return [];
   if (count >= length) return allOf(collection, values);
-  if (Math.abs(count) > MEMBERS_READ_MAX) throw tooManyMembers("reads");
+  if (Math.abs(count) > MEMBERS_READ_MAX) throw tooMany("reads", Math.abs(count));
   const below = (limit: number) => Math.floor(Math.random() * limit);
   if (count < 0) return Array.from({ length: -count }, () => collection.at(below(length), values));
   // A Fisher–Yates shuffle of the ranks, of which only the moved ones are kept.

@@ -69,20 +69,27 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - view.scriptMs;
   const host = new ScriptSession({ call, view, script, deadlineMs }, parts);
   view.isRemoving = hasFlag(script.source, "allow-oom");
+  view.work.found ??= { keys: 0, members: 0 };
+  // Only the script's own reply waits for the client, so its commands may each read more.
+  const { touchedBytes, touchedBytesMax } = view;
+  view.touchedBytesMax = scripts.readBytesMax;
   const keysEnd = 1 + Number(call.args[0]);
   const [keys, args] = [call.args.slice(1, keysEnd), call.args.slice(keysEnd)];
   try {
     const { protocol } = call;
     const reply = scripts.lua.run({ script, keys, args, protocol, deadlineMs, host });
-    host.checkBudget();
     if (call.script?.sendsSource && !isCompileError(reply)) {
       scripts.cache.add(script, "eval", prefixOf(call.grant));
     }
     return { reply, messages: host.messages };
   } catch (error) {
-    throw error instanceof BudgetExceeded ? scripts.stopped(script, error.budget) : error;
+    throw error instanceof BudgetExceeded
+      ? scripts.stopped(script, error.budget, host.allowanceMs)
+      : error;
   } finally {
-    view.scriptMs += performance.now() - startedAtMs;
+    view.scriptMs += performance.now() - startedAtMs - host.allowanceMs;
+    view.touchedBytes = touchedBytes;
+    view.touchedBytesMax = touchedBytesMax;
   }
 }
 

@@ -12,12 +12,12 @@ import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import type { Args } from "../parser.ts";
 import { keysUsedBy } from "../plans.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
+import { takeAllowanceMs } from "./allowance.ts";
 import { REMOVALS } from "./removals.ts";
 import { type InScript, SCRIPT_COMMANDS } from "./script-commands.ts";
 
-/** What applying and replicating a script's writes will cost. It counts toward the time budget. */
-const MS_PER_WRITE = 0.005;
-const MS_PER_BYTE = 2 / 1024 ** 2;
+/** What delivering a message will cost. It counts toward the time budget. */
+const MS_PER_MESSAGE = 0.01;
 /** Searching the declared keys saves a lookup in the store only if they are few. */
 const SEARCHED_MAX = 16;
 /** A script may log this many lines, of this many bytes each. */
@@ -43,6 +43,8 @@ export class ScriptSession implements InScript, ScriptHost {
   database: number;
   /** Channels and messages in turn, to be published after the commit. */
   messages: string[] | undefined;
+  /** The time that it has earned beyond its deadline. */
+  allowanceMs = 0;
   readonly #run: ScriptRun;
   readonly #parts: InterpreterParts;
   #loggedLines = 0;
@@ -65,7 +67,8 @@ export class ScriptSession implements InScript, ScriptHost {
       if (!failsOneCommand(error)) throw error;
       reply = errorReply(error);
     }
-    if (this.view.writtenBytes > SMALL_BYTES) this.checkBudget();
+    this.view.forgetReads();
+    if (this.view.work.writtenBytes > SMALL_BYTES) this.#checkWrites();
     return toBytes(reply);
   }
 
@@ -82,23 +85,31 @@ export class ScriptSession implements InScript, ScriptHost {
   publish(channel: string, message: string): number {
     this.messages ??= [];
     this.messages.push(channel, message);
-    this.view.writtenBytes += channel.length + message.length + MESSAGE_BYTES;
+    this.view.work.writtenBytes += channel.length + message.length + MESSAGE_BYTES;
+    const deliveryMs = (this.messages.length / 2) * MS_PER_MESSAGE;
+    // A stalled process must not fail a script that has little to deliver.
+    if (deliveryMs > 1) this.checkTime(deliveryMs);
     return this.server.channels.countSubscribers(channel);
   }
 
-  checkBudget(): void {
-    const { writes, writtenBytes } = this.view;
-    if (writtenBytes > this.server.scripts.parts.scriptMemoryBytes) {
-      throw new BudgetExceeded("memory");
-    }
-    const effects = writes.items.length + (this.messages?.length ?? 0);
-    const applyMs = effects * MS_PER_WRITE + writtenBytes * MS_PER_BYTE;
-    // A stalled process must not fail a script that has already finished and has little to apply.
-    if (applyMs > 1) this.checkTime(applyMs);
+  extend(lateMs: number): number {
+    const ms = takeAllowanceMs(this.view, this.server.scripts.parts.scriptTimeoutMs, lateMs);
+    this.allowanceMs += ms;
+    return this.allowanceMs;
   }
 
   checkTime(reservedMs = 0): void {
-    if (performance.now() + reservedMs > this.#run.deadlineMs) throw new BudgetExceeded("time");
+    const overMs = performance.now() + reservedMs - this.#run.deadlineMs;
+    const lateMs = overMs - this.allowanceMs;
+    if (lateMs > 0 && overMs > this.extend(lateMs)) throw new BudgetExceeded("time");
+  }
+
+  #checkWrites(): void {
+    const { work } = this.view;
+    if (work.writtenBytes > this.server.scripts.parts.scriptMemoryBytes) {
+      throw new BudgetExceeded("memory");
+    }
+    work.checkMemory();
   }
 
   #admit(args: Args): NamedCommand {
@@ -150,7 +161,7 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 }
 
-/** Below this size, writes can exceed neither budget. */
+/** Below this size, writes need no check. */
 const SMALL_BYTES = 4 * 1024;
 const MESSAGE_BYTES = 64;
 

@@ -79,7 +79,7 @@ export class Interpreter {
     const machine = this.#machine;
     const redis = this.#redis;
     const { api, main } = machine;
-    machine.begin(deadlineMs, this.#memoryBytes);
+    machine.begin(deadlineMs, this.#memoryBytes, this.#extend);
     const key = this.#keyOf(script);
     if (typeof key === "string") return key;
 
@@ -104,6 +104,8 @@ export class Interpreter {
     this.#restoreJsonSettings();
     return redis.failure ?? reply;
   }
+
+  readonly #extend = (lateMs: number) => this.#redis.host?.extend?.(lateMs) ?? 0;
 
   /** Returns the key of the compiled script, or an error reply. */
   #keyOf({ sha, source }: Script): number | string {

@@ -2,6 +2,7 @@
  * One instance of the WebAssembly module: its imports, its memory and its budgets. An exception
  * that passes through the module leaves Lua inconsistent, so the instance must then be dropped.
  */
+import { madeProgress } from "../../base/progress.ts";
 import {
   type Api,
   GC,
@@ -69,6 +70,9 @@ export class Machine {
   #doubles!: Float64Array;
   readonly #global: number;
   #deadlineMs = Number.POSITIVE_INFINITY;
+  /** See ScriptHost. */
+  #extend: ((lateMs: number) => number) | undefined;
+  #extendedMs = 0;
   #isLate = false;
   #memoryBytes = ADDRESS_SPACE;
   #heapLimit = ADDRESS_SPACE;
@@ -102,10 +106,12 @@ export class Machine {
   }
 
   /** Starts the budgets of one script, and undoes what an earlier one did to the collector. */
-  begin(deadlineMs: number, memoryBytes: number): void {
+  begin(deadlineMs: number, memoryBytes: number, extend?: (lateMs: number) => number): void {
     const global = this.#global;
     const usedBytes = this.int(global + GC.totalBytes);
     this.#deadlineMs = deadlineMs;
+    this.#extend = extend;
+    this.#extendedMs = 0;
     this.#isLate = false;
     this.#memoryBytes = memoryBytes;
     // What earlier scripts left delays the next collection by up to its size, so it counts twice.
@@ -118,11 +124,16 @@ export class Machine {
 
   /** Throws if the script's time is up. */
   checkDeadline(): void {
+    // A script always ends, so running one counts as progress.
+    madeProgress();
     const nowMs = performance.now();
-    if (nowMs < this.#deadlineMs) return;
+    const overMs = nowMs - this.#deadlineMs;
+    if (overMs < this.#extendedMs) return;
+    this.#extendedMs = this.#extend?.(overMs - this.#extendedMs) ?? 0;
+    if (overMs < this.#extendedMs) return;
     if (this.#isLate) throw new BudgetExceeded("time");
     this.#isLate = true;
-    this.#deadlineMs = nowMs + GRACE_MS;
+    this.#deadlineMs = nowMs + GRACE_MS - this.#extendedMs;
   }
 
   /** Throws if something that is built outside the module's memory would exceed the budget. */

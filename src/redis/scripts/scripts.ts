@@ -1,6 +1,7 @@
 /** A node's scripts and its Lua state, which all its connections and partitions share. */
 
 import type { Peers } from "../../api/peers.ts";
+import { replyBytesOf, TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { formatBytes } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock.ts";
 import { formatDuration } from "../../base/duration.ts";
@@ -14,6 +15,8 @@ import { ScriptCache } from "./cache.ts";
 export interface ScriptsParts {
   readonly scriptTimeoutMs: number;
   readonly scriptMemoryBytes: number;
+  readonly maxMemoryBytes: number;
+  readonly maxValueBytes: number;
   readonly peers: Peers;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -24,12 +27,15 @@ export class Scripts {
   readonly lua: Lua;
   readonly cache: ScriptCache;
   readonly scheduler: Scheduler;
+  /** How much one command of a script may read. */
+  readonly readBytesMax: number;
 
   constructor(parts: ScriptsParts) {
     this.parts = parts;
     this.lua = new Lua({ memoryBytes: parts.scriptMemoryBytes });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
     this.scheduler = Scheduler.of(parts.clock);
+    this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, replyBytesOf(parts));
   }
 
   /** Returns the error reply if the script does not compile. */
@@ -45,12 +51,13 @@ export class Scripts {
   }
 
   /** Logs that a script exceeded its budget, and returns the error for its client. */
-  stopped({ sha }: Script, budget: BudgetExceeded["budget"]): KvError {
+  stopped({ sha }: Script, budget: BudgetExceeded["budget"], allowanceMs = 0): KvError {
     const { scriptTimeoutMs, scriptMemoryBytes, logger } = this.parts;
     logger.warn("script.stopped", { sha, budget });
+    const earned = allowanceMs < 1 ? "" : ` plus ${Math.round(allowanceMs)}ms for the data it used`;
     const [limit, setting] =
       budget === "time"
-        ? [`took more than ${formatDuration(scriptTimeoutMs)}`, "SCRIPT_TIMEOUT"]
+        ? [`took more than ${formatDuration(scriptTimeoutMs)}${earned}`, "SCRIPT_TIMEOUT"]
         : [`needed more than ${formatBytes(scriptMemoryBytes)}`, "SCRIPT_MEMORY"];
     return refusal(
       "too_large",

@@ -126,6 +126,10 @@ export class Clients implements Proposer {
     return this.#parts.links.builds.featureLevel;
   }
 
+  get workBytesMax(): number {
+    return this.#parts.memory.workBytesMax;
+  }
+
   get nextCommit(): CommitTimes {
     return this.#parts.disk.nextCommit;
   }

@@ -133,17 +133,6 @@ test("a collection that is created and deleted in one batch leaves nothing", asy
   expect(leader.replica.collections.members).toBe(0);
 });
 
-test("a request beyond the limits on members is refused whole", async () => {
-  const leader = new ViewLeader();
-  await expect(fill(leader, "s", 50_001)).rejects.toThrow("writes more than 50,000 members");
-  await fill(leader, "s", 1_000);
-  const reading = leader.run("s", (view) => {
-    for (const _ of names(251)) new MemberSet(view, "s").names();
-  });
-  await expect(reading).rejects.toThrow("reads more than 250,000 members");
-  expect(leader.replica.collections.members).toBe(1_000);
-});
-
 test("a full group refuses new members, but still removes them", async () => {
   const leader = new ViewLeader();
   await fill(leader, "s", 3);
@@ -193,15 +182,6 @@ test("a collection that expires frees its members", async () => {
   leader.nowMs += 2_000;
   leader.cleanUp();
   expect([leader.replica.keys, leader.replica.collections.members]).toEqual([0, 0]);
-});
-
-test("the names of new members count toward the bytes that a request may touch", async () => {
-  const adding = new ViewLeader().run("s", (view) => {
-    view.touchedBytesMax = 10_000;
-    const set = new MemberSet(view, "s");
-    for (const name of names(101)) set.add(name.padEnd(100));
-  });
-  await expect(adding).rejects.toMatchObject({ code: "too_large" });
 });
 
 test("the recent history keeps a write's members, which a backup needs", async () => {

@@ -1,0 +1,56 @@
+/** A list that inserts and removes anywhere without moving all later items, as `splice` would. */
+import { countWhile } from "./arrays.ts";
+
+const BLOCK_MAX = 2_048;
+
+export class BlockList<T> {
+  length = 0;
+  readonly #blocks: T[][] = [[]];
+  /** The index of each block's first item. No block is empty, unless it is the only one. */
+  readonly #starts = [0];
+
+  at(index: number): T | undefined {
+    const block = this.#blockOf(index);
+    return this.#blocks[block]?.[index - (this.#starts[block] as number)];
+  }
+
+  /** A binary search. The test must hold up to some item, and fail from there on. */
+  countWhile(holds: (item: T, index: number) => boolean): number {
+    const [blocks, starts] = [this.#blocks, this.#starts];
+    const isBefore = (at: number) => holds(blocks[at + 1]?.[0] as T, starts[at + 1] as number);
+    const block = countWhile(blocks.length - 1, isBefore);
+    const [items, start] = [blocks[block] as T[], starts[block] as number];
+    return start + countWhile(items.length, (at) => holds(items[at] as T, start + at));
+  }
+
+  insert(index: number, item: T): void {
+    const block = this.#blockOf(index);
+    const [items, start] = [this.#blocks[block] as T[], this.#starts[block] as number];
+    items.splice(index - start, 0, item);
+    this.#resize(block, 1);
+    if (items.length < BLOCK_MAX) return;
+    this.#blocks.splice(block + 1, 0, items.splice(BLOCK_MAX / 2));
+    this.#starts.splice(block + 1, 0, start + BLOCK_MAX / 2);
+  }
+
+  remove(index: number): void {
+    const block = this.#blockOf(index);
+    const items = this.#blocks[block] as T[];
+    items.splice(index - (this.#starts[block] as number), 1);
+    this.#resize(block, -1);
+    if (items.length > 0 || this.length === 0) return;
+    this.#blocks.splice(block, 1);
+    this.#starts.splice(block, 1);
+  }
+
+  #blockOf(index: number): number {
+    const starts = this.#starts;
+    return countWhile(starts.length - 1, (at) => (starts[at + 1] as number) <= index);
+  }
+
+  #resize(block: number, change: number): void {
+    const starts = this.#starts;
+    this.length += change;
+    for (let at = block + 1; at < starts.length; at++) starts[at] = (starts[at] as number) + change;
+  }
+}

@@ -1,0 +1,160 @@
+/**
+ * Counts what one request reads and writes, and refuses it at the limits. A request is atomic, so
+ * its node does nothing else meanwhile, and holds all of its writes in memory and in one frame.
+ */
+import type { ReadSource } from "../api/proposer.ts";
+import { roundBytes } from "../base/bytes.ts";
+import { type KvError, refusal } from "../base/errors.ts";
+import { HASH_FACTOR, HASH_SEED, mixBits } from "../base/hash.ts";
+import { madeProgress } from "../base/progress.ts";
+import { utf8Length } from "../base/utf8.ts";
+import { bodyLength } from "../entries/body.ts";
+import type { Write } from "../entries/entry.ts";
+
+export const MEMBERS_READ_MAX = 5_000_000;
+
+/** Below feature level 2 the `old` limits apply, because a longer request causes an election. */
+const LIMITS = {
+  reads: {
+    max: MEMBERS_READ_MAX,
+    old: 250_000,
+    does: "reads",
+    of: "members",
+    advice: "read ranges, or use HSCAN, SSCAN or ZSCAN",
+  },
+  members: { max: 1_000_000, old: 50_000, does: "writes", of: "members", advice: "split it" },
+  keys: { max: 1_000_000, old: 100_000, does: "writes", of: "keys", advice: "split it" },
+} as const;
+
+/** Leaves room in a frame for the other requests of the batch. */
+const WRITTEN_BYTES_MAX = 88 * 1024 ** 2;
+/** What an entry takes in a frame besides its key and body. */
+const FRAMING_BYTES = 24;
+/** The memory of a member that a command holds, and of an entry until it is sent and stored. */
+const MEMORY = { perRead: 160, perWrite: 640, perWrittenByte: 3 };
+/** Memory is checked, and progress reported, after this many steps. */
+const STEPS = 256;
+/** A set of hashes with this many bits misses about 7% of the most members that may be read. */
+const SEEN_BITS = 2 ** 25;
+
+export class Work {
+  /** The size of the keys and values that were written, however often they were replaced. */
+  writtenBytes = 0;
+  membersRead = 0;
+  /** How many of those the current command may still hold. */
+  membersHeld = 0;
+  /** Set by a script. Only distinct keys and members count then, after the first few steps. */
+  found: { keys: number; members: number } | undefined;
+  readonly #source: ReadSource;
+  readonly #written = { members: 0, keys: 0 };
+  #membersChanged = 0;
+  #steps = 0;
+  #seen: Uint8Array | undefined;
+
+  constructor(source: ReadSource) {
+    this.#source = source;
+  }
+
+  get mayBeLong(): boolean {
+    return (this.#source.featureLevel ?? 2) >= 2;
+  }
+
+  /** Throws `too_large` unless this many further members may be read and held. */
+  expectReads(count: number): void {
+    this.#check("reads", this.membersRead + count);
+    if (count > STEPS) this.checkMemory(count);
+  }
+
+  /** Counts the lookup of a member. If it exists, `name` is its name or its rank. */
+  readMember(prefix: string, name: string | number | undefined): void {
+    this.#check("reads", ++this.membersRead);
+    if (this.#step() && name !== undefined) this.#see("members", prefix, name);
+  }
+
+  foundKey(key: string): void {
+    if (this.#step()) this.#see("keys", "", key);
+  }
+
+  /** `isNew` is false if the request has written that entry before. */
+  wrote(what: "members" | "keys", isNew: boolean, bytes: number): void {
+    this.writtenBytes += bytes;
+    if (isNew) this.#check(what, ++this.#written[what]);
+    if (what === "members") this.#membersChanged += 1;
+    this.#step();
+  }
+
+  checkMemory(furtherReads = 0): void {
+    const bytes =
+      MEMORY.perRead * (this.membersHeld + furtherReads) +
+      MEMORY.perWrite * (this.#membersChanged + this.#written.keys) +
+      MEMORY.perWrittenByte * this.writtenBytes;
+    const bytesMax = this.#source.workBytesMax ?? Number.POSITIVE_INFINITY;
+    if (bytes <= bytesMax) return;
+    throw refusal(
+      "too_large",
+      `The request needs at least ${bytes} bytes of memory, but MAX_MEMORY leaves ` +
+        `${roundBytes(bytesMax)} for it, so nothing was changed; split it, or raise MAX_MEMORY.`,
+    );
+  }
+
+  /** Throws `too_large` unless the request's writes fit in a frame. */
+  checkFrame(writes: readonly Write[]): void {
+    // A UTF-16 unit takes at most three bytes, and no header is as long as three framings.
+    if (3 * (this.writtenBytes + FRAMING_BYTES * writes.length) <= WRITTEN_BYTES_MAX) return;
+    let bytes = 0;
+    for (const write of writes) {
+      bytes += FRAMING_BYTES + utf8Length(write.key) + bodyLength(write);
+      madeProgress();
+    }
+    if (bytes <= WRITTEN_BYTES_MAX) return;
+    throw refusal(
+      "too_large",
+      `The request writes ${bytes} bytes, but the limit is ${roundBytes(WRITTEN_BYTES_MAX)}, so ` +
+        "nothing was changed; split it.",
+    );
+  }
+
+  #check(what: keyof typeof LIMITS, count: number): void {
+    if (count <= LIMITS.members.old) return;
+    const { max, old } = LIMITS[what];
+    if (count > max) throw tooMany(what, count);
+    if (count > old && !this.mayBeLong) throw tooMany(what, count, true);
+  }
+
+  /** Returns whether to count distinct keys and members. Short scripts never pay for that. */
+  #step(): boolean {
+    if (++this.#steps % STEPS === 0) {
+      madeProgress();
+      this.checkMemory();
+    }
+    return this.#steps > 8 * STEPS && this.found !== undefined;
+  }
+
+  #see(what: "members" | "keys", prefix: string, name: string | number): void {
+    const start = hashOf(prefix, HASH_SEED);
+    const hash = typeof name === "string" ? mixBits(hashOf(name, start)) : mixBits(start) + name;
+    const [at, bit] = [(hash & (SEEN_BITS - 1)) >> 3, 1 << (hash & 7)];
+    this.#seen ??= new Uint8Array(SEEN_BITS / 8);
+    const byte = this.#seen[at] as number;
+    this.#seen[at] = byte | bit;
+    if ((byte & bit) === 0 && this.found) this.found[what] += 1;
+  }
+}
+
+function hashOf(text: string, seed: number): number {
+  let hash = seed;
+  for (let at = 0; at < text.length; at++)
+    hash = Math.imul(hash ^ text.charCodeAt(at), HASH_FACTOR);
+  return hash;
+}
+
+export function tooMany(what: keyof typeof LIMITS, count: number, isOld = false): KvError {
+  const { max, old, does, of, advice } = LIMITS[what];
+  const [actual, limit] = [count, isOld ? old : max].map((it) => it.toLocaleString("en-US"));
+  const until = isOld ? " until all nodes are upgraded" : "";
+  return refusal(
+    isOld ? "upgrade_first" : "too_large",
+    `The request ${does} at least ${actual} ${of}, but the limit is ${limit}${until}, so nothing ` +
+      `was changed; ${advice}.`,
+  );
+}

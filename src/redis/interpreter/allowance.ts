@@ -1,0 +1,25 @@
+/**
+ * The time that the scripts of one request get beyond SCRIPT_TIMEOUT. They earn it with each
+ * distinct key and member that they find or write, which an ordinary endless loop does not do.
+ */
+import type { View } from "../../engine/view.ts";
+
+/** Several times what the work takes, so that a slow or busy machine finishes too. */
+const MS = { perMember: 0.02, perKey: 0.2, perWrite: 0.2 };
+const TOTAL_MS_MAX = 60_000;
+
+const granted = new WeakMap<View, { earnedMs: number; totalMs: number }>();
+
+/** Returns what was earned since the last call. `lateMs` is how long ago the deadline passed. */
+export function takeAllowanceMs(view: View, timeoutMs: number, lateMs: number): number {
+  if (!view.work.mayBeLong) return 0;
+  const { keys = 0, members = 0 } = view.work.found ?? {};
+  const writes = view.writes.items.length;
+  const before = granted.get(view) ?? { earnedMs: 0, totalMs: 0 };
+  const earnedMs = MS.perMember * members + MS.perKey * keys + MS.perWrite * writes;
+  // A script can't save up more than it needs to go through all of its data once more.
+  const savedMsMax = lateMs + timeoutMs + MS.perMember * (members + keys + writes);
+  const ms = Math.min(earnedMs - before.earnedMs, savedMsMax, TOTAL_MS_MAX - before.totalMs);
+  granted.set(view, { earnedMs, totalMs: before.totalMs + ms });
+  return ms;
+}

@@ -1,0 +1,66 @@
+/** The limits of one request, and the time that a script earns. */
+import { expect, test } from "bun:test";
+import { List } from "../../../src/engine/types/lists.ts";
+import { View } from "../../../src/engine/view.ts";
+import { Work } from "../../../src/engine/work.ts";
+import { takeAllowanceMs } from "../../../src/redis/interpreter/allowance.ts";
+import { times } from "../../redis/wire.ts";
+import { ViewLeader } from "./view-leader.ts";
+
+const ELEMENTS = times(4_000, String);
+
+test.each([
+  [2, "members", 1_000_000, "writes at least 1,000,001 members, but the limit is 1,000,000,"],
+  [2, "keys", 1_000_000, "writes at least 1,000,001 keys, but the limit is 1,000,000,"],
+  [1, "members", 50_000, "the limit is 50,000 until all nodes are upgraded"],
+] as const)("at feature level %d, the limit for %s is %d", (featureLevel, what, max, error) => {
+  const work = new Work(Object.assign(new ViewLeader(), { featureLevel }));
+  for (let count = 0; count < max; count++) work.wrote(what, true, 1);
+  work.wrote(what, false, 1);
+  expect(() => work.wrote(what, true, 1)).toThrow(error);
+});
+
+test("a read is refused before it starts if it has too many members", () => {
+  const work = new Work(new ViewLeader());
+  work.expectReads(5_000_000);
+  expect(() => work.expectReads(50_000_000)).toThrow("50,000,000 members, but the limit is 5,000");
+});
+
+test("a request that does not fit in memory applies nothing, but a search needs none", async () => {
+  const leader = new ViewLeader();
+  const onList = (work: (list: List) => void) =>
+    leader.run("list", (view) => work(new List(view, "list")));
+  await onList((list) => list.push("last", ELEMENTS));
+  Object.assign(leader, { workBytesMax: 100_000 });
+  await expect(onList((list) => list.push("last", ELEMENTS))).rejects.toThrow("raise MAX_MEMORY");
+  await expect(onList((list) => list.slice())).rejects.toThrow("raise MAX_MEMORY");
+  await onList((list) => expect([...list.ranksOf("7", "last"), list.length]).toEqual([7, 4_000]));
+});
+
+test("a request that does not fit in a frame is not proposed", async () => {
+  const leader = new ViewLeader();
+  const elements = new Array(90).fill("x".repeat(2 ** 20));
+  const pushing = leader.run("list", (view) => new List(view, "list").push("last", elements));
+  await expect(pushing).rejects.toThrow(/writes \d+ bytes, but the limit is 88/);
+  expect(leader.batches).toEqual([]);
+});
+
+test.each<[string, (view: View) => unknown]>([
+  ["reads members", (view) => new List(view, "list").slice()],
+  ["searches a list", (view) => [...new List(view, "list").ranksOf("none", "first")]],
+  ["finds keys", (view) => ELEMENTS.map((key) => view.has(key))],
+  ["writes keys", (view) => ELEMENTS.map((key) => view.put(key, { value: "2" }))],
+])("a script that %s earns time, but not by repeating that", async (_, work) => {
+  const leader = new ViewLeader();
+  await leader.run("list", (view) => {
+    new List(view, "list").push("last", ELEMENTS);
+    for (const key of ELEMENTS) view.put(key, { value: "1" });
+  });
+  const view = new View(leader);
+  view.work.found = { keys: 0, members: 0 };
+  const earned = times(3, () => {
+    work(view);
+    return takeAllowanceMs(view, 500, 0);
+  });
+  expect([earned[0]! > 0, earned[2]]).toEqual([true, 0]);
+});
