@@ -31,8 +31,8 @@ const WRITTEN_BYTES_MAX = 88 * 1024 ** 2;
 /** What an entry takes in a frame besides its key and body. */
 const FRAMING_BYTES = 24;
 /** The memory of a member that a command holds, and of an entry until it is sent and stored. */
-const MEMORY = { perRead: 160, perWrite: 640, perWrittenByte: 3 };
-/** Memory is checked, and progress reported, after this many steps. */
+const MEMORY = { perRead: 160, perMember: 1_024, perKey: 640, perWrittenByte: 3 };
+/** Memory is checked after this many steps. */
 const STEPS = 256;
 /** A set of hashes with this many bits misses about 7% of the most members that may be read. */
 const SEEN_BITS = 2 ** 25;
@@ -86,7 +86,8 @@ export class Work {
   checkMemory(furtherReads = 0): void {
     const bytes =
       MEMORY.perRead * (this.membersHeld + furtherReads) +
-      MEMORY.perWrite * (this.#membersChanged + this.#written.keys) +
+      MEMORY.perMember * this.#membersChanged +
+      MEMORY.perKey * this.#written.keys +
       MEMORY.perWrittenByte * this.writtenBytes;
     const bytesMax = this.#source.workBytesMax ?? Number.POSITIVE_INFINITY;
     if (bytes <= bytesMax) return;
@@ -123,10 +124,8 @@ export class Work {
 
   /** Returns whether to count distinct keys and members. Short scripts never pay for that. */
   #step(): boolean {
-    if (++this.#steps % STEPS === 0) {
-      madeProgress();
-      this.checkMemory();
-    }
+    madeProgress();
+    if (++this.#steps % STEPS === 0) this.checkMemory();
     return this.#steps > 8 * STEPS && this.found !== undefined;
   }
 

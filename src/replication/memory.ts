@@ -21,7 +21,7 @@ const MARGIN_SHARE = 1 / 16;
 /** The overdraft ends at this multiple of the limit. The rest up to 1.25 is left for requests. */
 const OVERDRAFT_FACTOR = 1.1;
 /** What a request may use beyond the free memory, so that a full node can be emptied. */
-const WORK = { share: 1 / 8, bytesMin: 48 * MIB };
+const WORK = { share: 1 / 8, bytesMin: 64 * MIB };
 /** Limits this close count as equal, because the defaults of similar machines differ a little. */
 const SIMILAR_SHARE = 1 / 20;
 

@@ -80,6 +80,13 @@ test("clients that stall within large commands do not block the others", async (
   expect(await wire.ask(set)).toBe(OK);
 });
 
+test("an endless loop that creates keys is refused when it has used the free memory", async () => {
+  using wire = dial(pair.leader);
+  const script = "for i = 1, 1e9 do redis.pcall('set', 'endless' .. i, string.rep('x', 200)) end";
+  expect(await wire.ask(["EVAL", script, "0"])).toContain("split it, or raise MAX_MEMORY.");
+  expect(await wire.ask("EXISTS endless1")).toBe(":0\r\n");
+});
+
 test("a pop may return as much as a read", async () => {
   using wire = dial(pair.leader);
   await wire.oneByOne(times(PAGES, () => ["RPUSH", "jobs", PAGE]));

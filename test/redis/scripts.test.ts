@@ -54,7 +54,7 @@ describe("in a group", () => {
     ["an endless loop in pcall", "while true do pcall(function() while true do end end) end"],
     ["a pattern that backtracks", "string.find(string.rep('a', 300), string.rep('a-', 30) .. 'b')"],
     ["a string of gigabytes", "pcall(string.rep, 'x', 2e9)"],
-    ["endless writes", "for i = 1, 1e9 do redis.pcall('set', 'lost' .. i, i) end"],
+    ["endless writes", "for i = 1, 1e9 do redis.pcall('set', 'lost' .. i % 99, i) end"],
     ["huge writes", "local v = string.rep('x', 1e5) for i = 1, 500 do redis.call('set', i, v) end"],
     ["endless messages", "while true do redis.pcall('publish', 'news', string.rep('x', 1e4)) end"],
   ])("a script with %s is stopped, and applies nothing", async (_, rest) => {
@@ -62,6 +62,15 @@ describe("in a group", () => {
     const reply = await wire.ask(run(`redis.call('set', 'lost', 1) ${rest}`));
     expect(reply).toMatch(/^-ERR The script .* was stopped, so nothing was changed; .* SCRIPT_/);
     expect(await wire.oneByOne(["KEYS lost*", run("return 7")])).toEqual(["*0\r\n", ":7\r\n"]);
+  });
+
+  test("a script that keeps writing new members runs beyond SCRIPT_TIMEOUT", async () => {
+    using wire = dial(follower);
+    const script = `local function now() local t = redis.call('time') return t[1] + t[2] / 1e6 end
+      local start, count = now(), 0
+      while now() < start + 1 do count = redis.call('lpush', 'backlog', count) end
+      return redis.call('lrem', 'backlog', 0, 0) + redis.call('del', 'backlog')`;
+    expect(await wire.ask(run(script))).toBe(":2\r\n");
   });
 
   test("a stopped script fails its whole MULTI, but only itself in a pipeline", async () => {
