@@ -95,6 +95,19 @@ const COLLECTION_BUGS = {
   "command-split": "a follower reads a collection between the catch-up pages of one command",
 } as const;
 
+/** Bugs in the retries of forwarded writes. */
+export const FORWARDING_BUGS = {
+  "record-ignored": "a leader runs a retry without looking for the record of an earlier attempt",
+  "record-apart": "a forwarded write and its record are in separate batches",
+  "record-uncommitted": "a retry is answered from a record that is not committed yet",
+  "record-after-conditions": "the preconditions of a retry are checked before its record",
+  "failure-unrecorded": "a retry that fails leaves no record, so a late attempt applies",
+  "no-op-unrecorded": "a retry that writes nothing leaves no record, so a late attempt applies",
+  "serial-outdated": "an attempt runs although its slot has the record of a later request",
+  "refused-in-doubt": "a client gets an unrecorded refusal after an attempt was lost",
+  "slot-freed-in-doubt": "a slot is reused while its request is still being retried",
+} as const;
+
 /** Bugs in how the group clock counts the time for which the whole group was down. */
 const DOWNTIME_BUGS = {
   "one-report": "the group clock advances after a restart although only one node reports the time",
@@ -130,6 +143,7 @@ export const INJECTED_BUGS = {
   ...BARRIER_BUGS,
   ...ENGINE_BUGS,
   ...COLLECTION_BUGS,
+  ...FORWARDING_BUGS,
   ...DOWNTIME_BUGS,
   ...ROLLBACK_BUGS,
   ...CLUSTER_BUGS,

@@ -9,6 +9,7 @@ import type { Random } from "../../src/base/random.ts";
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { between, chance, createStream, logUniform, pick } from "./draw.ts";
 import { FAULTS, type FaultKind, type FaultName } from "./faults/names.ts";
+import { drawForwarded, type ForwardedParameters } from "./forwarded/parameters.ts";
 
 export interface NetworkParameters {
   /** The typical delay of a message. */
@@ -89,6 +90,7 @@ export interface RunParameters<Fault extends string = string> {
   readonly network: NetworkParameters;
   readonly clients: ClientParameters;
   readonly collections: CollectionParameters;
+  readonly forwarded: ForwardedParameters;
   /** The rate of each fault per second; 0 disables it. */
   readonly rates: Readonly<Record<Fault, number>>;
   /** Scales the probability that a trigger message is followed by a targeted fault. */
@@ -143,6 +145,7 @@ export function drawFreely(seed: number): Parameters {
     transactions: drawTransactions(createStream(seed, "transaction parameters")),
     freshReads: chance(createStream(seed, "fresh reads"), 0.5),
     hotKeys: drawHotKeys(createStream(seed, "hot key parameters")),
+    forwarded: drawForwarded(seed),
     collections: drawCollections(seed),
     rates: drawRates(random, FAULTS, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),

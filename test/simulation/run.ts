@@ -102,6 +102,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   freshReads.start();
   hotKeys.start();
   collections.start();
+  world.forwarded.start();
   fullMemory.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
@@ -110,6 +111,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   freshReads.stop();
   hotKeys.stop();
   collections.stop();
+  world.forwarded.stop();
   const stopReviving = faults.heal();
   fullMemory.stop();
   world.runUntil(
@@ -123,6 +125,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
   fullMemory.conclude();
+  world.forwarded.conclude();
   const undecided = transactions.conclude() + hotKeys.conclude() + collections.conclude();
   evictRecords(world);
   stopLooking();

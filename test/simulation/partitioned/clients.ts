@@ -72,10 +72,10 @@ export class ClusterClients extends Clients<WorkerMachine> {
   }
 
   #seen({ machine }: WorkerProcess, items: readonly (Entry | undefined)[]): void {
-    const { log, restoring, collections } = this.#world;
+    const { log, restoring } = this.#world;
     // A listing that is still running may find the keys that are written after the final checks.
     for (const item of restoring ? [] : items) {
-      if (item?.value === undefined || collections.keys.includes(item.key)) {
+      if (item?.value === undefined || this.#world.isCheckedElsewhere(item.key)) {
         continue;
       }
       const writer = log.writerOf(item.value);

@@ -6,6 +6,7 @@
 import type { Random } from "../../../src/base/random.ts";
 import { drawCollections } from "../collections/workload.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
+import { drawForwarded } from "../forwarded/parameters.ts";
 import {
   drawClients,
   drawLimits,
@@ -77,6 +78,7 @@ export function drawFreely(seed: number): ClusterParameters {
     calls: drawCalls(random),
     network: { ...drawNetwork(random), delayMs: logUniform(random, 0.05, 10) },
     clients,
+    forwarded: drawForwarded(seed),
     collections: drawCollections(seed),
     rates: drawRates(random, FAULTS, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),

@@ -77,16 +77,19 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   const collections = new CollectionClients(world);
   clients.start();
   collections.start();
+  world.forwarded.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
   collections.stop();
+  world.forwarded.stop();
   const stopReviving = faults.heal();
   world.runUntil(() => clients.inFlight === 0, world.clientTimeoutMs + 100);
   recovery.untilWritable();
   // The placement is not final until the operators have canceled their drains.
   world.runUntil(() => false, UNDRAIN_AFTER_MS);
   recovery.untilInPlace();
+  world.forwarded.conclude();
   const unjudged = collections.conclude();
   stopReviving();
   recovery.staysSettled();

@@ -5,6 +5,8 @@
  */
 
 import type { Clients } from "../clients.ts";
+import type { ForwardedClients } from "../forwarded/clients.ts";
+import type { Kind, LedgerRequest } from "../forwarded/ledger.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import { formatRoutes, type Route } from "../world/cuts.ts";
 import type { Machine, NodeMachine } from "../world/machine.ts";
@@ -17,8 +19,10 @@ class ScheduleAbandoned extends Error {}
 /** Ends a fault of the schedule. Calling it again does nothing. */
 export type Heal = () => void;
 
+type StagedWorld = SimulatedWorld & { readonly forwarded: ForwardedClients };
+
 /** `Name` is how a schedule names a machine. */
-export abstract class PlayStage<World extends SimulatedWorld, Name> {
+export abstract class PlayStage<World extends StagedWorld, Name> {
   readonly world: World;
   protected readonly clients: Clients;
   /** Called when the schedule ends. */
@@ -115,6 +119,28 @@ export abstract class PlayStage<World extends SimulatedWorld, Name> {
     const operation = this.clients.ask({ slot, kind, key });
     this.world.trace.log(`client request to ${id}: ${kind} ${key} ${nameOf(operation.value)}`);
     return () => operation.outcome === "ok";
+  }
+
+  /** Sends a write to this node, which forwards it unless it leads. */
+  forward(name: Name, kind: Kind): LedgerRequest {
+    return this.world.forwarded.ask(this.at(name).slot, kind);
+  }
+
+  /** Waits for the reply, which must not be indeterminate. */
+  expectReply(request: LedgerRequest): void {
+    this.until(`${request.name} has its reply`, () => request.outcome !== undefined);
+    if (request.outcome !== "unknown") return;
+    this.world.broken(
+      "forwarded",
+      `${request.name} is indeterminate, although a leader was available`,
+    );
+  }
+
+  /** See FaultyNetwork.breakCalls. */
+  breakCalls(from: Name, to: Name): Heal {
+    const route = { from: this.at(from).slot, to: this.at(to).slot };
+    const deliver = this.world.network.breakCalls(route);
+    return this.#untilHealed(`call link breaks: ${formatRoutes([route])}`, deliver);
   }
 
   /** Blocks all messages on these routes. */

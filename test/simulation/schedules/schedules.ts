@@ -2,10 +2,12 @@
  * Scripted schedules: event orders that random faults rarely or never produce. Most expose one
  * injected bug. Some runs start with one of them before their random faults.
  */
+
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
 import type { Parameters } from "../parameters.ts";
 import * as collections from "./collections.ts";
 import * as elections from "./elections.ts";
+import * as forwarded from "./forwarded.ts";
 import * as gray from "./gray-failures.ts";
 import * as members from "./members.ts";
 import * as outages from "./outages.ts";
@@ -228,6 +230,35 @@ export const SCHEDULES = {
     finds: undefined,
     needs: { ...THREE, clients: LARGE_VALUES },
     play: collections.halfACommandElected,
+  },
+  "applied-twice": { finds: "record-ignored", needs: THREE, play: forwarded.appliedTwice },
+  "record-left-behind": { finds: "record-apart", needs: THREE, play: forwarded.recordLeftBehind },
+  "replayed-too-early": {
+    finds: "record-uncommitted",
+    needs: THREE,
+    play: forwarded.replayedTooEarly,
+  },
+  "own-lock": { finds: "record-after-conditions", needs: THREE, play: forwarded.ownLock },
+  "late-after-failure": {
+    finds: "failure-unrecorded",
+    needs: THREE,
+    play: forwarded.lateLock("lock"),
+  },
+  "late-after-no-op": {
+    finds: "no-op-unrecorded",
+    needs: THREE,
+    play: forwarded.lateLock("try-lock"),
+  },
+  "late-in-reused-slot": {
+    finds: "serial-outdated",
+    needs: THREE,
+    play: forwarded.lateInReusedSlot,
+  },
+  "leaderless-retry": { finds: "refused-in-doubt", needs: THREE, play: forwarded.leaderlessRetry },
+  "between-attempts": {
+    finds: "slot-freed-in-doubt",
+    needs: THREE,
+    play: forwarded.betweenAttempts,
   },
 } as const satisfies Record<string, Schedule>;
 

@@ -37,6 +37,8 @@ export interface Wire {
   /** The number of arrivals blocked by a cut. They are rescheduled when it heals. */
   blocked: number;
   lastArrivalMs: number;
+  /** Set while it delivers nothing, although other links on its route do. */
+  stalled?: boolean;
 }
 
 /** The network operations that a link end needs. */
@@ -55,6 +57,7 @@ export class LinkEnd implements Link {
   wire: Wire | undefined;
   closed = false;
   receivedBytes = 0;
+  hasSentCalls = false;
 
   constructor(host: Host, carrier: Carrier) {
     this.host = host;

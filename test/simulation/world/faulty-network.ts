@@ -114,6 +114,25 @@ export class FaultyNetwork implements Carrier {
   }
 
   /**
+   * Resets the call links of this route at its sender only, as a proxy may. What the sender has in
+   * flight arrives when the returned function is called, so a new link can overtake it.
+   */
+  breakCalls({ from, to }: Route): () => void {
+    const ends = this.#endsOf((end) => end.hasSentCalls && end.host.slot === from);
+    const wires = ends.flatMap(({ wire }) => (wire?.to.host.slot === to ? wire : []));
+    for (const wire of wires) {
+      wire.stalled = true;
+      this.#options.clock.endOfTurn(() =>
+        wire.from.host.gate.run(() => wire.from.close("connection reset")),
+      );
+    }
+    return () => {
+      for (const wire of wires) wire.stalled = false;
+      this.#flush();
+    };
+  }
+
+  /**
    * Blocks larger messages on these routes, like a router that silently drops large packets. The
    * returned function heals the fault.
    */
@@ -151,6 +170,7 @@ export class FaultyNetwork implements Carrier {
     if (said === undefined) {
       return 0;
     }
+    end.hasSentCalls ||= said.type === "calls";
     sent(said, host.slot, slot);
     const bytes = host.encoder.encode(said, end.protocol);
     const packet: Packet = { kind: "frame", bytes, sentAtMs: host.gate.nowMs };
@@ -260,12 +280,13 @@ export class FaultyNetwork implements Carrier {
     }
   }
 
-  /** Whether the route is cut, or the next message is too large for it. */
-  #isBlocked({ from, to, packets }: Wire): boolean {
+  /** Whether the wire is stalled or cut, or the next message is too large for it. */
+  #isBlocked({ from, to, packets, stalled }: Wire): boolean {
     const [one, other] = [from.host.slot, to.host.slot];
     const [next] = packets;
     const bytes = next?.kind === "frame" ? next.bytes.length : 0;
     return (
+      stalled ||
       this.cuts.isCut(one, other) ||
       [...this.#narrowings].some(({ routes, bytesMax }) => {
         return bytes > bytesMax && routes.some((route) => route.from === one && route.to === other);

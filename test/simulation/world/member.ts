@@ -3,6 +3,7 @@
  * once members change.
  */
 
+import type { Writes } from "../../../src/api/service.ts";
 import { MembershipCheck } from "../../../src/replication/membership-check.ts";
 import { Node } from "../../../src/replication/node.ts";
 import type { NodeSettings } from "../../../src/replication/options.ts";
@@ -12,6 +13,7 @@ import type { Candidates } from "../invariants/candidates.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
 import type { FaultyNetwork } from "./faulty-network.ts";
+import { startForwarding } from "./forwarding.ts";
 import { type MachineWorld, NodeMachine, type Process } from "./machine.ts";
 import { memorySettingsOf } from "./memory-limits.ts";
 import { createTraceLogger } from "./trace-logger.ts";
@@ -19,6 +21,7 @@ import { createTraceLogger } from "./trace-logger.ts";
 export interface SimulatedProcess extends Process {
   readonly node: Node;
   readonly service: GroupService;
+  readonly forwarding: Writes;
 }
 
 /** The parts of the world that a member uses. */
@@ -88,7 +91,10 @@ export class Member extends NodeMachine<SimulatedProcess> {
       storage: this.openStorage(process),
       createFile: this.disk?.createFile,
     });
-    Object.assign(process, { node, service: groupServiceOf(node) });
+    const forwarding = startForwarding(node, network, (stack) =>
+      world.unexpectedError(name, stack),
+    );
+    Object.assign(process, { node, forwarding, service: groupServiceOf(node) });
     process.received = (message) => world.candidates.received(process, message);
     this.started(process);
     world.network.listen(this.address, process, node.accept);

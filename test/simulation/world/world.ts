@@ -2,6 +2,7 @@
  * Connects all parts of a group simulation: the clock, the network, the members, the client history
  * and the invariant checkers.
  */
+import type { Writes } from "../../../src/api/service.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import type { GroupService } from "../../support/group-service.ts";
@@ -9,6 +10,7 @@ import { CollectionChecks } from "../collections/checks.ts";
 import type { Site } from "../collections/sites.ts";
 import { COLLECTION_KEYS } from "../collections/workload.ts";
 import { createStream } from "../draw.ts";
+import { ForwardedClients } from "../forwarded/clients.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
 import { Candidates } from "../invariants/candidates.ts";
@@ -56,6 +58,7 @@ export class World extends SimulatedWorld<Member> {
   readonly bounds: Bounds;
   readonly proposals: Proposals;
   readonly collections: CollectionChecks;
+  readonly forwarded: ForwardedClients;
   readonly candidates: Candidates;
   /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
@@ -95,6 +98,7 @@ export class World extends SimulatedWorld<Member> {
     this.bounds = new Bounds(parameters, broken);
     this.proposals = new Proposals(broken);
     this.collections = new CollectionChecks(COLLECTION_KEYS, broken);
+    this.forwarded = new ForwardedClients(this);
     this.candidates = new Candidates(broken);
     this.listeners.push((message, from) => this.candidates.sent(message, from));
     this.observers.push((process) => this.candidates.stepped(process));
@@ -113,6 +117,12 @@ export class World extends SimulatedWorld<Member> {
 
   siteOf({ name, gate, service, node: { group } }: SimulatedProcess): Site {
     return { name, gate, group, service: group.leader && service };
+  }
+
+  forwardingAt(slot: number): Writes {
+    const { service, forwarding } = this.machine(slot).process as SimulatedProcess;
+    // Protocol 3 forwards over HTTP, which is not simulated.
+    return this.parameters.oldProtocolNodes > 0 ? service : forwarding;
   }
 
   /** The leader with the highest epoch, if there is one. */

@@ -1,4 +1,5 @@
 /** The scripted schedules for clusters. Each comment explains the case that one covers. */
+import { LEDGER } from "../../forwarded/clients.ts";
 import type { ClusterStage } from "./stage.ts";
 
 /**
@@ -223,4 +224,16 @@ export function crashIsNoticed(stage: ClusterStage): void {
   if (!stage.leads("B") && !stage.leads("C")) {
     stage.world.broken("slow", "A has crashed, but its partition waits for the heartbeat timeout");
   }
+}
+
+/** The primary crashes after it has replicated a write that D forwarded, and before it replies. */
+export function diesBeforeReply(stage: ClusterStage): void {
+  const isUpgraded = () =>
+    stage.world.processes.every(({ worker }) => worker.node.featureLevel >= 2);
+  stage.until("all workers retry forwarded writes", isUpgraded);
+  const request = stage.forward("D", "append");
+  const holds = (letter: string) => stage.group(letter)?.replica.get(LEDGER) !== undefined;
+  stage.until("a follower has the write", () => holds("B") || holds("C"));
+  stage.kill("A");
+  stage.expectReply(request);
 }

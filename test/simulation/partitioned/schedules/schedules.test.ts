@@ -28,6 +28,6 @@ test("every injected cluster bug has a schedule that detects it", () => {
 
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {
   expect(await play([name], finds)).toMatch(
-    /^[a-z-]+: (backwards|held|lost|linearizable|placement|generation)$/m,
+    /^[a-z-]+: (backwards|held|lost|linearizable|placement|generation|forwarded)$/m,
   );
 });

@@ -70,6 +70,7 @@ export const CLUSTER_SCHEDULES = {
   "slow-primary": { finds: undefined, needs: PATIENT, play: gray.slowPrimary },
   "crash-is-noticed": { finds: undefined, needs: PATIENT, play: plays.crashIsNoticed },
   "dies-deciding": { finds: "generation-reissued", needs: FOUR, play: plays.diesDeciding },
+  "dies-before-reply": { finds: "record-ignored", needs: FOUR, play: plays.diesBeforeReply },
 } as const satisfies Record<string, ClusterSchedule>;
 
 export type ClusterScheduleName = keyof typeof CLUSTER_SCHEDULES;

@@ -13,6 +13,7 @@ import { CollectionChecks } from "../../collections/checks.ts";
 import type { Site } from "../../collections/sites.ts";
 import { COLLECTION_KEYS } from "../../collections/workload.ts";
 import { createStream } from "../../draw.ts";
+import { ForwardedClients } from "../../forwarded/clients.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
 import { isSame, StateWatch } from "../../invariants/state-watch.ts";
 import type { Rule } from "../../invariants/violation.ts";
@@ -55,6 +56,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   readonly keys: KeySpace;
   /** The collections are in partition 0. */
   readonly collections: CollectionChecks;
+  readonly forwarded: ForwardedClients;
   readonly decisions: Decisions;
   /** Called with every response that the controller sends. */
   readonly answerListeners: ((answer: HeartbeatAnswer) => void)[] = [];
@@ -88,6 +90,9 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
       COLLECTION_KEYS.map((name) => keyOf(name, 0, partitions)),
       (rule, message, key) => this.broken(rule, message, key),
     );
+    this.forwarded = new ForwardedClients(this, (name, at) =>
+      keyOf(name, at % partitions, partitions),
+    );
     this.decisions = new Decisions((rule, message) => this.broken(rule, message));
     this.machines = Array.from({ length: workers }, (_, slot) => new WorkerMachine(this, slot));
     this.controller = new ControllerMachine(this, workers);
@@ -113,6 +118,15 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     return this.processes.map(({ name, gate, worker: { service, node } }) => {
       return { name, gate, service, group: node.groups.get(0) };
     });
+  }
+
+  forwardingAt(slot: number): Writes {
+    return (this.machine(slot).process as WorkerProcess).worker.service;
+  }
+
+  /** Whether the key belongs to a workload that has its own checks. */
+  isCheckedElsewhere(key: string): boolean {
+    return this.collections.keys.includes(key) || this.forwarded.keys.includes(key);
   }
 
   watchOf(key: string): StateWatch {
@@ -221,7 +235,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   ): Promise<TransactionAnswer> {
     const [operation] = transaction.operations;
     const run = () => service.execute(transaction);
-    if (this.collections.keys.includes(operation?.key ?? "")) return run();
+    if (this.isCheckedElsewhere(operation?.key ?? "")) return run();
     if (operation?.do === "delete") return this.#watchRemoval(process, operation.key, run);
     const answer = await run();
     if (operation?.do === "put" && (answer.node ?? process.machine.id) === process.machine.id) {

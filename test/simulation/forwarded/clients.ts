@@ -1,0 +1,150 @@
+/**
+ * Clients that send each write once, without an idempotency key, to any node. Only that node's own
+ * retries can repeat it. They also break call links, which other faults rarely do during a call.
+ */
+import type { Writes } from "../../../src/api/service.ts";
+import {
+  type Transaction,
+  type TransactionAnswer,
+  transactionOf,
+} from "../../../src/api/transaction.ts";
+import type { Random } from "../../../src/base/random.ts";
+import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
+import { type CallEnd, callNode } from "../world/node-call.ts";
+import type { SimulatedWorld } from "../world/simulated-world.ts";
+import { KINDS, type Kind, Ledger, type LedgerRequest, outcomeOf } from "./ledger.ts";
+
+/** The ledger that schedules use. */
+export const LEDGER = "tl";
+/** The time limit for each final read. */
+const PROGRESS_MS = 60_000;
+
+interface ForwardingWorld extends SimulatedWorld {
+  /** The forwarding service of the process that runs in this slot. */
+  forwardingAt(slot: number): Writes;
+}
+
+export class ForwardedClients {
+  readonly keys: readonly string[];
+  readonly #world: ForwardingWorld;
+  readonly #random: Random;
+  /** With two, a slot is reused for requests that do not wait for each other. */
+  readonly #ledgers: readonly [Ledger, Ledger];
+  #working = true;
+  #inFlight = 0;
+
+  /** `keyOf` puts the keys of each ledger into one partition. */
+  constructor(world: ForwardingWorld, keyOf = (name: string, _ledger: number) => name) {
+    this.#world = world;
+    this.#random = createStream(world.parameters.seed, "forwarded");
+    const ledgerOf = (name: string, at: number) =>
+      new Ledger(keyOf(name, at), keyOf(`${name}-lock`, at));
+    this.#ledgers = [ledgerOf(LEDGER, 0), ledgerOf(`${LEDGER}2`, 1)];
+    this.keys = this.#ledgers.flatMap(({ key, lockKey }) => [key, lockKey]);
+  }
+
+  start(): void {
+    const { parameters, listeners, clock, network } = this.#world;
+    const { clients, breakShare } = parameters.forwarded;
+    const random = this.#random;
+    if (clients === 0) return;
+    for (let left = clients; left > 0; left--) this.#later();
+    listeners.push(({ type }, from, to) => {
+      if (type !== "calls" || !this.#working || !chance(random, breakShare)) return;
+      const route = chance(random, 0.5) ? { from, to } : { from: to, to: from };
+      clock.after(logUniform(random, 1, 1_000), network.breakCalls(route));
+    });
+  }
+
+  stop(): void {
+    this.#working = false;
+  }
+
+  /** Sends one request for a schedule. */
+  ask(slot: number, kind: Kind): LedgerRequest {
+    const request = this.#ledgers[0].create(kind);
+    this.#send(slot, request);
+    return request;
+  }
+
+  /** After recovery, checks every reply. Returns the final values. */
+  conclude(): Map<string, string> {
+    const values = new Map<string, string>();
+    for (const ledger of this.#ledgers.filter(({ requests }) => requests.length > 0)) {
+      const { key } = ledger;
+      const value = this.#read(key);
+      if (value === undefined) break;
+      values.set(key, value);
+      const wrong = ledger.judge(value);
+      if (wrong) this.#world.broken("forwarded", `${wrong}: ${key} is ${value || "empty"}`, key);
+    }
+    return values;
+  }
+
+  /** Reads the key once all requests have ended. */
+  #read(key: string): string | undefined {
+    const world = this.#world;
+    let value: string | undefined;
+    const ended = (end: CallEnd<TransactionAnswer>) => {
+      if (typeof end === "object" && "answer" in end) value = end.answer.results[0]?.value ?? "";
+    };
+    const isRead = world.pollUntil(() => {
+      if (value === undefined && this.#inFlight === 0) {
+        this.#call(
+          pick(this.#random, world.machines).slot,
+          transactionOf({ do: "get", key }),
+          ended,
+        );
+      }
+      return value !== undefined;
+    }, PROGRESS_MS);
+    if (!isRead) world.broken("progress", `${key} could not be read`);
+    return value;
+  }
+
+  #later(): void {
+    const random = this.#random;
+    const { clock, parameters, machines } = this.#world;
+    clock.after(untilNextMs(random, 1_000 / parameters.forwarded.thinkMs), () => {
+      if (!this.#working) return;
+      const { slot } = pick(random, machines);
+      let open = between(random, 1, 3);
+      for (let left = open; left > 0; left--) {
+        const request = pick(random, this.#ledgers).create(
+          pick(random, KINDS),
+          chance(random, 0.6),
+        );
+        this.#send(slot, request, () => --open === 0 && this.#later());
+      }
+    });
+  }
+
+  #send(slot: number, request: LedgerRequest, done?: () => void): void {
+    const { name, transaction } = request;
+    const { trace } = this.#world;
+    const what = `${name} for ${transaction.operations.at(-1)?.key} at ${this.#world.machine(slot).id}`;
+    trace.note([slot], () => `${what} is sent`);
+    this.#call(slot, transaction, (end) => {
+      Object.assign(request, outcomeOf(end));
+      trace.note([slot], () => `${what} ends with ${JSON.stringify(end)}`);
+      done?.();
+    });
+  }
+
+  #call(
+    slot: number,
+    transaction: Transaction,
+    ended: (end: CallEnd<TransactionAnswer>) => void,
+  ): void {
+    this.#inFlight += 1;
+    callNode(this.#world, {
+      slot,
+      latency: this.#random.next(),
+      perform: () => this.#world.forwardingAt(slot).execute(transaction),
+      ended: (end) => {
+        this.#inFlight -= 1;
+        ended(end);
+      },
+    });
+  }
+}

@@ -1,0 +1,31 @@
+/** Forwarding between the members of a simulated group, over real call links. */
+import type { LeaderForward } from "../../../src/api/forward-port.ts";
+import type { Writes } from "../../../src/api/service.ts";
+import { silentLogger } from "../../../src/base/log.ts";
+import type { Network } from "../../../src/links/network.ts";
+import type { Node } from "../../../src/replication/node.ts";
+import { Callee } from "../../../src/routing/calls/callee.ts";
+import { createForwardingService } from "../../../src/routing/group/service.ts";
+import { linkedForward } from "../../support/linked-forward.ts";
+
+/** Serves the calls to this node, and returns the service that forwards its own writes. */
+export function startForwarding(
+  node: Node,
+  network: Network,
+  failed: (stack: unknown) => void,
+): Writes {
+  const { clock, settings } = node;
+  // A call that times out leaves time for a retry.
+  const timeoutMs = settings.replicationTimeoutMs / 2;
+  // Writes need none of the methods that use HTTP.
+  const forward = linkedForward({ node, network, clock, timeoutMs }) as LeaderForward;
+  const service = createForwardingService(node, { forward, clock });
+  new Callee({
+    node,
+    clock,
+    service: service.here,
+    maxValueBytes: 2 ** 26,
+    logger: { ...silentLogger, error: (_event, fields) => failed(fields?.stack) },
+  });
+  return service;
+}
