@@ -6,6 +6,7 @@
  * is committed, even if it failed or wrote nothing.
  */
 
+import { isSlotKey } from "./slot-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
@@ -196,6 +197,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     const items = pending
       ? withMembersSorted(writes.items.filter((write) => this.#hasEffect(write)))
       : writes.items;
+    if (INJECTED_BUG === "record-apart") {
+      const at = items.findIndex(({ key }) => isSlotKey(key));
+      if (at > 0) this.#leader.propose(items.splice(0, at), undefined);
+    }
     this.#sequence = this.#leader.propose(items, this);
     if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);
     // The replica never saw the key of a collection that was created and deleted in this batch.

@@ -3,6 +3,7 @@
  * in the batch of the request, so any later leader has both or neither, and can repeat the reply.
  */
 
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { SlotAttempt, SlotUse } from "../api/slot.ts";
 import { KvError, refusal } from "../base/errors.ts";
@@ -71,7 +72,7 @@ export function recordedReply(
   const value = view.getMember(slotKeyOf(attempt));
   const record = value === undefined ? undefined : decodeSlot(value);
   if (record?.serial === serial) return record.reply;
-  if (record !== undefined && record.serial > serial) throw OUTDATED;
+  if (record && record.serial > serial && INJECTED_BUG !== "serial-outdated") throw OUTDATED;
   // An older record shows that this request has never overwritten it.
   if (record !== undefined || doubtMs === undefined) return undefined;
   if (requestClockMs(view.clockMs, downtime) - doubtMs > slotCutoffMs(replica)) return undefined;

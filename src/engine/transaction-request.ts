@@ -79,7 +79,8 @@ export class TransactionRequest implements Request {
   readsOnly(test: KeyFilter): boolean {
     const { conditions, operations, once } = this.#transaction;
     if (once !== undefined && !recordKeysOf(once).every((key) => test.passes(key))) return false;
-    if (this.isInDoubt && !test.passes(this.#slotKey)) return false;
+    const readsSlot = this.isInDoubt && INJECTED_BUG !== "record-uncommitted";
+    if (readsSlot && !test.passes(this.#slotKey)) return false;
     if (INJECTED_BUG === "decided-on-uncommitted") return true;
     for (const { key } of conditions) {
       if (!test.passes(key)) return false;
@@ -122,6 +123,7 @@ export class TransactionRequest implements Request {
 
   evaluate(view: View, leader: Proposer): void {
     const { conditions, operations, once, bytesMax, valuesOnly, attempt } = this.#transaction;
+    if (INJECTED_BUG === "record-after-conditions") checkConditions(conditions, view, leader.replica);
     // This comes before the preconditions, which the request's own writes have made false.
     if (attempt !== undefined && this.#replays(attempt, view)) return;
     this.#earlier = once && findEarlier(once, leader.replica);
@@ -138,6 +140,7 @@ export class TransactionRequest implements Request {
     this.#results = results;
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);
+    if (INJECTED_BUG === "no-op-unrecorded" && !this.#wrote) return;
     // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
     if (attempt !== undefined && (this.#wrote || this.isInDoubt)) {
       this.#record(encodeResults({ results, wrote: this.#wrote }, operations), view);
@@ -146,7 +149,7 @@ export class TransactionRequest implements Request {
 
   recordRefusal(error: KvError, view: View): KvError {
     if (!this.isInDoubt || error.details.recorded) return error;
-    this.#record(encodeError(error), view);
+    if (INJECTED_BUG !== "failure-unrecorded") this.#record(encodeError(error), view);
     return asRecorded(error);
   }
 
@@ -161,6 +164,7 @@ export class TransactionRequest implements Request {
 
   /** Takes the outcome of an earlier attempt, if there is one. Throws if that was an error. */
   #replays(attempt: SlotAttempt, view: View): boolean {
+    if (INJECTED_BUG === "record-ignored") return false;
     const { replica } = this.#leader;
     const isInBatch = view.written(this.#slotKey) !== undefined;
     const isUsual = !this.isInDoubt && !isInBatch;

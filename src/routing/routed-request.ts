@@ -6,6 +6,7 @@
  * retried if it was definitely not applied, or if it has a slot that records its outcome.
  */
 
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Recovery } from "../api/engine.ts";
 import { FORWARD_MARGIN_MS, type ForwardPort, type Sent } from "../api/forward-port.ts";
 import type { SlotAttempt, SlotUse } from "../api/slot.ts";
@@ -212,6 +213,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   }
 
   #mayBeApplied(error: KvError): void {
+    if (INJECTED_BUG === "slot-freed-in-doubt" && this.#use && !this.#doubt) this.#giveBack(false);
     this.#doubt ??= { sinceMs: this.#sentAtMs, error };
     if (this.#use === undefined) this.#reject(error);
     else this.#retry(error);
@@ -223,7 +225,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
     if (clock.nowMs() + pauseMs > this.#deadlineMs) {
       // A refusal says nothing about a lost attempt, and a library would send the write again.
-      this.#reject(this.#doubt?.error ?? last);
+      this.#reject(INJECTED_BUG === "refused-in-doubt" ? last : (this.#doubt?.error ?? last));
       return;
     }
     topology.outdated();

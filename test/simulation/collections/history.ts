@@ -13,6 +13,8 @@ import { ABORTED, applyOperation, FAILED, type Keys } from "./model.ts";
 interface Arrival {
   readonly epoch: number;
   readonly operations: readonly Operation[];
+  /** The same for all attempts of a forwarded write, and otherwise undefined. */
+  readonly id: string | undefined;
   /** Undefined while its outcome is indeterminate. */
   end: "refused" | { readonly results: string; readonly wrote: boolean } | undefined;
 }
@@ -21,6 +23,8 @@ interface State {
   readonly keys: Keys;
   /** This leader's last write to these was lost, so it cannot have let anything read them. */
   readonly lost: readonly string[];
+  /** The results of the requests that have run, and of which another attempt follows. */
+  readonly ran: Readonly<Record<string, string>>;
 }
 
 export class History {
@@ -40,12 +44,13 @@ export class History {
     const execute = engine.execute.bind(engine);
     engine.execute = (transaction, timing, recovery) => {
       if (!this.#concerns(transaction)) return execute(transaction, timing, recovery);
-      const { operations } = transaction;
-      const arrival: Arrival = { epoch, operations, end: undefined };
+      const { operations, attempt } = transaction;
+      const id = attempt && `${attempt.slot} ${attempt.serial}`;
+      const arrival: Arrival = { epoch, operations, id, end: undefined };
       this.#arrivals.push(arrival);
       const answered = (answer: TransactionAnswer) => {
         const results = operations.map((each, at) => resultText(each, answer, at)).join(", ");
-        if (process.alive) arrival.end = { results, wrote: answer.version !== null };
+        if (process.alive) arrival.end = { results, wrote: answer.version?.epoch === epoch };
         return answer;
       };
       const failed = (error: unknown) => {
@@ -65,12 +70,13 @@ export class History {
 
   /** Returns a description of the first violation, "undecided", or undefined if there is none. */
   judge(): string | undefined {
-    return replayInOrder<State, Arrival>(
-      this.#arrivals.filter(({ end }) => end !== "refused"),
+    const arrivals = this.#arrivals.filter(({ end }) => end !== "refused");
+    const last = new Map(arrivals.toSorted((a, b) => a.epoch - b.epoch).map((it) => [it.id, it]));
+    return replayInOrder<State, Arrival>(arrivals,
       {
-        initial: { keys: {}, lost: [] },
-        statesAfter,
-        forNextLeader: ({ keys }) => ({ keys, lost: [] }),
+        initial: { keys: {}, lost: [], ran: {} },
+ statesAfter: (state, it) => statesAfterAttempt(state, it, last.get(it.id) === it),
+        forNextLeader: (state) => ({ ...state, lost: [] }),
         wrote: ({ end }) => typeof end === "object" && end.wrote,
         stateText: (state) => this.#stateText(state),
         describe,
@@ -82,17 +88,29 @@ export class History {
     return this.keys.includes(transaction.operations[0]?.key ?? "");
   }
 
-  #stateText({ keys, lost }: State): string {
+  #stateText({ keys, lost, ran }: State): string {
     const texts = this.keys.map((key) => {
       const held = keys[key];
       const value = held && `${held.type} [${held.items}]${held.hasTtl ? " with a TTL" : ""}`;
       return `${key} = ${value ?? "absent"}${lost.includes(key) ? " after a lost write" : ""}`;
     });
-    return texts.join(", ");
+    return [...texts, ...Object.entries(ran).map((each) => each.join(" returned "))].join(", ");
   }
 }
 
-function statesAfter(state: State, { operations, end }: Arrival): State[] {
+/**
+ * A repeated attempt may get the results of an earlier one. It may also run, because the model does
+ * not know exactly which commands write nothing; forwarded/ledger.ts finds double applications.
+ */
+function statesAfterAttempt(state: State, arrival: Arrival, isLast: boolean): State[] {
+  const { id, end } = arrival;
+  const states = statesAfter(state, arrival);
+  if (id === undefined) return states;
+  if (typeof end !== "object" || end.results === state.ran[id]) states.push(state);
+  return isLast ? states.map(({ ran: { [id]: _, ...ran }, ...rest }) => ({ ...rest, ran })) : states;
+}
+
+function statesAfter(state: State, { operations, id, end }: Arrival): State[] {
   const used = keysIn({ conditions: [], operations });
   const read = keysIn({ conditions: [], operations: operations.filter(readsKey) });
   if (read.some((key) => state.lost.includes(key))) return end === undefined ? [state] : [];
@@ -104,9 +122,10 @@ function statesAfter(state: State, { operations, end }: Arrival): State[] {
     const written = used.filter((key) => changed[key] !== view[key]);
     const keys = { ...state.keys };
     for (const key of written) keys[key] = changed[key];
-    const after = { keys, lost: state.lost.filter((key) => !written.includes(key)) };
+    const ran = id === undefined ? state.ran : { ...state.ran, [id]: results };
+    const after = { keys, ran, lost: state.lost.filter((key) => !written.includes(key)) };
     if (typeof end === "object") return results === end.results ? [after] : [];
-    return [after, { keys: state.keys, lost: [...state.lost, ...written] }];
+    return [after, { ...state, lost: [...state.lost, ...written] }];
   });
 }
 

@@ -92,5 +92,5 @@ export class OperationLog {
 
 /** A value without its quotes and padding, such as `w12`. */
 export function nameOf(value: string | undefined): string {
-  return value === undefined ? "(absent)" : value.slice(1, -1).replace(/\.+$/, "");
+  return value === undefined ? "(absent)" : value.replace(/^"|\.*"$/g, "");
 }

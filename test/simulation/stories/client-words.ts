@@ -20,10 +20,11 @@ export function shortList(items: readonly string[]): string {
   return (items.length > 2 ? told : items).join(", ");
 }
 
-const VERBS = { read: "reads", write: "writes", delete: "deletes", add: "adds" } as const;
+const VERBS = { read: "reads", write: "writes", delete: "deletes", add: "adds", append: "appends" } as const;
 
 function partText({ does, key, value }: Part): string {
-  return does === "write" ? `${key} = ${value}` : does === "add" ? `${value} to ${key}` : key;
+  if (does === "add" || does === "append") return `${value} to ${key}`;
+  return does === "write" ? `${key} = ${value}` : key;
 }
 
 /**
@@ -67,7 +68,7 @@ export function askedLabel({ parts, condition, atLeast }: Question): string {
   const items = parts.map(({ does, key, value }) => {
     const least = atLeast === undefined ? "" : ` ≥ ${atLeast}`;
     const text = { read: `${key}${least}?`, write: `${key} = ${value}`, delete: `${key} deleted` };
-    return does === "add" ? `${key} + ${value}` : text[does];
+    return does === "add" || does === "append" ? `${key} + ${value}` : text[does];
   });
   const only = condition ? `if ${stateText(condition.key, condition.value)}: ` : "";
   return `${only}${shortList(items)}`;

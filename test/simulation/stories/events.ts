@@ -48,7 +48,7 @@ export interface DecisionMessage {
 
 /** One operation on one key. `value` is meaningful for writes. */
 export interface Part {
-  readonly does: "write" | "read" | "delete" | "add";
+  readonly does: "write" | "read" | "delete" | "add" | "append";
   readonly key: string;
   readonly value: string;
 }

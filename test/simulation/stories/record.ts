@@ -1,5 +1,6 @@
 /** Runs one scripted schedule without any other faults, and records it. */
 
+import { LEDGER } from "../forwarded/clients.ts";
 import type { NodeState } from "../../../src/http/ui/stories/story.ts";
 import { drawParameters } from "../draw-parameters.ts";
 import { GroupClients } from "../group-clients.ts";
@@ -54,7 +55,7 @@ export function record(schedule: ScheduleName): Recording {
     recovery.untilEqual();
     values = recovery.readAll();
     judge(world, world.keys, values);
-    values = new Map([...values, ...concludeJoint(world, transactions)]);
+    values = new Map([...values, ...concludeJoint(world, transactions), ...world.forwarded.conclude()]);
   }
   return {
     ...recordingOf(world, recorder.end()),
@@ -129,7 +130,7 @@ function concludeJoint(
 function stateOf(world: World, { service }: SimulatedProcess): NodeState {
   const { role, epoch, blank } = service.status();
   const shows: Record<string, string> = {};
-  for (const key of [...world.clientKeys, ...PAIR, MIXED, PLAIN]) {
+  for (const key of [...world.clientKeys, ...PAIR, MIXED, PLAIN, LEDGER]) {
     const entry = readShown(service, key);
     if (entry !== undefined && entry !== "refused" && entry.value !== undefined) {
       shows[key] = nameOf(entry.value);

@@ -1,4 +1,5 @@
 /** Checks that the published stories match what the simulator records from the current code. */
+import { FORWARDING_BUGS } from "../injected-bugs.ts";
 import { beforeAll, describe, expect, test } from "bun:test";
 import { divergenceOf } from "../../../src/http/ui/stories/position.ts";
 import {
@@ -40,7 +41,9 @@ const MEMBERS = [
   ...["pop-unconfirmed", "cleaned-early", "read-with-gaps", "command-split"],
   ...["receipt-outdated", "release-overwrites", "release-deletes"],
 ];
-const UNTOLD = [...MEMBERS, ...SCRIPTED, ...DISTURBING, ...TIMED, ...SIMILAR, ...STALE, ...PARTIAL];
+/** The story about a retry that is applied twice stands for the other bugs in retries. */
+const RETRIED = Object.keys(FORWARDING_BUGS).filter((bug) => bug !== "record-ignored");
+const UNTOLD = [MEMBERS, SCRIPTED, DISTURBING, TIMED, SIMILAR, STALE, PARTIAL, RETRIED].flat();
 
 /** Readers do not finish longer stories. */
 const STEPS_MAX = 15;

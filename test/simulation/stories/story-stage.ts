@@ -1,4 +1,6 @@
 /** A Stage that records every action of its schedule for a story. */
+import { LEDGER } from "../forwarded/clients.ts";
+import type { Kind, LedgerRequest } from "../forwarded/ledger.ts";
 import type { Clients } from "../clients.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { Heal } from "../schedules/play-stage.ts";
@@ -143,6 +145,16 @@ export class StoryStage extends Stage {
     const operation = this.world.log.operations.at(-1) as LoggedOperation;
     this.#recorder.asked(slot, plainConversation(operation));
     return answered;
+  }
+
+  override forward(slot: number, kind: Kind): LedgerRequest {
+    const request = super.forward(slot, kind);
+    const parts = [{ does: "append" as const, key: LEDGER, value: request.name }];
+    this.#recorder.asked(slot, {
+      question: { id: request.name, condition: undefined, parts },
+      answer: () => request.outcome && { outcome: request.outcome, found: [] },
+    });
+    return request;
   }
 
   override transact(slot: number, spec: RequestSpec): () => boolean {

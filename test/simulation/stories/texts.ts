@@ -217,6 +217,18 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
     slipAt: "A client reads tc on node 0",
     takeaway: "A batch returns only after everything it read has committed.",
   },
+  "applied-twice": {
+    title: "A retry is applied twice",
+    about:
+      "A follower forwards an append to the leader, which replicates it and crashes before it " +
+      "replies. The follower cannot know whether the write survived, so it retries at the next " +
+      "leader. If that leader does not recognize the request, it appends a second time.",
+    slip: "Node 2 runs the retry without looking for a record of the first attempt.",
+    slipAt: "sends tl = r0r0",
+    takeaway:
+      "A forwarded write stores its reply in the same batch, so any leader that has the write " +
+      "answers a retry with that reply.",
+  },
   "half-a-batch": {
     title: "Half a batch",
     about:

@@ -14,6 +14,7 @@ const VIOLATIONS: Partial<Record<Rule, string>> = {
   held: "a write was acknowledged with too few replicas",
   linearizable: "a linearizable read contradicts an earlier response",
   batch: "only part of a batch was visible",
+  forwarded: "a write was applied twice",
   equal: "the replicas did not converge",
   placement: "the partition did not recover",
 };

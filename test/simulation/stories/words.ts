@@ -1,4 +1,7 @@
 /** Describes the messages between nodes in words. */
+import type { Transaction } from "../../../src/api/transaction.ts";
+import { ByteReader, FrameError } from "../../../src/base/codec.ts";
+import { readCall } from "../../../src/routing/calls/records.ts";
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
@@ -29,7 +32,7 @@ export interface Words {
 }
 
 /** The keys that clients write in a story. All other keys are internal. */
-const CLIENT_KEY = /^(k\d|t[abcm]|staged)$/;
+const CLIENT_KEY = /^(k\d|t[abclm]|staged)$/;
 
 /** For example, `k0 = w1` or `k1 deleted`. */
 function listed(entries: readonly Entry[]): string[] {
@@ -52,6 +55,9 @@ export function wordsOf(message: PeerMessage | DecisionMessage, cast: Cast): Wor
           return `${from} ${s("send")} ${carried} to ${to}.`;
         })
       );
+    case "calls":
+      // In a cluster's story, the sentence about the client's request says that it is forwarded.
+      return cast.noun === "node" ? wordsOfCall(message.bytes) : undefined;
     case "page":
       return carrying("page", listed(message.page.entries), ({ from, to, what, s }) => {
         return `${from} ${s("send")} catch-up data to ${to}: ${what}.`;
@@ -75,6 +81,29 @@ export function wordsOf(message: PeerMessage | DecisionMessage, cast: Cast): Wor
       return say("ack", ({ from, to, s }) => `${from} ${s("confirm")} receipt to ${to}.`, "good");
     default:
       return wordsOfElection(message, cast);
+  }
+}
+
+/** Describes a forwarded append, or the reply to one. */
+function wordsOfCall(bytes: Uint8Array): Words {
+  const transaction = transactionIn(bytes);
+  if (transaction?.operations[0]?.do !== "append") {
+    return say("reply", ({ from, to }) => `${from} replies to ${to}.`, "good");
+  }
+  const { value } = transaction.operations[0];
+  return transaction.attempt?.doubtMs === undefined
+    ? say(`append ${value}`, ({ from, to }) => `${from} forwards the request to ${to}.`)
+    : say(`retry ${value}`, ({ from, to }) => `${from} has no reply, so it retries at ${to}.`);
+}
+
+/** Calls and replies have the same message type, but a reply does not decode as a call. */
+function transactionIn(bytes: Uint8Array): Transaction | undefined {
+  try {
+    const call = readCall(new ByteReader(bytes));
+    return "request" in call ? (call.request as Transaction) : undefined;
+  } catch (error) {
+    if (error instanceof FrameError) return undefined;
+    throw error;
   }
 }
 

@@ -206,7 +206,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   }
 
   /** Called in the primary's process for a write, or for a delete that created a tombstone. */
-  #onAcknowledged({ name, machine, gate }: WorkerProcess, answer: WriteAnswer): void {
+  #onAcknowledged({ name, machine, gate, worker }: WorkerProcess, answer: WriteAnswer): void {
     // A dead process cannot respond, even if its pending code still runs.
     if (!gate.alive) {
       return;
@@ -214,6 +214,8 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     const { entry } = answer;
     this.#acknowledged.set(publicName(entry), entry);
     const partition = partitionOf(entry.key, this.parameters.partitions);
+    // A retry may be answered from the record of an earlier primary.
+    if (entry.epoch < (worker.node.groups.get(partition)?.leader?.epoch ?? 0)) return;
     const asked = entry.value === undefined ? undefined : this.log.writerOf(entry.value);
     const sinceMs = asked?.invokedAtMs ?? this.clock.nowMs() - LINGERS_MS;
     const leader = { process: name, worker: machine.id, answer, sinceMs };
