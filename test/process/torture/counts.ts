@@ -23,6 +23,8 @@ export class Counts {
   increments = 0;
   /** Increments whose outcome had to be looked up with POST /settle. */
   settled = 0;
+  /** Increments without an idempotency key. A slow one has waited through a failover. */
+  readonly keyless = { applied: 0, indeterminate: 0, slowestMs: 0 };
   readonly overload = new OverloadCounts();
 
   /** Counts a completed operation. */
@@ -44,6 +46,8 @@ export class Counts {
       `linearizable reads: ${this.reads} succeeded, ${this.unansweredReads} failed`,
       `locks: held ${this.held} times; increments: ${this.increments} applied, ` +
         `${this.settled} resolved with /settle`,
+      `increments without idempotency keys: ${this.keyless.applied} applied, the slowest in ` +
+        `${Math.round(this.keyless.slowestMs)} ms; ${this.keyless.indeterminate} indeterminate`,
       ...(overload ? [this.overload.describe()] : faults),
     ];
   }

@@ -1,4 +1,5 @@
 /** Checks that the lock and counter workloads detect injected client bugs, against a real node. */
+
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Client } from "../../../src/client/client.ts";
 import type { Lock, LockOptions } from "../../../src/client/lock.ts";
@@ -8,6 +9,7 @@ import { type GroupNode, startNode, waitUntilReady } from "../../support/kvnode-
 import { startLosingProxy } from "../../support/losing-proxy.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { waitUntil } from "../../support/wait-until.ts";
+import { KeylessCounter } from "./keyless-counter.ts";
 import { Ledger } from "./ledger.ts";
 import { Programs } from "./programs.ts";
 import { Tally } from "./tally.ts";
@@ -76,4 +78,20 @@ test("detects a client that takes a lock without checking that it is free", asyn
   expect((await found("taking", Taking)).join("\n")).toMatch(
     new RegExp(`taking-lock\\d: ${held}, though ${held}`),
   );
+});
+
+test("detects a forwarder that applies an increment twice, even if its reply is lost", async () => {
+  const body = JSON.stringify({ do: [{ add: "twice-0", by: 1 }] });
+  const proxy = await startLosingProxy(node.url, async (_call, before) => {
+    if (before > 0) await fetch(`${node.url}/batch`, { method: "POST", body });
+    return before === 2 ? "lose-answer" : undefined;
+  });
+  const ledger = new Ledger();
+  const counter = new KeylessCounter({ url: proxy.url, name: "twice", ledger, tally: new Tally() });
+  for (let left = 3; left > 0; left--) await counter.increment();
+  await proxy.stop();
+  expect(counter.violations).toEqual([`twice-0: increment 2 at ${proxy.url} returned 3`]);
+  const { value, version } = (await new Client([node.url]).get("twice-0")) ?? {};
+  expect(ledger.check("twice-0", { value: "4", version })).toBeUndefined();
+  expect(ledger.check("twice-0", { value: String(value), version })?.message).toMatch(/, 5 /);
 });

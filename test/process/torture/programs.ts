@@ -2,12 +2,14 @@
  * Workloads that run alongside a round's readers and writers. They use the real client library as
  * an application would: some compete for locks and others increment counters. Whatever happens to
  * the nodes, a lock must never have two holders, and each counter must equal the number of applied
- * increments.
+ * increments. Each node also gets increments without idempotency keys (keyless-counter.ts).
  */
+
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import { type Client, connect, KvnodeError } from "../../../src/client/connect.ts";
 import { CounterChecker } from "./counter-checker.ts";
 import type { Counts } from "./counts.ts";
+import { KeylessCounter } from "./keyless-counter.ts";
 import type { Ledger } from "./ledger.ts";
 import { LockChecker } from "./lock-checker.ts";
 
@@ -49,6 +51,7 @@ export class Programs {
   readonly #lockChecker = new LockChecker();
   readonly #counters: ReadonlyMap<string, CounterChecker>;
   readonly #indeterminate: IndeterminateIncrement[] = [];
+  readonly #keyless: readonly KeylessCounter[];
   readonly #running: Promise<unknown>;
   #over = false;
 
@@ -60,7 +63,11 @@ export class Programs {
     this.#locks = numbered(LOCKS, `${label}-lock`);
     const counters = numbered(COUNTERS, `${label}-count`);
     this.#counters = new Map(counters.map((name) => [name, new CounterChecker(name)]));
+    this.#keyless = options.urls.map(
+      (url, at) => new KeylessCounter({ ...options, url, name: `${label}-keyless${at}` }),
+    );
     this.#running = Promise.all([
+      ...this.#keyless.map((counter) => this.#countKeyless(counter)),
       ...numbered(HOLDERS, "holder").map((holder) => this.#takeTurns(holder)),
       ...numbered(COUNTING, "counting").map(() => this.#count()),
     ]);
@@ -77,6 +84,7 @@ export class Programs {
     const { urls, ledger } = this.#options;
     const kv = this.#connect(urls);
     const violations = [...this.#lockChecker.check(), ...(await this.#settle(kv))];
+    violations.push(...this.#keyless.flatMap((counter) => counter.violations));
     for (const [counter, checker] of this.#counters) {
       const { value = 0, version } = (await kv.get<number>(counter)) ?? {};
       violations.push(...checker.check(value));
@@ -153,6 +161,10 @@ export class Programs {
       }
       await Bun.sleep(randomBelow(random, PAUSE_MS));
     }
+  }
+
+  async #countKeyless(counter: KeylessCounter): Promise<void> {
+    while (!this.#over) await Bun.sleep((await counter.increment()) ? PAUSE_MS : 10 * PAUSE_MS);
   }
 
   /** Resolves the indeterminate increments, and reports those that remain unknown. */

@@ -34,7 +34,8 @@ export function tortureNetwork(run: Run): Promise<Verdict> {
         durable: true,
         disk: undefined,
         places: network.places.slice(0, nodes),
-        env: autoFailover ? { FAILOVER_TIMEOUT: failoverTimeout } : {},
+        // Forwarded writes must live long enough to be retried at the next leader.
+        env: autoFailover ? { FAILOVER_TIMEOUT: failoverTimeout, REPLICATION_TIMEOUT: "6s" } : {},
       });
     },
     draw: () => networkScenario(draw(), { network, autoFailover }),

@@ -44,7 +44,8 @@ export function tortureClusters(
     // Every third cluster uses a real disk. The others use fast storage, to cover more in the time.
     rootOf: (number) => (number % 3 === 2 ? tmpdir() : FAST_ROOT),
     create({ number, directory, random }) {
-      const settings = settingsOf(number);
+      // Forwarded writes must outlive a network fault's failover, to be retried after it.
+      const settings = settingsOf(number, run.network ? "6s" : undefined);
       return new TorturedCluster({ directory, random, tally, settings, ...kind.equip(settings) });
     },
     draw: (number) => kind.draw(settingsOf(number)),
@@ -52,7 +53,7 @@ export function tortureClusters(
 }
 
 /** Varies the settings: usually the default quorum, sometimes all replicas, sometimes no disks. */
-function settingsOf(number: number): Settings {
+function settingsOf(number: number, timeout = "2s"): Settings {
   const copies = [
     { partitions: 16, replicas: 3, writeQuorum: 2 },
     { partitions: 8, replicas: 3, writeQuorum: 3 },
@@ -66,6 +67,6 @@ function settingsOf(number: number): Settings {
     durable: true,
     ...(copies[number % copies.length] as (typeof copies)[number]),
     ballast: slow,
-    env: { REPLICATION_TIMEOUT: "2s", ...more },
+    env: { REPLICATION_TIMEOUT: timeout, ...more },
   };
 }
