@@ -6,9 +6,9 @@
  * retried if it was definitely not applied, or if it has a slot that records its outcome.
  */
 
-import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Recovery } from "../api/engine.ts";
 import { FORWARD_MARGIN_MS, type ForwardPort, type Sent } from "../api/forward-port.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { SlotAttempt, SlotUse } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
@@ -214,7 +214,10 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
 
   #mayBeApplied(error: KvError): void {
     if (INJECTED_BUG === "slot-freed-in-doubt" && this.#use && !this.#doubt) this.#giveBack(false);
-    this.#doubt ??= { sinceMs: this.#sentAtMs, error };
+    const earlier = this.#doubt;
+    this.#doubt = earlier
+      ? { ...earlier, error: withoutVersion(earlier.error) }
+      : { sinceMs: this.#sentAtMs, error };
     if (this.#use === undefined) this.#reject(error);
     else this.#retry(error);
   }
@@ -254,6 +257,11 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   #giveBack(releases: boolean): void {
     this.#router.inFlight(this.#partition).slots.giveBack(this.#use as SlotUse, releases);
   }
+}
+
+/** If several attempts may have been applied, the version of one does not identify the write. */
+function withoutVersion({ code, message, details: { version: _, ...details } }: KvError): KvError {
+  return new KvError({ code, message, outcome: "indeterminate", details });
 }
 
 /** Whether a request that failed with this error is safe to retry and might succeed. */

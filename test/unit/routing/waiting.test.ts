@@ -1,4 +1,5 @@
 /** A write that its own node refuses or pauses waits, and then goes to whichever node leads. */
+import { indeterminate } from "../../../src/replication/leader/indeterminate.ts";
 import { expect, spyOn, test } from "bun:test";
 import type { LeaderForward } from "../../../src/api/forward-port.ts";
 import { transactionOf } from "../../../src/api/transaction.ts";
@@ -77,4 +78,20 @@ test("a write that a backup paused is not given to a primary that has been repla
   }
   const { entry } = await cluster.outcome(written);
   expect(entry.epoch).toBeGreaterThanOrEqual(2);
+});
+
+test("an indeterminate write names no version if several attempts are in doubt", async () => {
+  const { group } = await startGroup();
+  let epoch = 0;
+  const execute: LeaderForward["execute"] = async () => {
+    const write = { epoch: ++epoch, sequence: 7, acks: 0, required: 1 };
+    return { kind: "error", error: indeterminate("timed out", write, TIMEOUT_MS) };
+  };
+  const forward = { execute, confirm(_to, _receipt) {} } as LeaderForward;
+  const service = createForwardingService(group.followers[0]!.node, {
+    forward,
+    clock: group.clock,
+  });
+  const error = await group.outcome(kvErrorOf(() => service.execute(ADD)));
+  expect([error.outcome, error.details]).toEqual(["indeterminate", { acks: 0, required: 1 }]);
 });
