@@ -6,7 +6,6 @@
  * is committed, even if it failed or wrote nothing.
  */
 
-import { isSlotKey } from "./slot-record.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Proposer, Waiter } from "../api/proposer.ts";
 import { KvError, refusal } from "../base/errors.ts";
@@ -22,6 +21,7 @@ import { checkOldFeatures } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 import type { Receipts } from "./receipts.ts";
 import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
+import { isSlotKey } from "./slot-record.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
 
@@ -199,7 +199,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       : writes.items;
     if (INJECTED_BUG === "record-apart") {
       const at = items.findIndex(({ key }) => isSlotKey(key));
-      if (at > 0) this.#leader.propose(items.splice(0, at), undefined);
+      if (at > 0) this.#leader.propose(items.splice(0, at), new Batch(this.#parts));
     }
     this.#sequence = this.#leader.propose(items, this);
     if (INJECTED_BUG === "pop-unconfirmed" && items.some(removesMember)) this.committed(0, 0);

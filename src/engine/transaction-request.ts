@@ -123,7 +123,9 @@ export class TransactionRequest implements Request {
 
   evaluate(view: View, leader: Proposer): void {
     const { conditions, operations, once, bytesMax, valuesOnly, attempt } = this.#transaction;
-    if (INJECTED_BUG === "record-after-conditions") checkConditions(conditions, view, leader.replica);
+    if (INJECTED_BUG === "record-after-conditions" && attempt) {
+      checkConditions(conditions, view, leader.replica);
+    }
     // This comes before the preconditions, which the request's own writes have made false.
     if (attempt !== undefined && this.#replays(attempt, view)) return;
     this.#earlier = once && findEarlier(once, leader.replica);

@@ -72,16 +72,14 @@ export class History {
   judge(): string | undefined {
     const arrivals = this.#arrivals.filter(({ end }) => end !== "refused");
     const last = new Map(arrivals.toSorted((a, b) => a.epoch - b.epoch).map((it) => [it.id, it]));
-    return replayInOrder<State, Arrival>(arrivals,
-      {
-        initial: { keys: {}, lost: [], ran: {} },
- statesAfter: (state, it) => statesAfterAttempt(state, it, last.get(it.id) === it),
-        forNextLeader: (state) => ({ ...state, lost: [] }),
-        wrote: ({ end }) => typeof end === "object" && end.wrote,
-        stateText: (state) => this.#stateText(state),
-        describe,
-      },
-    );
+    return replayInOrder<State, Arrival>(arrivals, {
+      initial: { keys: {}, lost: [], ran: {} },
+      statesAfter: (state, it) => statesAfterAttempt(state, it, last.get(it.id) === it),
+      forNextLeader: (state) => ({ ...state, lost: [] }),
+      wrote: ({ end }) => typeof end === "object" && end.wrote,
+      stateText: (state) => this.#stateText(state),
+      describe,
+    });
   }
 
   #concerns(transaction: Transaction): boolean {
@@ -107,7 +105,9 @@ function statesAfterAttempt(state: State, arrival: Arrival, isLast: boolean): St
   const states = statesAfter(state, arrival);
   if (id === undefined) return states;
   if (typeof end !== "object" || end.results === state.ran[id]) states.push(state);
-  return isLast ? states.map(({ ran: { [id]: _, ...ran }, ...rest }) => ({ ...rest, ran })) : states;
+  return isLast
+    ? states.map(({ ran: { [id]: _, ...ran }, ...rest }) => ({ ...rest, ran }))
+    : states;
 }
 
 function statesAfter(state: State, { operations, id, end }: Arrival): State[] {

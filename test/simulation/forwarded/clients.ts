@@ -14,7 +14,7 @@ import { type CallEnd, callNode } from "../world/node-call.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { KINDS, type Kind, Ledger, type LedgerRequest, outcomeOf } from "./ledger.ts";
 
-/** The ledger that schedules use. */
+/** The ledger that schedules use. All keys of these clients start with its name. */
 export const LEDGER = "tl";
 /** The time limit for each final read. */
 const PROGRESS_MS = 60_000;

@@ -3,7 +3,11 @@
  * An append returns the new length, which tells which application a reply describes.
  */
 import type { Operation } from "../../../src/api/operations.ts";
-import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
+import {
+  type Transaction,
+  type TransactionAnswer,
+  transactionOf,
+} from "../../../src/api/transaction.ts";
 import { compareVersions, formatVersion, type Version } from "../../../src/entries/version.ts";
 import type { CallEnd } from "../world/node-call.ts";
 
@@ -12,7 +16,8 @@ import type { CallEnd } from "../world/node-call.ts";
  * `lock` and `unlock` have preconditions, `try-lock` may write nothing, and `renew` may abort.
  */
 export const KINDS = ["append", "lock", "unlock", "try-lock", "renew"] as const;
-export type Kind = (typeof KINDS)[number];
+/** `create` can only be the first request. It reads nothing, so it waits for no key. */
+export type Kind = (typeof KINDS)[number] | "create";
 
 export interface LedgerRequest {
   readonly name: string;
@@ -75,8 +80,10 @@ export class Ledger {
       value,
       bytesMax: 2 ** 20,
     } as const;
+    if (kind === "create")
+      return transactionOf({ do: "put", key: this.key, type: "string", value });
     const lock: Operation = { do: "put", key, value: "true" };
-    const before: Record<Kind, Operation[]> = {
+    const before: Record<typeof kind, Operation[]> = {
       append: [],
       lock: [lock],
       unlock: [{ do: "delete", key }],
@@ -101,5 +108,5 @@ export function outcomeOf(
   const { version, results } = end.answer;
   const appended = results.at(-1);
   if (appended?.failed) return { outcome: "refused" };
-  return { outcome: "ok", reply: { length: Number(appended?.value), version } };
+  return { outcome: "ok", reply: { length: Number(appended?.value ?? "r0".length), version } };
 }

@@ -8,7 +8,7 @@
  * another leader's state or restarts, and only from a write that was never acknowledged. The
  * restart case exists because a leader shows its own writes before they are on its disk.
  */
-import type { Entry } from "../../../src/entries/entry.ts";
+import { type Entry, versionOf } from "../../../src/entries/entry.ts";
 import { compareVersions, type Version } from "../../../src/entries/version.ts";
 import { type LoggedOperation, nameOf, type OperationLog } from "./operation-log.ts";
 import type { Rule } from "./violation.ts";
@@ -59,6 +59,8 @@ export class StateWatch {
   readonly #byVersion = new Map<string, string | undefined>();
   /** Writes that were visible on some node. */
   readonly #seen = new Set<LoggedOperation>();
+  /** Forwarded writes that several leaders have applied. */
+  readonly #repeated = new Set<LoggedOperation>();
   /** The delete that created each tombstone, if known. */
   readonly #removals = new Map<string, LoggedOperation>();
 
@@ -113,6 +115,20 @@ export class StateWatch {
   removed(operation: LoggedOperation, entry: Entry): void {
     operation.version ??= entry;
     this.#removals.set(textOf(operation.key, entry), operation);
+  }
+
+  /**
+   * Called when a leader proposes a write. A retry runs again if an election has dropped its first
+   * application, so only the newest application counts as acknowledged.
+   */
+  proposed(writer: LoggedOperation, version: Version): void {
+    const earlier = writer.version;
+    if (earlier !== undefined) this.#repeated.add(writer);
+    if (earlier !== undefined && compareVersions(version, earlier) < 0) return;
+    for (const state of this.#states.flat()) {
+      if (state.writer === writer) state.writer = { ...writer, outcome: "unknown" };
+    }
+    writer.version = version;
   }
 
   /** Called when a write is refused. It must not have been visible anywhere. */
@@ -218,7 +234,9 @@ export class StateWatch {
     }
     writer.version ??= entry;
     this.#seen.add(writer);
-    return writer;
+    const origin = versionOf(entry);
+    const isDropped = this.#repeated.has(writer) && compareVersions(origin, writer.version) < 0;
+    return isDropped ? { ...writer, outcome: "unknown", version: origin } : writer;
   }
 
   #wentBack(

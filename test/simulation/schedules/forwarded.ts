@@ -4,16 +4,16 @@ import type { Kind } from "../forwarded/ledger.ts";
 import type { Heal } from "./play-stage.ts";
 import type { Stage } from "./stage.ts";
 
-/** The leader crashes after it has replicated the write, and before it replies. */
+/** The leader crashes after it has replicated the write, and its reply is lost. */
 export function appliedTwice(stage: Stage): void {
-  const request = crashBeforeReply(stage);
+  const request = loseReplyAndCrash(stage);
   stage.promote(2);
   stage.expectReply(request);
 }
 
 /** Like the above, but there is no new leader before the request's deadline. */
 export function leaderlessRetry(stage: Stage): void {
-  const request = crashBeforeReply(stage);
+  const request = loseReplyAndCrash(stage);
   stage.until("the request fails", () => request.outcome !== undefined);
 }
 
@@ -34,8 +34,8 @@ export function recordLeftBehind(stage: Stage): void {
 /** The retry finds the record of a write that never reaches a follower. */
 export function replayedTooEarly(stage: Stage): void {
   stage.delayWrites(0, 300);
-  const request = stage.forward(1, "append");
-  stage.until("0 has the write", () => hasLedger(stage, 0));
+  const request = stage.forward(1, "create");
+  stage.until("0 has the write", () => replicaAt(stage, 0)?.get(LEDGER) !== undefined);
   stage.breakCalls(1, 0);
   stage.pass(100);
   stage.kill(0);
@@ -77,9 +77,14 @@ export function betweenAttempts(stage: Stage): void {
   stage.expectReply(stage.forward(1, "append"));
 }
 
-function crashBeforeReply(stage: Stage) {
+function loseReplyAndCrash(stage: Stage) {
   const request = stage.forward(1, "append");
-  stage.until("a follower has the write", () => hasLedger(stage, 1) || hasLedger(stage, 2));
+  let hasReplied = false;
+  stage.onceSent("calls", 0, 1, () => {
+    hasReplied = true;
+  });
+  stage.until("the reply is in flight", () => hasReplied);
+  stage.breakLink(0, 1);
   stage.kill(0);
   return request;
 }
@@ -96,8 +101,4 @@ function overtakeFirstAttempt(stage: Stage, kind: Kind): Heal {
 
 function replicaAt(stage: Stage, slot: number) {
   return stage.at(slot).process?.node.group.replica;
-}
-
-function hasLedger(stage: Stage, slot: number): boolean {
-  return replicaAt(stage, slot)?.get(LEDGER) !== undefined;
 }

@@ -20,7 +20,13 @@ export function shortList(items: readonly string[]): string {
   return (items.length > 2 ? told : items).join(", ");
 }
 
-const VERBS = { read: "reads", write: "writes", delete: "deletes", add: "adds", append: "appends" } as const;
+const VERBS = {
+  read: "reads",
+  write: "writes",
+  delete: "deletes",
+  add: "adds",
+  append: "appends",
+} as const;
 
 function partText({ does, key, value }: Part): string {
   if (does === "add" || does === "append") return `${value} to ${key}`;

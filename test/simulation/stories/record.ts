@@ -1,8 +1,8 @@
 /** Runs one scripted schedule without any other faults, and records it. */
 
-import { LEDGER } from "../forwarded/clients.ts";
 import type { NodeState } from "../../../src/http/ui/stories/story.ts";
 import { drawParameters } from "../draw-parameters.ts";
+import { LEDGER } from "../forwarded/clients.ts";
 import { GroupClients } from "../group-clients.ts";
 import { nameOf } from "../invariants/operation-log.ts";
 import type { Rule } from "../invariants/violation.ts";
@@ -55,7 +55,11 @@ export function record(schedule: ScheduleName): Recording {
     recovery.untilEqual();
     values = recovery.readAll();
     judge(world, world.keys, values);
-    values = new Map([...values, ...concludeJoint(world, transactions), ...world.forwarded.conclude()]);
+    values = new Map([
+      ...values,
+      ...concludeJoint(world, transactions),
+      ...world.forwarded.conclude(),
+    ]);
   }
   return {
     ...recordingOf(world, recorder.end()),

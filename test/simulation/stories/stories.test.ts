@@ -1,5 +1,5 @@
 /** Checks that the published stories match what the simulator records from the current code. */
-import { FORWARDING_BUGS } from "../injected-bugs.ts";
+
 import { beforeAll, describe, expect, test } from "bun:test";
 import { divergenceOf } from "../../../src/http/ui/stories/position.ts";
 import {
@@ -8,6 +8,7 @@ import {
   type Story,
   type StoryRun,
 } from "../../../src/http/ui/stories/story.ts";
+import { FORWARDING_BUGS } from "../injected-bugs.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";

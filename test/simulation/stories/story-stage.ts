@@ -1,7 +1,8 @@
 /** A Stage that records every action of its schedule for a story. */
+
+import type { Clients } from "../clients.ts";
 import { LEDGER } from "../forwarded/clients.ts";
 import type { Kind, LedgerRequest } from "../forwarded/ledger.ts";
-import type { Clients } from "../clients.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import type { Heal } from "../schedules/play-stage.ts";
 import { Stage } from "../schedules/stage.ts";

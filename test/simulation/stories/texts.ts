@@ -220,8 +220,8 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
   "applied-twice": {
     title: "A retry is applied twice",
     about:
-      "A follower forwards an append to the leader, which replicates it and crashes before it " +
-      "replies. The follower cannot know whether the write survived, so it retries at the next " +
+      "A follower forwards an append to the leader, which replicates it and crashes before its " +
+      "reply arrives. The follower cannot know the outcome, so it retries at the next " +
       "leader. If that leader does not recognize the request, it appends a second time.",
     slip: "Node 2 runs the retry without looking for a record of the first attempt.",
     slipAt: "sends tl = r0r0",

@@ -1,14 +1,15 @@
 /** Describes the messages between nodes in words. */
-import type { Transaction } from "../../../src/api/transaction.ts";
-import { ByteReader, FrameError } from "../../../src/base/codec.ts";
-import { readCall } from "../../../src/routing/calls/records.ts";
+
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { PeerMessage } from "../../../src/api/messages.ts";
+import type { Transaction } from "../../../src/api/transaction.ts";
+import { ByteReader, FrameError } from "../../../src/base/codec.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { generationOf } from "../../../src/entries/epoch.ts";
 import { votersOf } from "../../../src/entries/membership.ts";
 import { QUORUM_KEY, quorumOf } from "../../../src/entries/quorum-entry.ts";
 import type { Tone } from "../../../src/http/ui/stories/story.ts";
+import { readCall } from "../../../src/routing/calls/records.ts";
 import { nameOf } from "../invariants/operation-log.ts";
 import type { DecisionMessage } from "./events.ts";
 import { type Cast, listOf, namesOf } from "./names.ts";

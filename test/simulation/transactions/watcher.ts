@@ -4,6 +4,7 @@
  * one at a time, and its state must be one that the store had. At the end, its state must equal the
  * store's.
  */
+
 import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
@@ -13,6 +14,7 @@ import { compareVersions, formatVersion } from "../../../src/entries/version.ts"
 import { liveOf } from "../../support/live-entries.ts";
 import { COLLECTION_KEYS } from "../collections/workload.ts";
 import { createStream, pick, untilNextMs } from "../draw.ts";
+import { LEDGER } from "../forwarded/clients.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import type { RequestLog } from "./request-log.ts";
@@ -168,7 +170,9 @@ function unannouncedGap(event: WatchEvent): string | undefined {
   }
   // A key whose TTL is renewed keeps its version, and only these are renewed in a batch.
   const entries = event.type === "changes" ? event.entries : [];
-  const versioned = entries.filter(({ key }) => !COLLECTION_KEYS.includes(key));
+  const versioned = entries.filter(
+    ({ key }) => !COLLECTION_KEYS.includes(key) && !key.startsWith(LEDGER),
+  );
   const merged = new Set(versioned.map(formatVersion)).size > 1;
   return merged ? "received merged writes without a catching-up event" : undefined;
 }

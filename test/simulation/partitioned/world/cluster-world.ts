@@ -5,8 +5,10 @@
 
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
 import { partitionOf } from "../../../../src/api/placement.ts";
+import type { Proposer } from "../../../../src/api/proposer.ts";
 import type { Writes } from "../../../../src/api/service.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
+import { isSlotKey } from "../../../../src/engine/slot-record.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";
@@ -15,7 +17,7 @@ import { COLLECTION_KEYS } from "../../collections/workload.ts";
 import { createStream } from "../../draw.ts";
 import { ForwardedClients } from "../../forwarded/clients.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
-import { isSame, StateWatch } from "../../invariants/state-watch.ts";
+import { StateWatch } from "../../invariants/state-watch.ts";
 import type { Rule } from "../../invariants/violation.ts";
 import { FaultyNetwork } from "../../world/faulty-network.ts";
 import type { Machine } from "../../world/machine.ts";
@@ -205,6 +207,31 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     this.heartbeats?.heard(answer, by);
   }
 
+  /** Tells the checkers about each application of a plain client's write or delete. */
+  observe(leader: Proposer): void {
+    const propose = leader.propose.bind(leader);
+    leader.propose = (writes, waiter) => {
+      const version = { epoch: leader.epoch, sequence: propose(writes, waiter) };
+      for (const { key, value } of writes.filter(({ key }) => this.keys.all.includes(key))) {
+        const operation = value === undefined ? this.#onlyRemoval(key) : this.log.writerOf(value);
+        if (operation === undefined) continue;
+        const watch = this.watchOf(key);
+        if (value !== undefined) {
+          watch.proposed(operation, version);
+          continue;
+        }
+        // This tombstone may be lost although a retry of its delete is acknowledged.
+        const mayRepeat = writes.some((write) => isSlotKey(write.key));
+        watch.removed(mayRepeat ? { ...operation, outcome: "unknown", version } : operation, {
+          key,
+          value,
+          ...version,
+        });
+      }
+      return version.sequence;
+    };
+  }
+
   /** Called in the primary's process for a write, or for a delete that created a tombstone. */
   #onAcknowledged({ name, machine, gate, worker }: WorkerProcess, answer: WriteAnswer): void {
     // A dead process cannot respond, even if its pending code still runs.
@@ -252,17 +279,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     key: string,
     remove: () => Promise<TransactionAnswer>,
   ): Promise<TransactionAnswer> {
-    const partition = partitionOf(key, this.parameters.partitions);
-    const current = () => process.worker.node.groups.get(partition)?.replica.get(key);
-    const before = current();
-    const removal = remove();
-    const after = current();
-    const operation = this.#onlyRemoval(key);
-    const isNew = after !== undefined && !isSame(after, before);
-    if (isNew && after.value === undefined && operation) {
-      this.watchOf(key).removed(operation, after);
-    }
-    const answer = await removal;
+    const answer = await remove();
     const { existed, entry, acks, required, node } = removeAnswerOf(key, answer);
     if (existed && entry !== undefined && (node === undefined || node === process.machine.id)) {
       this.#onAcknowledged(process, { entry, acks, required });

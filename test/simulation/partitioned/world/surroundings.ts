@@ -1,6 +1,7 @@
 /** The interfaces through which the parts of a cluster simulation use each other. */
 
 import type { HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
+import type { Proposer } from "../../../../src/api/proposer.ts";
 import type { Writes } from "../../../../src/api/service.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import type { Controller } from "../../../../src/controller/controller.ts";
@@ -38,6 +39,7 @@ export interface Surroundings extends MachineWorld {
   readonly decisions: Decisions;
   readonly machines: readonly WorkerSite[];
   readonly controller: Machine<ControllerProcess>;
+  observe(leader: Proposer): void;
   stepped(process: WorkerProcess): void;
   controllerStepped(): void;
   died(machine: WorkerSite): void;

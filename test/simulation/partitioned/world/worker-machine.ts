@@ -47,7 +47,10 @@ export class WorkerMachine extends NodeMachine<WorkerProcess> {
       storage: this.openStorage(process),
       createFile: this.disk?.createFile,
       logger: createTraceLogger(trace, name),
-      createEngine: (leader) => world.collections.createEngine(leader, gate),
+      createEngine(leader) {
+        world.observe(leader);
+        return world.collections.createEngine(leader, gate);
+      },
       controller: controllerOf(world, process),
       forward: (node) => createForwardPort(world, process, node),
     });
