@@ -10,6 +10,7 @@ import type { Receipt } from "../../api/slot.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
+import type { KvError } from "../../base/errors.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
@@ -63,6 +64,7 @@ export class OutgoingCalls {
   #unanswered = 0;
   /** The peer's name; undefined until its `hello` arrives. */
   #node: string | undefined;
+  #peerAddress: string | undefined;
   /** Whether calls wait for a `hello` or a `pong`. */
   #waits = true;
   #heardAtMs = Number.NEGATIVE_INFINITY;
@@ -142,6 +144,7 @@ export class OutgoingCalls {
       this.retire();
     } else {
       this.#node = peer.node;
+      this.#peerAddress = peer.address;
       this.#resume();
     }
   }
@@ -173,7 +176,7 @@ export class OutgoingCalls {
     const reply = readReply(from, this.#node as string);
     if (reply.kind === "served" || reply.kind === "failed") {
       this.#blocked.replied(reply);
-      if (reply.kind === "failed" && reply.error.code === "not_leader") this.#redialIfOld();
+      if (reply.kind === "failed") this.#redialAfter(reply.error);
       return;
     }
     if (reply.id > this.#lastSent) throw new FrameError("a reply to a call that was not sent");
@@ -194,12 +197,16 @@ export class OutgoingCalls {
       call.resolve({ kind: "answer", answer: reply.answer });
     } else {
       call.resolve({ kind: "error", error: reply.error });
-      if (reply.error.code === "not_leader") this.#redialIfOld();
+      this.#redialAfter(reply.error);
     }
   }
 
   /** A link outlives a DNS change, so the leader's name may now point to another node. */
-  #redialIfOld(): void {
+  #redialAfter({ code, details }: KvError): void {
+    const { address } = this.#options;
+    // A worker refuses with another code, and names the primary that was meant to be dialed.
+    const isOtherWorker = details.primary === address && this.#peerAddress !== address;
+    if (code !== "not_leader" && !isOtherWorker) return;
     if (this.#heardAtMs - this.#dialedAtMs >= REDIAL_MS) this.retire();
   }
 

@@ -201,9 +201,13 @@ describe("a call link", () => {
     expect([world.open, callee.links, world.events]).toEqual([0, 0, []]);
   });
 
-  test("is replaced now and then while its peer is not the leader", async () => {
-    const { world } = await connected();
-    world.serve = () => Promise.reject(refusal("not_leader", "Ask another node."));
+  test.each([
+    refusal("not_leader", "Ask another node."),
+    refusal("recovering", "This worker is not the primary.", { primary: TO }),
+  ])("is replaced now and then while its peer is not the leader (%#)", async (error) => {
+    const world = new CallWorld();
+    world.startCallee("bystander");
+    world.serve = () => Promise.reject(error);
     await world.kindOf("young");
     await world.clock.advance(REDIAL_MS);
     expect([await world.kindOf("old"), world.dialed]).toEqual(["error", 1]);
