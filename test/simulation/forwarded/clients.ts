@@ -9,6 +9,7 @@ import {
   transactionOf,
 } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
+import { bytesOf } from "../../../src/entries/value.ts";
 import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
@@ -86,7 +87,7 @@ export class ForwardedClients {
     const world = this.#world;
     let value: string | undefined;
     const ended = (end: CallEnd<TransactionAnswer>) => {
-      if (typeof end === "object" && "answer" in end) value = end.answer.results[0]?.value ?? "";
+      if (typeof end === "object" && "answer" in end) value = bytesOf(end.answer.results[0] ?? {});
     };
     const isRead = world.pollUntil(() => {
       if (value === undefined && this.#inFlight === 0) {
@@ -122,7 +123,7 @@ export class ForwardedClients {
   #send(slot: number, request: LedgerRequest, done?: () => void): void {
     const { name, transaction } = request;
     const { trace } = this.#world;
-    const what = `${name} for ${transaction.operations.at(-1)?.key} at ${this.#world.machine(slot).id}`;
+    const what = `${name} for ${transaction.operations.at(-1)?.key} at machine ${slot}`;
     trace.note([slot], () => `${what} is sent`);
     this.#call(slot, transaction, (end) => {
       Object.assign(request, outcomeOf(end));

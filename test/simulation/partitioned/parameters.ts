@@ -53,7 +53,8 @@ export function drawFreely(seed: number): ClusterParameters {
   const durable = chance(random, 0.5);
   const clients = drawClients(random);
   // Scale the rate limit to the data, so that copying a replica takes a few seconds at most.
-  const copyBytes = 100 + clients.keys * clients.valueLength;
+  // The constant covers collections and the records of forwarded writes.
+  const copyBytes = 2_000 + clients.keys * clients.valueLength;
   // Prefer a quorum of 2. One of three replicas may then be down, which allows the most cases.
   const writeQuorum = chance(random, 0.5)
     ? Math.min(replicas, workers, 2)

@@ -40,6 +40,7 @@ export function replayedTooEarly(stage: Stage): void {
   stage.pass(100);
   stage.kill(0);
   stage.promote(2);
+  stage.until("2 leads", () => stage.isFollowed(2, [1]));
   stage.expectReply(request);
 }
 

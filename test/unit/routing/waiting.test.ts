@@ -1,8 +1,9 @@
 /** A write that its own node refuses or pauses waits, and then goes to whichever node leads. */
-import { indeterminate } from "../../../src/replication/leader/indeterminate.ts";
+
 import { expect, spyOn, test } from "bun:test";
 import type { LeaderForward } from "../../../src/api/forward-port.ts";
 import { transactionOf } from "../../../src/api/transaction.ts";
+import { indeterminate } from "../../../src/replication/leader/indeterminate.ts";
 import { createForwardingService } from "../../../src/routing/group/service.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
