@@ -241,8 +241,10 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     const { entry } = answer;
     this.#acknowledged.set(publicName(entry), entry);
     const partition = partitionOf(entry.key, this.parameters.partitions);
-    // A retry may be answered from the record of an earlier primary.
-    if (entry.epoch < (worker.node.groups.get(partition)?.leader?.epoch ?? 0)) return;
+    const { leader: current, replica } = worker.node.groups.get(partition) ?? {};
+    // A retry may be answered from a record under a later primary, or after its tombstone is gone.
+    if (entry.epoch < (current?.epoch ?? 0)) return;
+    if (entry.value === undefined && replica?.sequenceOf(entry.key) !== entry.sequence) return;
     const asked = entry.value === undefined ? undefined : this.log.writerOf(entry.value);
     const sinceMs = asked?.invokedAtMs ?? this.clock.nowMs() - LINGERS_MS;
     const leader = { process: name, worker: machine.id, answer, sinceMs };
