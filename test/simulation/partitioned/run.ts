@@ -88,6 +88,9 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   recovery.untilWritable();
   // The placement is not final until the operators have canceled their drains.
   world.runUntil(() => false, UNDRAIN_AFTER_MS);
+  // A late heartbeat replaces newer reports, which can cause a takeover one timeout later.
+  const calmAtMs = world.calls.lateUntilMs + 2 * parameters.calls.heartbeatTimeoutMs;
+  world.runUntil(() => false, Math.max(0, calmAtMs - world.clock.nowMs()));
   recovery.untilInPlace();
   world.forwarded.conclude();
   const unjudged = collections.conclude();
