@@ -106,11 +106,12 @@ export class Recovery {
     const world = this.#world;
     const { failoverMs } = world.parameters;
     if (failoverMs === undefined) return;
-    // An election that began during the faults may still be decided.
+    // Each election that began during the faults may still be decided.
+    const running = world.processes.filter(({ node }) => node.group.role === "candidate").length;
     const epochs = new Set([world.leader?.node.group.leader?.epoch]);
     const isElectedTwice = () => {
       const epoch = world.leader?.node.group.leader?.epoch;
-      return epoch !== undefined && epochs.add(epoch).size > 2;
+      return epoch !== undefined && epochs.add(epoch).size > 1 + Math.max(1, running);
     };
     if (world.pollUntil(isElectedTwice, 3 * failoverMs + SETTLED_MS)) {
       world.broken("settled", "two more leaders were elected after the group had recovered");
