@@ -107,20 +107,13 @@ export function failoverExamples(running: RunningCluster, leader: string, other?
   const [program, at] = [commandForUser(), `--node ${(other ?? leading)?.plan.address}`];
   return [
     `${program} put greeting hello ${at}`,
-    `kill -9 ${leading?.pid}    # kills the leader; failover takes ${failoverTime(running.plan)}`,
+    `kill -9 ${leading?.pid}    # kills the leader; another takes over in about a second`,
     `${program} get greeting ${at}`,
   ];
 }
 
 export function delayOf({ minDelayMs, maxDelayMs }: ClusterPlan["settings"]): string {
   return `delay ${formatDuration(minDelayMs)} to ${formatDuration(maxDelayMs)}`;
-}
-
-function failoverTime({ controller, settings }: ClusterPlan): string {
-  const ownMs = settings.role === "worker" ? 0 : (settings.failoverMs ?? 0);
-  const leastMs = controller?.heartbeatTimeoutMs ?? ownMs;
-  const mostMs = leastMs + (controller?.checkIntervalMs ?? ownMs / 2);
-  return `${formatDuration(leastMs)} to ${formatDuration(mostMs)}`;
 }
 
 /** Lists the variables that the example commands need in order to be accepted. */
