@@ -98,9 +98,13 @@ export class StateWatch {
   }
 
   /** Called when a node's process dies. Unacknowledged writes may disappear with it. */
-  died(slot: number): void {
+  died(slot: number, { mayBeRetried = false } = {}): void {
     for (const state of this.#states[slot] ?? []) {
       state.died = true;
+      // The next leader may acknowledge a write that never reached this node's disk.
+      if (mayBeRetried && state.writer && state.writer.outcome === undefined) {
+        state.writer = { ...state.writer, outcome: "unknown" };
+      }
     }
   }
 

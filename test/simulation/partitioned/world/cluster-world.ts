@@ -191,7 +191,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
 
   died({ slot }: WorkerMachine): void {
     for (const { watch } of this.#checkers) {
-      watch.died(slot);
+      watch.died(slot, { mayBeRetried: true });
     }
   }
 
@@ -242,9 +242,10 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     this.#acknowledged.set(publicName(entry), entry);
     const partition = partitionOf(entry.key, this.parameters.partitions);
     const { leader: current, replica } = worker.node.groups.get(partition) ?? {};
-    // A retry may be answered from a record under a later primary, or after its tombstone is gone.
+    // A retry may be answered from a record under a later primary, or after its key was purged.
     if (entry.epoch < (current?.epoch ?? 0)) return;
-    if (entry.value === undefined && replica?.sequenceOf(entry.key) !== entry.sequence) return;
+    const stored = replica?.sequenceOf(entry.key);
+    if (stored === 0 || (entry.value === undefined && stored !== entry.sequence)) return;
     const asked = entry.value === undefined ? undefined : this.log.writerOf(entry.value);
     const sinceMs = asked?.invokedAtMs ?? this.clock.nowMs() - LINGERS_MS;
     const leader = { process: name, worker: machine.id, answer, sinceMs };
