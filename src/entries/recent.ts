@@ -19,7 +19,7 @@ interface Put {
   next: Put | undefined;
   /** In the first entry of a write with several, the last one. */
   last: Put | undefined;
-  /** There too, once a key is looked up, because a write may have 50,000 members. */
+  /** There too, once a key is looked up, because a write may have a million members. */
   byKey?: Map<string, Put>;
 }
 
@@ -40,6 +40,8 @@ export class Recent {
   #newest: number;
   #slots: (Put | undefined)[] = empty(SLOTS_MIN);
   #incomplete = false;
+  /** The last result of `changedSince`, which every page of every scan asks for. */
+  #changed: { readonly sequence: number; readonly entries: readonly Entry[] } | undefined;
 
   /** Starts recording writes. The replica's current state counts as the state at `floor`. */
   constructor(floor: number) {
@@ -60,6 +62,7 @@ export class Recent {
   /** Records that an entry replaced another. Entries may arrive out of order. */
   put(entry: Entry, replaced: Entry | undefined): void {
     const { sequence } = entry;
+    this.#changed = undefined;
     if (sequence <= this.#floor) {
       return;
     }
@@ -111,8 +114,15 @@ export class Recent {
     return later === undefined ? current : later.replaced;
   }
 
-  /** Yields the entries, as of this sequence number, of the keys that have changed since. */
-  *changedSince(sequence: number): Generator<Entry> {
+  /** The entries, as of this sequence number, of the keys that have changed since. */
+  changedSince(sequence: number): readonly Entry[] {
+    if (this.#changed?.sequence !== sequence) {
+      this.#changed = { sequence, entries: [...this.#replacedSince(sequence)] };
+    }
+    return this.#changed.entries;
+  }
+
+  *#replacedSince(sequence: number): Generator<Entry> {
     const seen = new Set<string>();
     for (const { entry, replaced } of this.#above(sequence)) {
       if (!seen.has(entry.key)) {
@@ -126,6 +136,7 @@ export class Recent {
 
   /** Raises the floor, discarding the writes up to it. */
   raise(floor: number): void {
+    this.#changed = undefined;
     const mask = this.#slots.length - 1;
     const last = Math.min(floor, this.#newest);
     for (let sequence = this.#floor + 1; sequence <= last; sequence++) {

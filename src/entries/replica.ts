@@ -360,6 +360,15 @@ export class Replica {
     return page;
   }
 
+  /** The sequence number at which `above` would start, without reading that whole batch. */
+  firstAbove(sequence: number, upTo = Number.POSITIVE_INFINITY): number | undefined {
+    this.flush();
+    const [number] = this.#byVersion.above(sequence);
+    if (number === undefined) return undefined;
+    const first = this.#records.sequence(number);
+    return first <= upTo ? first : undefined;
+  }
+
   /**
    * Drops up to `limit` tombstones up to this sequence number, oldest first, and returns
    * their keys. Unless `raisesHorizon` is set, every member must have them.

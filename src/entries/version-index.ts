@@ -7,8 +7,8 @@
  * merged into one block without any. So each call touches about one block, and there are never many
  * more pairs than records.
  *
- * On a leader, sequence numbers only rise, so each pair is appended to the last block. On a
- * follower, entries arrive out of order, which usually shifts a few pairs in that block.
+ * The pairs of one batch are ordered by record number, so that a binary search also finds one among
+ * millions. New pairs belong at or near the end, and shift at most a few others in the last block.
  */
 import { invariant } from "../base/invariant.ts";
 
@@ -18,8 +18,7 @@ const FIRST_BLOCK = 16;
 const JOINED = 448;
 /** A block checks whether it can merge after this many removals. */
 const JOIN_EVERY = 16;
-/** The record number of a removed pair. */
-const HOLE = 0;
+const NUMBER_MAX = 2 ** 31 - 1;
 const WORD = 2 ** 32;
 
 /** Pairs whose sequences agree in all but the lowest 32 bits. */
@@ -28,8 +27,10 @@ interface Block {
   readonly high: number;
   /** The sequences' lowest 32 bits, in ascending order. */
   lows: Uint32Array;
-  /** The record number at each position, or HOLE. */
+  /** The record number at each position. A hole has it negated, and so keeps its order. */
   numbers: Int32Array;
+  /** Pairs with the block's first sequence and a lower number belong to an earlier block. */
+  firstNumber: number;
   /** The number of pairs, including holes. */
   count: number;
   /** The number of pairs, excluding holes. */
@@ -42,10 +43,6 @@ export class VersionIndex {
   /** The first sequence of each block. */
   readonly #firsts: number[] = [];
   #size = 0;
-  /** The block of the last removal, as a hint. */
-  #lastRemovedAt = 0;
-  /** The block in which `#find` found its pair. A field avoids an allocation per write. */
-  #found = 0;
 
   get size(): number {
     return this.#size;
@@ -54,7 +51,7 @@ export class VersionIndex {
   /** Adds a record number, ≥ 1, whose entry has this sequence number. */
   add(sequence: number, number: number): void {
     this.#size += 1;
-    const at = this.#blockOf(sequence);
+    const at = this.#blockOf(sequence, number);
     const block = this.#blocks[at];
     const high = highOf(sequence);
     if (block === undefined || block.high !== high) {
@@ -63,7 +60,7 @@ export class VersionIndex {
     }
     const low = lowOf(sequence);
     const { count } = block;
-    if (count < BLOCK && (block.lows[count - 1] as number) <= low) {
+    if (count < BLOCK && !isAbove(block, count - 1, low, number)) {
       insert(block, count, low, number);
     } else {
       this.#addWithin(at, low, number);
@@ -72,11 +69,11 @@ export class VersionIndex {
 
   /** Removes a pair, which must be in the index. */
   remove(sequence: number, number: number): void {
-    const place = this.#find(sequence, number);
-    const at = this.#found;
-    this.#lastRemovedAt = at;
+    const at = this.#blockOf(sequence, number);
     const block = this.#blocks[at] as Block;
-    block.numbers[place] = HOLE;
+    const place = placeOf(block, lowOf(sequence), number);
+    invariant(place >= 0, "only what was added is changed");
+    block.numbers[place] = -number;
     block.live -= 1;
     this.#size -= 1;
     if (place === block.count - 1) {
@@ -90,54 +87,34 @@ export class VersionIndex {
 
   /** Gives another record number to a pair, which must be in the index. */
   renumber(sequence: number, from: number, to: number): void {
-    const place = this.#find(sequence, from);
-    (this.#blocks[this.#found] as Block).numbers[place] = to;
+    this.remove(sequence, from);
+    this.add(sequence, to);
   }
 
   /** Yields the records with a higher sequence number, in sequence order. */
   *above(sequence: number): Generator<number> {
-    for (let at = Math.max(0, this.#blockOf(sequence)); at < this.#blocks.length; at++) {
+    const start = Math.max(0, this.#blockOf(sequence, NUMBER_MAX));
+    for (let at = start; at < this.#blocks.length; at++) {
       const block = this.#blocks[at] as Block;
       for (let place = this.#placeAbove(block, sequence); place < block.count; place++) {
         const number = block.numbers[place] as number;
-        if (number !== HOLE) {
+        if (number > 0) {
           yield number;
         }
       }
     }
   }
 
-  /** Returns the pair's position in its block, and sets `#found`. */
-  #find(sequence: number, number: number): number {
-    const low = lowOf(sequence);
-    let at = this.#blockOf(sequence);
-    let place = placeOf(this.#blocks[at], low, number);
-    if (place < 0) {
-      // A large batch fills many blocks, and its keys are often removed in the same order.
-      place = placeOf(this.#blocks[this.#lastRemovedAt], low, number);
-      at = place < 0 ? at : this.#lastRemovedAt;
-    }
-    while (place < 0) {
-      // Pairs with the same sequence number may continue in the previous block.
-      at -= 1;
-      invariant(at >= 0, "only what was added is changed");
-      place = placeOf(this.#blocks[at], low, number);
-    }
-    this.#found = at;
-    return place;
-  }
-
-  /** The last block that starts at or below this sequence number, or -1. */
-  #blockOf(sequence: number): number {
-    const firsts = this.#firsts;
+  /** The last block that starts at or below this pair, or -1. */
+  #blockOf(sequence: number, number: number): number {
     let low = 0;
-    let high = firsts.length;
-    if (high > 0 && (firsts[high - 1] as number) <= sequence) {
+    let high = this.#firsts.length;
+    if (high > 0 && this.#startsBy(high - 1, sequence, number)) {
       return high - 1;
     }
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((firsts[middle] as number) <= sequence) {
+      if (this.#startsBy(middle, sequence, number)) {
         low = middle + 1;
       } else {
         high = middle;
@@ -146,21 +123,28 @@ export class VersionIndex {
     return low - 1;
   }
 
+  #startsBy(at: number, sequence: number, number: number): boolean {
+    const first = this.#firsts[at] as number;
+    if (first !== sequence) return first < sequence;
+    return (this.#blocks[at] as Block).firstNumber <= number;
+  }
+
   #placeAbove(block: Block, sequence: number): number {
     const start = block.high * WORD;
     if (sequence < start) {
       return 0;
     }
-    return sequence - start >= WORD ? block.count : firstAbove(block, sequence - start);
+    return sequence - start >= WORD ? block.count : firstAbove(block, sequence - start, NUMBER_MAX);
   }
 
   /** Adds a pair whose upper bits differ from the preceding block's, to the next or a new block. */
   #addAsBlock(sequence: number, number: number): void {
-    const at = this.#blockOf(sequence) + 1;
+    const at = this.#blockOf(sequence, number) + 1;
     const high = highOf(sequence);
     const next = this.#blocks[at];
     if (next?.high === high) {
       this.#firsts[at] = sequence;
+      next.firstNumber = 0;
       this.#addWithin(at, lowOf(sequence), number);
       return;
     }
@@ -173,23 +157,26 @@ export class VersionIndex {
   /** Adds a pair to this block, compacting or splitting it if it is full. */
   #addWithin(at: number, low: number, number: number): void {
     const block = this.#blocks[at] as Block;
+    if (block.count === BLOCK && block.live <= JOINED) {
+      dropHoles(block);
+    }
+    const place = firstAbove(block, low, number);
     if (block.count < BLOCK) {
-      insert(block, firstAbove(block, low), low, number);
+      insert(block, place, low, number);
       return;
     }
-    const isAppend = (block.lows[block.count - 1] as number) <= low;
-    if (block.live <= JOINED) {
-      dropHoles(block);
-      insert(block, firstAbove(block, low), low, number);
-    } else {
-      // An append leaves the block full. Otherwise both halves get free space.
-      const upper = split(block, isAppend ? BLOCK : BLOCK / 2);
-      const goesUp = upper.count === 0 || low >= (upper.lows[0] as number);
-      const target = goesUp ? upper : block;
-      insert(target, firstAbove(target, low), low, number);
-      this.#blocks.splice(at + 1, 0, upper);
-      this.#firsts.splice(at + 1, 0, upper.high * WORD + (upper.lows[0] as number));
+    // The last block stays nearly full, and gives up only the batch that is being added.
+    const batchStart = firstAbove(block, low, 0);
+    const wanted = batchStart > BLOCK / 2 ? batchStart : place;
+    const cut = at === this.#blocks.length - 1 ? Math.max(wanted, BLOCK / 2) : BLOCK / 2;
+    const upper = split(block, cut);
+    if (place < cut) insert(block, place, low, number);
+    else insert(upper, place - cut, low, number);
+    if (block.lows[block.count - 1] === upper.lows[0]) {
+      upper.firstNumber = Math.abs(upper.numbers[0] as number);
     }
+    this.#blocks.splice(at + 1, 0, upper);
+    this.#firsts.splice(at + 1, 0, upper.high * WORD + (upper.lows[0] as number));
   }
 
   /** Merges this block with the next if both are small, or drops it if it is empty. */
@@ -205,7 +192,7 @@ export class VersionIndex {
     dropHoles(lower);
     for (let place = 0; place < upper.count; place++) {
       const number = upper.numbers[place] as number;
-      if (number !== HOLE) {
+      if (number > 0) {
         insert(lower, lower.count, upper.lows[place] as number, number);
       }
     }
@@ -235,7 +222,7 @@ function lowOf(sequence: number): number {
 
 function createBlock(high: number, capacity: number): Block {
   const lows = new Uint32Array(capacity);
-  return { high, lows, numbers: new Int32Array(capacity), count: 0, live: 0 };
+  return { high, lows, numbers: new Int32Array(capacity), firstNumber: 0, count: 0, live: 0 };
 }
 
 function insert(block: Block, place: number, low: number, number: number): void {
@@ -264,7 +251,7 @@ function split(block: Block, place: number): Block {
   upper.numbers.set(block.numbers.subarray(place, block.count));
   upper.count = block.count - place;
   for (let at = 0; at < upper.count; at++) {
-    upper.live += upper.numbers[at] === HOLE ? 0 : 1;
+    upper.live += (upper.numbers[at] as number) > 0 ? 1 : 0;
   }
   block.count = place;
   block.live -= upper.live;
@@ -276,7 +263,7 @@ function dropHoles(block: Block): void {
   let to = 0;
   for (let from = 0; from < count; from++) {
     const number = numbers[from] as number;
-    if (number !== HOLE) {
+    if (number > 0) {
       lows[to] = lows[from] as number;
       numbers[to] = number;
       to += 1;
@@ -285,16 +272,21 @@ function dropHoles(block: Block): void {
   block.count = to;
 }
 
-/** The first position whose sequence is above `low`. */
-function firstAbove({ lows, count }: Block, low: number): number {
+function isAbove(block: Block, place: number, low: number, number: number): boolean {
+  const own = block.lows[place] as number;
+  return own === low ? Math.abs(block.numbers[place] as number) > number : own > low;
+}
+
+/** The first position whose pair is above this one. */
+function firstAbove(block: Block, low: number, number: number): number {
   let from = 0;
-  let to = count;
+  let to = block.count;
   while (from < to) {
     const middle = (from + to) >> 1;
-    if ((lows[middle] as number) <= low) {
-      from = middle + 1;
-    } else {
+    if (isAbove(block, middle, low, number)) {
       to = middle;
+    } else {
+      from = middle + 1;
     }
   }
   return from;

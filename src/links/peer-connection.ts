@@ -10,6 +10,7 @@ import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../ap
 import { LOADING, REFUSED } from "../api/protocol.ts";
 import { minOf } from "../base/arrays.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
+import { LargestItem } from "../base/largest-item.ts";
 import type { Logger } from "../base/log.ts";
 import type { Random } from "../base/random.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
@@ -72,6 +73,8 @@ export class PeerConnection {
   sentBytes = 0;
   /** How many of those bytes the peer has received. */
   confirmedBytes = 0;
+  /** Among the unconfirmed messages. */
+  readonly largest = new LargestItem();
   readonly #options: ConnectionParts;
   readonly #events: PeerEvents;
   #link: Link | undefined;
@@ -120,7 +123,9 @@ export class PeerConnection {
   send(message: PeerMessage): void {
     // The level may have risen since the handshake. The next tick then closes the link.
     if (this.#peerLevelMax >= this.#options.builds.featureLevel) {
-      this.sentBytes += this.#link?.send(message) ?? 0;
+      const bytes = this.#link?.send(message) ?? 0;
+      this.sentBytes += bytes;
+      this.largest.offer(bytes, this.sentBytes);
     }
   }
 
@@ -184,6 +189,7 @@ export class PeerConnection {
     this.#lastHeardMs = this.#nowMs();
     this.sentBytes = 0;
     this.confirmedBytes = 0;
+    this.largest.clear();
     this.#pingedBytes = undefined;
     this.#pings = 0;
     this.#roundTripsMs = [];
@@ -271,6 +277,7 @@ export class PeerConnection {
 
   #received(bytes: number): void {
     this.confirmedBytes = Math.min(this.sentBytes, Math.max(this.confirmedBytes, bytes));
+    if (this.confirmedBytes >= this.largest.position) this.largest.clear();
   }
 
   #closed(reason: string): void {

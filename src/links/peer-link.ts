@@ -77,6 +77,11 @@ export class PeerLink implements Subscriber {
     return connection === undefined ? 0 : connection.sentBytes - connection.confirmedBytes;
   }
 
+  /** The part of `outstandingBytes` that does not count toward the limit; see LargestItem. */
+  get exemptBytes(): number {
+    return this.#pooled?.connection.largest.bytes ?? 0;
+  }
+
   /** The peer's disk as it last reported it, if it has. */
   get disk(): DiskStatus | undefined {
     return this.#pooled?.connection.disk;

@@ -6,5 +6,8 @@ export interface Socket {
   terminate(): void;
 }
 
-/** Room for the largest value plus the rest of its message (a page, or part of a turn's writes). */
-export const FRAME_BYTES_MAX = 96 * 1024 * 1024;
+/**
+ * Room for the largest batch (88 MiB), the 16 bytes that an election may add to each of its
+ * entries, and the entries before it in a page or a turn (12 MiB).
+ */
+export const FRAME_BYTES_MAX = 160 * 1024 * 1024;

@@ -163,10 +163,10 @@ export class Feed implements WatchedFeed {
     const quota = { entries: scanner.quotaIn(replica), budget: PAGE_BUDGET_MAX };
     const page = replica.above(position, upTo, PAGE_BUDGET, quota);
     const last = page[page.length - 1]?.sequence ?? upTo;
-    const live = replica.above(last, upTo, 1).length === 0;
+    const live = replica.firstAbove(last, upTo) === undefined;
     const end = live ? upTo : last;
     // Entries that an uncommitted write has replaced exist only in `#recent`.
-    const hidden = [...this.#recent.changedSince(upTo)];
+    const hidden = this.#recent.changedSince(upTo);
     const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
     const removed = dropped?.take(upTo) ?? (position === 0 ? [] : replica.removed(position, end));
     const isShown = this.#visibility();
@@ -279,6 +279,9 @@ export class Feed implements WatchedFeed {
  * has ever seen may belong to a write that an election discarded, which will never commit.
  */
 function newestIn(replica: Replica, committed: number): number {
-  const above = replica.above(committed, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
-  return above.at(-1)?.sequence ?? committed;
+  for (let newest = committed; ; ) {
+    const next = replica.firstAbove(newest);
+    if (next === undefined) return newest;
+    newest = next;
+  }
 }

@@ -3,6 +3,7 @@
  * partition enforces the same limit on its own, but there may be hundreds of them.
  */
 
+import { maxOf } from "../base/arrays.ts";
 import { overloaded } from "../replication/leader/refusals.ts";
 import type { Node } from "../replication/node.ts";
 import { sumOver } from "../routing/replicas.ts";
@@ -24,7 +25,12 @@ export class PendingBudget {
     const nowMs = this.#node.clock.nowMs();
     if (nowMs - this.#summedMs >= SUM_TTL_MS) {
       this.#summedMs = nowMs;
-      this.#sum = sumOver(this.#node, ({ leader }) => leader?.pendingBytes ?? 0);
+      const exempt = Array.from(
+        this.#node.groups.values(),
+        ({ leader }) => leader?.exemptBytes ?? 0,
+      );
+      const pending = sumOver(this.#node, ({ leader }) => leader?.pendingBytes ?? 0);
+      this.#sum = pending - maxOf(exempt, 0);
     }
     if (this.#sum >= this.#node.settings.pendingBytes) {
       throw overloaded("Too many writes are waiting for their quorum", "PENDING_BYTES");

@@ -23,11 +23,20 @@ export interface Metadata {
 /**
  * The ID of the collection that a batch creates as its `index`th. A sequence number is used again
  * only if nothing is left of its batch, so no stored member ever belongs to an earlier collection.
+ *
+ * The digits use half of ASCII. Each bit of an index that is too large for its three digits moves
+ * one digit of the ID to the other half, so a batch has 2²⁹ IDs of the same length.
  */
 export function collectionId(type: CollectionType, sequence: number, index: number): string {
-  return (
-    DESCRIPTORS[type].code + toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS)
-  );
+  const { code } = DESCRIPTORS[type];
+  const digits = toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
+  const excess = Math.floor(index / BASE ** INDEX_DIGITS);
+  if (excess === 0) return code + digits;
+  const moved = Array.from(digits, (digit, at) => {
+    const bit = (excess >> (digits.length - 1 - at)) & 1;
+    return String.fromCharCode(digit.charCodeAt(0) ^ (bit * BASE));
+  });
+  return code + moved.join("");
 }
 
 export function formatMetadata({ id, size, bytes, extra }: Metadata): string {

@@ -195,7 +195,7 @@ export class Acceptor {
     const page = replica.above(above, Number.POSITIVE_INFINITY, PAGE_BUDGET);
     const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
     const upTo = entries[entries.length - 1]?.sequence ?? above;
-    const last = replica.above(upTo, Number.POSITIVE_INFINITY, 1).length === 0;
+    const last = replica.firstAbove(upTo) === undefined;
     link.send({ type: "fetched", group, epoch, incarnation, above, upTo, last, entries });
   }
 

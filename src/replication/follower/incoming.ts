@@ -65,7 +65,7 @@ export class OverlayState implements Target {
     this.#continues = keeps >= base.commitWatermark && keeps > 0;
     const above = base.replica.above(committed, UNBOUNDED, divergentBytes);
     const end = above.at(-1)?.sequence ?? committed;
-    this.hopeless = base.replica.above(end, UNBOUNDED, 1).length > 0;
+    this.hopeless = base.replica.firstAbove(end) !== undefined;
     this.#divergent = this.hopeless ? [] : above.map(({ key }) => key);
     this.#isDivergent = new Set(this.#divergent);
   }

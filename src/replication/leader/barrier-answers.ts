@@ -37,8 +37,8 @@ export class BarrierAnswers {
   }
 
   #answer(follower: number, number: number): void {
-    const { group, leader, sender, links, host, linkQueueBytes } = this.#parts;
-    if (sender.queueBytes(follower) > linkQueueBytes) {
+    const { group, leader, sender, links, host } = this.#parts;
+    if (sender.isQueueFull(follower)) {
       // The follower is far behind, and gives up on the barrier.
       return;
     }

@@ -163,7 +163,7 @@ export class Clients implements Proposer {
     if (leader.availableCount < leader.writeQuorum) {
       return this.memory.pausedRefusal ?? tooFewForWrites({ leader, links });
     }
-    if (leader.pendingBytes >= pendingBytes) {
+    if (leader.pendingBytes - leader.exemptBytes >= pendingBytes) {
       return overloaded("Too many writes are waiting for followers", "PENDING_BYTES");
     }
     return undefined;

@@ -145,6 +145,10 @@ export class GroupLeader {
     return this.#leader.pendingBytes;
   }
 
+  get exemptBytes(): number {
+    return this.#leader.exemptBytes;
+  }
+
   /** The state that this node keeps when it steps down, or reports to a candidate. */
   get holding(): Holding {
     const { epoch, replica, commitWatermark } = this;

@@ -122,6 +122,11 @@ export class Leader<Waiter> {
     return this.#pending.bytes;
   }
 
+  /** The part of `pendingBytes` that does not count toward the limit; see LargestItem. */
+  get exemptBytes(): number {
+    return this.#pending.largest.bytes;
+  }
+
   /** How many followers must acknowledge a write that is accepted now. */
   get writeQuorum(): number {
     return this.#quorum.writes;
@@ -373,7 +378,7 @@ export class Leader<Waiter> {
     const page = this.#replica.above(from, until, this.#pageBudget, quota);
     const entries = INJECTED_BUG === "batch-split" ? page.slice(0, 4) : page;
     const newest = entries[entries.length - 1]?.sequence ?? until;
-    const last = this.#replica.above(newest, until, 1).length === 0;
+    const last = this.#replica.firstAbove(newest, until) === undefined;
     const upTo = last ? until : newest;
     progress.pageSent(upTo);
     const { horizon } = this.#replica;
@@ -489,8 +494,7 @@ export class Leader<Waiter> {
    * acknowledgements count only once it is synced, and it then holds all of them.
    */
   #inherit(committed: number, newest: number): PendingWrites<Waiter> {
-    const [entry] = this.#replica.above(committed, newest, 1);
-    const first = entry?.sequence ?? Math.max(committed + 1, newest);
+    const first = this.#replica.firstAbove(committed, newest) ?? Math.max(committed + 1, newest);
     const pending = new PendingWrites<Waiter>(first - 1, committed);
     if (this.#quorum.membership?.outgoing !== undefined) {
       // Nothing may commit until `setVoters` names both halves, even if the new one needs nobody.

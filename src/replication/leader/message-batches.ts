@@ -2,7 +2,7 @@
 import type { Entry } from "../../entries/entry.ts";
 
 /** Approximate size limit of one message in UTF-16 code units. A single write may exceed it. */
-const MESSAGE_UNITS_MAX = 4 * 1024 * 1024;
+export const MESSAGE_UNITS_MAX = 4 * 1024 * 1024;
 
 /** Groups entries by write. The entries of a batch are adjacent and share one sequence number. */
 export function writesOf(entries: readonly Entry[]): (readonly Entry[])[] {

@@ -3,6 +3,7 @@
  * node's rate limit.
  */
 import type { CatchUpPage } from "../../api/replica-state.ts";
+import { MESSAGE_UNITS_MAX } from "./message-batches.ts";
 import type { Held } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
 
@@ -69,7 +70,7 @@ export class PageSender {
   /** Returns the approximate number of bytes sent. */
   #sendNow(follower: number): number {
     const { group, leader, links, host, linkQueueBytes } = this.#parts;
-    const page = leader.nextPage(follower, linkQueueBytes / 4);
+    const page = leader.nextPage(follower, Math.min(linkQueueBytes / 4, MESSAGE_UNITS_MAX));
     if (page === undefined) {
       return 0;
     }

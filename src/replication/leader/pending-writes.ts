@@ -11,6 +11,7 @@
  * The cost is one small object per write and one lookup per acknowledgement. All pending writes are
  * scanned only when a follower is lost or returns empty.
  */
+import { LargestItem } from "../../base/largest-item.ts";
 import { SequenceWindow } from "./sequence-window.ts";
 
 /**
@@ -53,6 +54,7 @@ export interface OutgoingVoters {
 export class PendingWrites<Waiter> {
   /** Approximate size of all pending writes in bytes. */
   bytes = 0;
+  readonly largest = new LargestItem();
   /** In order of acceptance, which is also the order of sequence numbers and deadlines. */
   readonly #writes: SequenceWindow<PendingWrite<Waiter>>;
   readonly #start: number;
@@ -97,6 +99,7 @@ export class PendingWrites<Waiter> {
   add(write: Omit<PendingWrite<Waiter>, "acks" | "holders">): void {
     const { sequence, required, acceptedAtMs, bytes, waiter } = write;
     this.bytes += bytes;
+    this.largest.offer(bytes, sequence);
     // List the fields explicitly: a spread calls into the runtime, and its result must grow for the
     // extra fields.
     this.#writes.add(sequence, {
@@ -254,6 +257,7 @@ export class PendingWrites<Waiter> {
     if (outgoing === undefined || countBits(write.holders & outgoing.voters) >= outgoing.required) {
       this.#writes.delete(write.sequence);
       this.bytes -= write.bytes;
+      if (write.sequence === this.largest.position) this.largest.clear();
       committed.push(write);
     }
   }

@@ -79,6 +79,14 @@ export class Sender {
     );
   }
 
+  /** Whether the unconfirmed bytes exceed the limit, apart from one large message. */
+  isQueueFull(follower: number): boolean {
+    const { links, linkQueueBytes } = this.#parts;
+    const sent = links.peers[follower]?.exemptBytes ?? 0;
+    const exemptBytes = Math.max(sent, this.#delay.exemptBytes(follower));
+    return this.queueBytes(follower) - exemptBytes > linkQueueBytes;
+  }
+
   /** Returns the age in ms of the oldest entry above this watermark. */
   lagMs(watermark: number): number {
     const { leader, clock } = this.#parts;
@@ -182,11 +190,10 @@ export class Sender {
   }
 
   #sendToAll(heartbeat: HeartbeatMessage): void {
-    const { links, linkQueueBytes } = this.#parts;
     this.#sendHeld();
-    links.peers.forEach((peer, index) => {
+    this.#parts.links.peers.forEach((peer, index) => {
       // The limit also applies to heartbeats. A follower that stays silent is disconnected.
-      if (this.queueBytes(index) <= linkQueueBytes) {
+      if (!this.isQueueFull(index)) {
         peer.send(heartbeat);
       }
     });
@@ -259,7 +266,7 @@ export class Sender {
   }
 
   #sendTo(entries: readonly Entry[], isMeant: (follower: number) => boolean): void {
-    const { leader, linkQueueBytes } = this.#parts;
+    const { leader } = this.#parts;
     const recipients: number[] = [];
     const direct: number[] = [];
     this.#parts.links.peers.forEach((_, follower) => {
@@ -276,8 +283,8 @@ export class Sender {
     });
     this.#sendNow(entries, direct);
     for (const follower of recipients) {
-      const queueBytes = this.queueBytes(follower);
-      if (queueBytes > linkQueueBytes) {
+      if (this.isQueueFull(follower)) {
+        const queueBytes = this.queueBytes(follower);
         leader.fellBehind(follower);
         const { node } = this.#parts.links.peers[follower]?.peer ?? {};
         this.#parts.logger.warn("follower.behind", { follower: node, queueBytes });

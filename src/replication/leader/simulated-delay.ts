@@ -5,6 +5,7 @@
  */
 import { maxOf, pushAll } from "../../base/arrays.ts";
 import { DelayLine } from "../../base/delay-line.ts";
+import { LargestItem } from "../../base/largest-item.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, writesOf } from "./message-batches.ts";
@@ -17,6 +18,7 @@ interface Lane {
   connection: number;
   /** Approximate size of the delayed writes in bytes. */
   heldBytes: number;
+  readonly largest: LargestItem;
   /** For each key, when the last delayed batch that writes it is due. */
   readonly heldBatches: Map<string, number>;
 }
@@ -60,6 +62,10 @@ export class SimulatedDelay {
     return this.#laneTo(follower).heldBytes;
   }
 
+  exemptBytes(follower: number): number {
+    return this.#laneTo(follower).largest.bytes;
+  }
+
   connectionLost(follower: number): void {
     this.#laneTo(follower).connection += 1;
   }
@@ -84,8 +90,11 @@ export class SimulatedDelay {
           lane.heldBatches.set(key, dueMs);
         }
       }
-      lane.heldBytes += sizeOfAll(write);
-      if (write[0]?.sequence === tracer.sequence) {
+      const { sequence } = write[0] as Entry;
+      const bytes = sizeOfAll(write);
+      lane.heldBytes += bytes;
+      lane.largest.offer(bytes, sequence);
+      if (sequence === tracer.sequence) {
         tracer.delayed(follower, dueMs - nowMs);
       }
       this.#line.hold(dueMs, { lane, connection: lane.connection, entries: write, dueMs });
@@ -96,6 +105,7 @@ export class SimulatedDelay {
     const batches = new Map<Lane, Entry[]>();
     for (const { lane, connection, entries, dueMs } of due) {
       lane.heldBytes -= sizeOfAll(entries);
+      if (entries[0]?.sequence === lane.largest.position) lane.largest.clear();
       if (entries.length > 1) {
         for (const { key } of entries) {
           if (lane.heldBatches.get(key) === dueMs) {
@@ -116,7 +126,13 @@ export class SimulatedDelay {
   }
 
   #laneTo(follower: number): Lane {
-    this.#lanes[follower] ??= { follower, connection: 0, heldBytes: 0, heldBatches: new Map() };
+    this.#lanes[follower] ??= {
+      follower,
+      connection: 0,
+      heldBytes: 0,
+      largest: new LargestItem(),
+      heldBatches: new Map(),
+    };
     return this.#lanes[follower];
   }
 }

@@ -76,6 +76,9 @@ describe("the version index", () => {
     ["in random order", 5_000, (at: number) => 1 + ((at * 7_919) % 20_011)],
     ["backwards", 5_000, (at: number) => 30_000 - at],
     ["all the same", 600, () => 3],
+    ["in small batches", 5_000, (at: number) => 1 + Math.floor(at / 13)],
+    ["in large batches", 5_000, (at: number) => 1 + Math.floor(at / 3_000)],
+    ["in interleaved batches", 5_000, (at: number) => 1 + (at % 3)],
     ["on both sides of 2^32", 3_000, (at: number) => 2 ** 32 - 5_000 + ((at * 7_919) % 9_973)],
   ])("stays correct through thousands of changes that arrive %s", (_, records, sequenceAt) => {
     const property = fc.property(fc.integer({ min: 1, max: 99_991 }), fc.nat(9), (stride, gone) => {
@@ -86,6 +89,14 @@ describe("the version index", () => {
       run(changes, sequenceAt(12_345));
     });
     fc.assert(property, { numRuns: cases(5) });
+  });
+
+  test("keeps a large batch in the order of its numbers, which a search relies on", () => {
+    const index = new VersionIndex();
+    const numbers = Array.from({ length: 5_003 }, (_, at) => 1 + ((at * 7_919) % 5_003));
+    for (const number of numbers) index.add(7, 10_000 + number);
+    for (const number of numbers) index.renumber(7, 10_000 + number, number);
+    expect([...index.above(6)]).toEqual(numbers.toSorted((a, b) => a - b));
   });
 
   test("stays correct while random records are overwritten and removed", () => {

@@ -46,6 +46,7 @@ const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = 
   ordered: (it) => [...it.ordered(RANGE)],
   run: (it) => [0, 1, 2].map((index) => it.run(RANGE, 3, 0).keyAt(index)),
   above: (it) => it.above(0, ALL, ALL),
+  firstAbove: (it) => it.firstAbove(1),
   dropTombstones: (it) => it.dropTombstones(ALL),
   digest: (it) => it.digest().toHex(),
   compacting: (it) => [[...it.compacting()], [...it.all()]],

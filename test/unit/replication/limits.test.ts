@@ -53,6 +53,31 @@ test("a write is refused as overloaded while too much is in flight to the follow
   await group.outcome(group.write("key", "1"));
 });
 
+test.each([
+  ["PENDING_BYTES", { pendingBytes: PENDING_BYTES }],
+  ["LINK_QUEUE_BYTES", { linkQueueBytes: PENDING_BYTES }],
+  ["LINK_QUEUE_BYTES", { linkQueueBytes: PENDING_BYTES, minDelayMs: 7, maxDelayMs: 7 }],
+])("one write above %s does not make the next ones fail, but two do: %j", async (name, limit) => {
+  const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
+  group.follower(0).start();
+  group.leader.start(limit);
+  await group.untilHolds(() => group.synced === 1);
+  // The second round shows that the exemption ends with its write.
+  for (const bytes of [200_000, 50_000]) {
+    const large = JSON.stringify("x".repeat(bytes));
+    const waiting: Promise<unknown>[] = [];
+    group.stall(0);
+    for (const value of [large, VALUE, large]) {
+      waiting.push(group.write(`key${waiting.length}`, value));
+      await group.clock.advance(5);
+    }
+    expect((await kvErrorOf(() => group.write("key", "1"))).message).toContain(name);
+    group.resume(0);
+    await group.outcome(Promise.all(waiting));
+    await group.untilHolds(() => group.leader.service.readiness().ready);
+  }
+});
+
 /** Starts a group of three whose first follower is connected and synced, but lagging. */
 async function withOneBehind(writeQuorum: number): Promise<MemoryCluster> {
   const group = new MemoryCluster({ followers: 3, writeQuorum, linkQueueBytes: PENDING_BYTES });

@@ -168,6 +168,20 @@ describe("pending writes", () => {
   });
 });
 
+test("one write above a worker's limits does not make the next one fail", async () => {
+  const limits = { pendingBytes: 10_000, linkQueueBytes: 10_000 };
+  const group = await cluster({ workers: 3, partitions: 4, ...limits });
+  const primary = group.primaryOf("a") as WorkerPlace;
+  const others = group.workers.filter((place) => place !== primary);
+  for (const { settings } of others) group.network.stall(settings.address);
+  const large = putAt(primary.service, "a", JSON.stringify("x".repeat(50_000)));
+  await group.clock.advance(10);
+  const small = putAt(primary.service, "a", "1");
+  for (const { settings } of others) group.network.resume(settings.address);
+  await group.outcome(Promise.all([large, small]));
+  expect(primary.service.counters().pendingBytes).toBe(0);
+});
+
 test("a worker with too much replication in flight refuses writes, but stays ready", async () => {
   const group = await cluster({ workers: 3, partitions: 4, linkQueueBytes: 10_000 });
   const [first] = group.workers as [WorkerPlace];
