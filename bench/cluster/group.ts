@@ -22,8 +22,6 @@ export interface GroupOptions {
   readonly numbered?: boolean;
   /** Starts equal members with this FAILOVER_TIMEOUT, so any of them may be the first leader. */
   readonly failoverTimeout?: string;
-  /** With `failoverTimeout`: the port of a proxy through which the others reach a node's port. */
-  readonly proxyOf?: (port: number) => number;
   /** The parent of the nodes' data directories; undefined for in-memory nodes. */
   readonly dataDirectory?: string | undefined;
   /** Default: the result of `nodeCommand`. */
@@ -41,8 +39,6 @@ export class Group {
   readonly addresses: readonly string[];
   readonly #options: GroupOptions;
   readonly #ports: readonly number[];
-  /** The URLs at which the nodes reach each other. */
-  readonly #members: readonly string[];
   readonly #processes: Processes;
   readonly #paused = new Set<number>();
   readonly [Symbol.asyncDispose] = () => this.stop();
@@ -53,8 +49,6 @@ export class Group {
     this.#processes = new Processes(options.logDirectory);
     const scheme = options.security === undefined ? "http" : "https";
     this.addresses = this.#ports.map((port) => `${scheme}://${HOST}:${port}`);
-    const { proxyOf = (port) => port } = options;
-    this.#members = this.#ports.map((port) => `${scheme}://${HOST}:${proxyOf(port)}`);
   }
 
   /** Resolves when the leader is ready and every follower is synced. */
@@ -140,6 +134,13 @@ export class Group {
   /** Resolves when every follower is synced with the leader. */
   async synced(): Promise<void> {
     await this.#untilFollowers("to be synced", ({ connected, synced }) => connected && synced);
+  }
+
+  async upgraded(): Promise<void> {
+    for (const slot of this.running) {
+      const isUpgraded = async () => (await this.statusOf(slot))?.upgraded === true;
+      await this.until("the group to enable its new features", isUpgraded);
+    }
   }
 
   /** Waits for replication and throws BenchError if the nodes differ. Stop all writes first. */
@@ -236,8 +237,7 @@ export class Group {
       ...this.#options.settingsOf?.(slot),
       ...(failoverTimeout === undefined
         ? role
-        : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.#members.join(",") }),
-      ...(this.#options.proxyOf && { ADDRESS: this.#members[slot] ?? "" }),
+        : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.addresses.join(",") }),
     };
   }
 

@@ -6,7 +6,9 @@ import { BenchError } from "../runner/bench-error.ts";
 const STOP_MS_MAX = 4_000;
 const POLL_MS = 20;
 /** Makes a child exit with this process, even if this process is killed. */
-const EXIT_WITH_PARENT = Bun.which("setpriv") ? ["setpriv", "--pdeathsig", "KILL", "--"] : [];
+export const EXIT_WITH_PARENT = Bun.which("setpriv")
+  ? ["setpriv", "--pdeathsig", "KILL", "--"]
+  : [];
 
 interface NodeProcess {
   readonly name: string;

@@ -9,8 +9,8 @@ import { startSweep } from "../load/load.ts";
 import { toRequest } from "../load/request.ts";
 
 const OK = 200;
-/** Longer than REPLICATION_TIMEOUT, after which a worker reports that there is no primary. */
-const CLIENT = { timeoutMs: 6_000, followLeader: false };
+/** Longer than a request's deadline, after which a worker reports that there is no primary. */
+const CLIENT = { timeoutMs: 10_000, followLeader: false };
 const VALUE_BYTES = 100;
 
 export interface PartitionWritersOptions {

@@ -14,11 +14,14 @@ import {
   reportFailovers,
 } from "./failover.ts";
 import { measureIdle } from "./idle.ts";
+import { measureClusterPauses, measureGroupPauses } from "./pauses.ts";
 import { measureRebalance } from "./rebalance.ts";
 
 const PARTS = [
   "failover",
   "auto-failover",
+  "group-pauses",
+  "cluster-pauses",
   "rebalance",
   "throughput",
   "forwarding",
@@ -40,6 +43,7 @@ const OPTIONS = {
   /** The same two counts for the leaders of a single group. */
   groupRounds: extent(2, 0),
   groupShortRounds: extent(3, 1),
+  kills: integer("--kills <count>", "kills for each of the pause parts", [1, 1_000], [100, 3]),
   connections: extent([20, 100], [100]),
   seconds: common.seconds("duration of each load", 3, 1),
   pairs: extent(2, 1),
@@ -56,7 +60,7 @@ export const partitioned = defineSuite({
   command: "bench:partitioned",
   about:
     "Measures a partitioned cluster: killed primaries, a worker that joins, direct and " +
-    "forwarded requests, a worker that returns, and an idle cluster. Takes about twelve minutes.",
+    "forwarded requests, a worker that returns, and an idle cluster. Takes about twenty minutes.",
   options: OPTIONS,
   exitsOnSignal: true,
   async measure(session, options) {
@@ -68,6 +72,8 @@ export const partitioned = defineSuite({
     const parts: Record<(typeof PARTS)[number], (directory: string) => Promise<void>> = {
       failover: (directory) => kill(clusterCases(options), directory),
       "auto-failover": (directory) => kill(groupCases(options), directory),
+      "group-pauses": (directory) => measureGroupPauses(session, directory, options.kills),
+      "cluster-pauses": (directory) => measureClusterPauses(session, directory, options.kills),
       rebalance: (directory) => measureRebalance(results, directory, options.joinKeys),
       throughput: () => measureThroughput(session, options),
       forwarding: () => measureForwarding(session, options),

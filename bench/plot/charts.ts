@@ -12,7 +12,13 @@ export interface Chart {
   readonly title: string;
   readonly subtitle: string;
   readonly xName?: string;
-  readonly panels: readonly { readonly yName: string; readonly points: readonly ChartPoint[] }[];
+  /** All panels of a line chart get the same axes, so that they can be compared. */
+  readonly sharesScales?: boolean;
+  readonly panels: readonly {
+    readonly title?: string;
+    readonly yName: string;
+    readonly points: readonly ChartPoint[];
+  }[];
 }
 
 const PALETTE = [...COLORS, INK_SOFT];
@@ -28,23 +34,25 @@ export function barChart(chart: Chart): Plot {
   return draw(chart, true);
 }
 
-function draw({ name, panels, xName = "", ...texts }: Chart, bars: boolean): Plot {
+function draw({ name, panels, xName = "", sharesScales, ...texts }: Chart, bars: boolean): Plot {
   const base = frame({ ...texts, xName, yName: "" });
   const all = panels.flatMap(({ points }) => points);
   const names = [...new Set(all.map(([series]) => series))];
   const xs = [...new Set(all.map(([, x]) => x))];
   const categories = typeof xs[0] === "string";
-  const lineHeight = panels.length === 1 ? 360 : 200;
+  const lineHeight = panels.length === 1 ? 360 : sharesScales ? 140 : 200;
   const height = bars ? xs.length * (names.length + 1) * BAR_PIXELS : lineHeight;
   const left = bars ? 40 + 7.5 * Math.max(...xs.map((x) => String(x).length)) : 100;
   const xAxes = panels.map((_, gridIndex) => ({
     ...base.xAxis,
     gridIndex,
     inverse: bars,
+    ...(sharesScales && { ...rangeOf(all, 1), name: gridIndex === panels.length - 1 ? xName : "" }),
     ...(categories && { type: "category" as const, data: xs }),
   }));
   const yAxes = panels.map(({ yName }, gridIndex) => {
-    return { ...base.yAxis, gridIndex, name: yName, nameGap: bars ? 34 : 72 };
+    const scale = sharesScales && { ...rangeOf(all, 2), splitNumber: 3 };
+    return { ...base.yAxis, ...scale, gridIndex, name: yName, nameGap: bars ? 34 : 72 };
   });
   const series = panels.flatMap(({ points }, panel) =>
     [...Map.groupBy(points, ([series]) => series)].map(([series, own]) => {
@@ -61,20 +69,26 @@ function draw({ name, panels, xName = "", ...texts }: Chart, bars: boolean): Plo
       return { ...shared, type: "bar" as const, barCategoryGap: BAR_PIXELS, label, data };
     }),
   );
+  const topOf = (panel: number) => TOP + panel * (height + PANEL_GAP);
+  const titles = panels.flatMap(({ title: text }, at) => {
+    const textStyle = { ...base.title.textStyle, fontSize: 16 };
+    return text === undefined ? [] : { text, textStyle, right: 66, top: topOf(at) - 30 };
+  });
   const option: EChartsOption = {
     ...base,
+    title: [base.title, ...titles],
     legend: { left: 24, top: 82, itemGap: 16, textStyle: { fontSize: 14, color: INK } },
-    grid: panels.map((_, at) => ({
-      left,
-      right: 70,
-      height,
-      top: TOP + at * (height + PANEL_GAP),
-    })),
+    grid: panels.map((_, at) => ({ left, right: 70, height, top: topOf(at) })),
     xAxis: bars ? yAxes : xAxes,
     yAxis: bars ? xAxes : yAxes,
     series,
   };
-  return { name, width: 1040, height: TOP + panels.length * (height + PANEL_GAP), option };
+  return { name, width: 1040, height: topOf(panels.length), option };
+}
+
+function rangeOf(points: readonly ChartPoint[], coordinate: 1 | 2) {
+  const values = points.map((point) => Number(point[coordinate]));
+  return { min: Math.floor(Math.min(...values)), max: Math.ceil(Math.max(...values)) };
 }
 
 function rounded(value: number): string {

@@ -1,117 +1,125 @@
-/** A BullMQ producer and its workers, which record what happens to each job outside the store. */
-import { Queue, type RedisOptions, Worker } from "bullmq";
+/**
+ * One library's producer and worker as processes, and what happens to each of their jobs.
+ *
+ * The producer adds a job for each number on its standard input, and exits at its end. Both print
+ * one line per event: `accepted NUMBER`, `ran NUMBER` or `error MESSAGE`.
+ */
+import { type ChildProcessWithoutNullStreams as Child, spawn } from "node:child_process";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { EXIT_WITH_PARENT } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
+import type { Endpoint } from "./store.ts";
+
+export const PYTHON = process.env.TEST_PYTHON ?? "python3";
+const CLIENTS = join(import.meta.dir, "clients");
+export const LIBRARIES = {
+  bullmq: { title: "BullMQ", command: [process.execPath, join(CLIENTS, "bullmq.ts")] },
+  celery: { title: "Celery", command: [PYTHON, join(CLIENTS, "queues.py"), "celery"] },
+  rq: { title: "RQ", command: [PYTHON, join(CLIENTS, "queues.py"), "rq"] },
+};
+export type Library = keyof typeof LIBRARIES;
 
 /** Times are those of `performance.now()`. */
 export interface JobRecord {
   readonly sentAt: number;
-  readonly delayed: boolean;
-  /** When `add` succeeded. */
-  acceptedAt?: number;
+  accepted: boolean;
   /** When a worker started the job; one time for each run. */
   readonly ranAt: number[];
 }
 
-export const WORKERS = 2;
-export const JOB_MS = 5;
-/** Every second job waits this long. The others run at once, so they are hardly ever at risk. */
-export const JOB_DELAY_MS = 1_000;
-export const RECONNECT_MS = 100;
-/** BullMQ's default. */
-export const LOCK_MS = 30_000;
-/** A resent `add` is ignored only while the job with its ID exists. */
-const COMPLETED_JOBS_KEPT = 2_000;
-const WAIT_MS_MAX = 90_000;
-const REPLY_MS_MAX = 2_000;
+const WAIT_MS_MAX = 120_000;
+const STDERR_CHARACTERS_KEPT = 1_000;
 
-export function workerOptions(lockMs: number) {
-  // By default, a job that stalls in two failovers fails without another run.
-  const stalls = { stalledInterval: Math.ceil(lockMs / 6), maxStalledCount: 100 };
-  return { concurrency: 25, lockDuration: lockMs, ...stalls };
-}
-
-export class Application implements AsyncDisposable {
+export class Application implements Disposable {
+  readonly title: string;
   readonly jobs: JobRecord[] = [];
-  /** The messages of failed calls and of the workers' errors, with their counts. */
-  readonly errors = new Map<string, number>();
-  readonly #queue: Queue;
-  readonly #workers: Worker[];
-  #timer: Timer | undefined;
-  #unanswered = 0;
+  /** What the producer's calls threw and the library reported. */
+  readonly errors: { readonly at: number; readonly message: string }[] = [];
+  /** When the worker exited. It is then restarted, as a supervisor would do. */
+  readonly exits: number[] = [];
+  readonly #children = new Set<Child>();
+  readonly #producer: Child;
+  #stderr = "";
 
-  constructor(store: RedisOptions, lockMs: number) {
-    const connection = { ...store, maxRetriesPerRequest: null, retryStrategy: () => RECONNECT_MS };
-    const defaultJobOptions = { removeOnComplete: COMPLETED_JOBS_KEPT };
-    this.#queue = new Queue("jobs", { connection, defaultJobOptions }).on("error", this.#note);
-    const perform = async ({ data }: { data: { index: number } }) => {
-      this.jobs[data.index]?.ranAt.push(performance.now());
-      await Bun.sleep(JOB_MS);
+  constructor(library: Library, endpoint: Endpoint) {
+    const { title, command } = LIBRARIES[library];
+    const start = (role: string) => this.#start([...command, role, JSON.stringify(endpoint)]);
+    const startWorker = () => {
+      start("worker").on("exit", () => {
+        this.exits.push(performance.now());
+        startWorker();
+      });
     };
-    this.#workers = Array.from({ length: WORKERS }, () =>
-      new Worker("jobs", perform, { connection, ...workerOptions(lockMs) }).on("error", this.#note),
-    );
+    this.title = title;
+    this.#producer = start("producer");
+    startWorker();
+    process.on("exit", this[Symbol.dispose]);
   }
 
-  /** Adds jobs at a fixed rate, whether or not the store answers. */
-  async start(perSecond: number): Promise<void> {
-    await Promise.all([this.#queue, ...this.#workers].map((each) => each.waitUntilReady()));
-    const startedAt = performance.now();
-    this.#timer = setInterval(() => {
-      const due = ((performance.now() - startedAt) * perSecond) / 1000;
-      while (this.jobs.length < due) void this.#add();
-    }, 1000 / perSecond);
+  add(): void {
+    this.#producer.stdin.write(`${this.jobs.length}\n`);
+    this.jobs.push({ sentAt: performance.now(), accepted: false, ranAt: [] });
   }
 
-  /** Waits until a job that is sent from now on has run, so the workers have no backlog. */
-  async untilServing(): Promise<void> {
+  /** Waits until a job that is sent from now on has run, so the worker has no backlog. */
+  untilServing(): Promise<void> {
     const first = this.jobs.length;
     const hasRun = () => this.jobs.slice(first).some(({ ranAt }) => ranAt.length > 0);
-    await this.#until("a new job to run", hasRun);
+    return this.#until("a new job to run", hasRun);
   }
 
-  /** Stops adding jobs, and waits until the queue has none left to run, including stalled ones. */
-  async drain(): Promise<void> {
-    clearInterval(this.#timer);
-    await this.#until("every add to be answered", () => this.#unanswered === 0);
-    await this.#until("the queue to be empty", async () => {
-      const left = this.#queue.getJobCountByTypes("waiting", "active", "delayed").catch(() => 1);
-      return (await Promise.race([left, Bun.sleep(REPLY_MS_MAX)])) === 0;
-    });
+  /** Sends one job, and waits until it has run. Without other load, the worker is then idle. */
+  flush(): Promise<void> {
+    const served = this.untilServing();
+    this.add();
+    return served;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    clearInterval(this.#timer);
-    await Promise.all([...this.#workers.map((each) => each.close(true)), this.#queue.disconnect()]);
+  finish(): Promise<void> {
+    this.#producer.stdin.end();
+    return this.#until("the queue to be empty", () => this.#producer.exitCode === 0);
   }
 
-  async #until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    const deadline = performance.now() + WAIT_MS_MAX;
-    while (!(await condition())) {
-      if (performance.now() > deadline) {
-        const errors = [...this.errors.keys()].join("; ") || "none";
-        throw new BenchError(`Timed out waiting for ${what}. BullMQ's errors: ${errors}`);
-      }
-      await Bun.sleep(50);
+  readonly [Symbol.dispose] = (): void => {
+    process.off("exit", this[Symbol.dispose]);
+    for (const child of this.#children) {
+      child.removeAllListeners("exit");
+      // Celery and RQ run jobs in child processes, so the signal goes to the process group.
+      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
     }
-  }
-
-  async #add(): Promise<void> {
-    const index = this.jobs.length;
-    const job: JobRecord = { sentAt: performance.now(), delayed: index % 2 === 1, ranAt: [] };
-    const delay = job.delayed ? JOB_DELAY_MS : 0;
-    this.jobs.push(job);
-    this.#unanswered++;
-    try {
-      await this.#queue.add("job", { index }, { jobId: `job-${index}`, delay });
-      job.acceptedAt = performance.now();
-    } catch (error) {
-      this.#note(error as Error);
-    }
-    this.#unanswered--;
-  }
-
-  readonly #note = ({ message }: Error): void => {
-    const kind = message.replace(/(?<=job-|127\.0\.0\.1:)\d+/g, "N");
-    this.errors.set(kind, (this.errors.get(kind) ?? 0) + 1);
   };
+
+  #start(command: readonly string[]): Child {
+    const [program = "", ...words] = [...EXIT_WITH_PARENT, ...command];
+    // A variable such as CELERY_BROKER_URL must not redirect the load.
+    const env = { PATH: process.env.PATH, HOME: process.env.HOME };
+    const child = spawn(program, words, { env, detached: true });
+    this.#children.add(child.on("exit", () => this.#children.delete(child)));
+    createInterface({ input: child.stdout }).on("line", (line) => this.#record(line));
+    child.stdin.on("error", (error) => this.#record(`error ${error}`));
+    child.stderr.on("data", (text) => {
+      this.#stderr = (this.#stderr + text).slice(-STDERR_CHARACTERS_KEPT);
+    });
+    return child;
+  }
+
+  #record(line: string): void {
+    const [, event, detail = ""] = /^(\w+) (.*)/.exec(line) ?? [];
+    const job = this.jobs[Number(detail)];
+    if (event === "accepted" && job) job.accepted = true;
+    if (event === "ran") job?.ranAt.push(performance.now());
+    if (event === "error") this.errors.push({ at: performance.now(), message: detail.trim() });
+  }
+
+  async #until(what: string, condition: () => boolean): Promise<void> {
+    const deadline = performance.now() + WAIT_MS_MAX;
+    while (!condition()) {
+      if (performance.now() > deadline) {
+        const output = `${this.errors.at(-1)?.message ?? ""}\n${this.#stderr}`;
+        throw new BenchError(`${this.title} timed out waiting for ${what}. It printed: ${output}`);
+      }
+      await Bun.sleep(20);
+    }
+  }
 }

@@ -5,16 +5,15 @@ import { Redis } from "ioredis";
 import { freePorts, HOST } from "../cluster/node-process.ts";
 import { Processes } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
-import { delayPort, type Store, type StoreOptions } from "./store.ts";
+import {
+  type Fault,
+  FREEZE_TIMEOUTS,
+  SENTINEL_NAME as NAME,
+  type Store,
+  type StoreOptions,
+} from "./store.ts";
 
-const NAME = "queue";
 const WAIT = { msMax: 120_000, everyMs: 250 };
-
-/** Replicas and Sentinels know a node only by its announced port; clients use its own. */
-interface Node {
-  readonly port: number;
-  readonly announced: number;
-}
 
 export async function startSentinelStore(options: StoreOptions): Promise<Store> {
   await using onError = new AsyncDisposableStack();
@@ -27,95 +26,90 @@ export async function startSentinelStore(options: StoreOptions): Promise<Store> 
 class SentinelStore implements Store {
   description = "";
   readonly #options: StoreOptions;
-  readonly #stack = new AsyncDisposableStack();
   readonly #processes: Processes;
-  readonly #nodes: readonly Node[];
+  readonly #nodes = freePorts(3);
   readonly #sentinels = freePorts(3);
-  #primary: Node;
-  readonly [Symbol.asyncDispose] = () => this.#stack.disposeAsync();
+  readonly endpoint = { host: HOST, ports: this.#sentinels, sentinelName: NAME };
+  #primary = this.#nodes[0] ?? 0;
+  readonly [Symbol.asyncDispose] = () => this.#processes.stop();
 
   constructor(options: StoreOptions) {
     this.#options = options;
-    this.#processes = this.#stack.use(new Processes(options.logDirectory));
-    this.#nodes = freePorts(3).map((port) => {
-      return { port, announced: delayPort(port, options.delayMs, this.#stack) };
-    });
-    this.#primary = this.#nodes[0] as Node;
-  }
-
-  get connection() {
-    const at = (port: number) => ({ host: HOST, port });
-    const natMap = Object.fromEntries(
-      this.#nodes.map(({ port, announced }) => [`${HOST}:${announced}`, at(port)]),
-    );
-    return { name: NAME, sentinels: this.#sentinels.map(at), failoverDetector: true, natMap };
+    this.#processes = new Processes(options.logDirectory);
   }
 
   async start(): Promise<void> {
     const { timeoutMs } = this.#options;
     // A split vote is repeated after twice this time, which is six minutes by default.
     const failoverTimeoutMs = 2 * timeoutMs;
-    await this.#startNodes(this.#nodes);
+    for (const port of this.#nodes) this.#startNode(port);
+    await this.#untilReplicating();
     for (const port of this.#sentinels) {
       this.#run("redis-sentinel", port, [
-        `sentinel monitor ${NAME} ${HOST} ${this.#primary.announced} 2`,
+        `sentinel monitor ${NAME} ${HOST} ${this.#primary} 2`,
         `sentinel down-after-milliseconds ${NAME} ${timeoutMs}`,
         `sentinel failover-timeout ${NAME} ${failoverTimeoutMs}`,
       ]);
     }
-    await this.#untilHealthy();
-    const version = /redis_version:(\S+)/.exec(await ask<string>(this.#primary.port, "INFO"))?.[1];
+    await this.prepare();
+    const version = /redis_version:(\S+)/.exec(await ask<string>(this.#primary, "INFO"))?.[1];
     this.description =
       `${version}, a primary and two replicas in memory, three Sentinels with a quorum of 2, ` +
       `down-after-milliseconds ${timeoutMs}, failover-timeout ${failoverTimeoutMs}`;
   }
 
-  async failOver(): Promise<number> {
-    await this.#untilHealthy();
-    const [killed, killedAt] = [this.#primary, performance.now()];
-    await this.#processes.kill([`redis-server-${killed.port}`]);
-    await this.#untilAgreed("a new primary", ({ port }) => port !== killed.announced);
-    await this.#startNodes([killed]);
-    await this.#untilHealthy();
-    return killedAt;
+  prepare(): Promise<void> {
+    return this.#untilAgreed("the Sentinels to see every node", ({ healthy }) => healthy);
   }
 
-  async #startNodes(nodes: readonly Node[]): Promise<void> {
-    const primary = this.#primary;
-    for (const node of nodes) {
-      this.#run("redis-server", node.port, [
-        ...['save ""', "maxmemory-policy noeviction", `replica-announce-port ${node.announced}`],
-        // By default, a full synchronization starts after five seconds, and leaves a file behind.
-        ...["repl-diskless-sync-delay 0", "repl-diskless-load swapdb"],
-        ...(node === primary ? [] : [`replicaof ${HOST} ${primary.announced}`]),
-      ]);
+  async failOver(fault: Fault): Promise<number> {
+    const [failed, at] = [this.#primary, performance.now()];
+    const name = `redis-server-${failed}`;
+    if (fault === "kill") await this.#processes.kill([name]);
+    else {
+      this.#processes.signal(name, "SIGSTOP");
+      await Bun.sleep(FREEZE_TIMEOUTS * this.#options.timeoutMs);
     }
+    await this.#untilAgreed("a new primary", ({ port }) => port !== failed);
+    if (fault === "kill") this.#startNode(failed);
+    else this.#processes.signal(name, "SIGCONT");
+    await this.#untilReplicating();
+    return at;
+  }
+
+  #startNode(port: number): void {
+    this.#run("redis-server", port, [
+      ...['save ""', "maxmemory-policy noeviction"],
+      // By default, a full synchronization starts after five seconds, and leaves a file behind.
+      ...["repl-diskless-sync-delay 0", "repl-diskless-load swapdb"],
+      ...(port === this.#primary ? [] : [`replicaof ${HOST} ${this.#primary}`]),
+    ]);
+  }
+
+  async #untilReplicating(): Promise<void> {
     const isReplicating = async () => {
-      const info = await ask<string>(primary.port, "INFO", "replication");
+      const info = await ask<string>(this.#primary, "INFO", "replication");
       return info.match(/state=online/g)?.length === 2;
     };
     await this.#processes.until("two replicas to be online", isReplicating, WAIT);
   }
 
-  #run(program: string, port: number, lines: readonly string[]): void {
+  #run(program: "redis-server" | "redis-sentinel", port: number, lines: readonly string[]): void {
     const { directory } = this.#options;
     const file = join(directory, `${port}.conf`);
     writeFileSync(
       file,
       [`bind ${HOST}`, `port ${port}`, `dir "${directory}"`, ...lines].join("\n"),
     );
-    this.#processes.start(`${program}-${port}`, [program, file]);
-  }
-
-  #untilHealthy(): Promise<void> {
-    return this.#untilAgreed("the Sentinels to see every node", ({ healthy }) => healthy);
+    const mode = program === "redis-sentinel" ? ["--sentinel"] : [];
+    this.#processes.start(`${program}-${port}`, ["redis-server", file, ...mode]);
   }
 
   /** Waits until all Sentinels name the same primary, and `accept` accepts their views. */
   #untilAgreed(what: string, accept: (view: View) => boolean): Promise<void> {
     const isAgreed = async () => {
       const views = await Promise.all(this.#sentinels.map(viewOf));
-      const named = this.#nodes.find((node) => views.every(({ port }) => port === node.announced));
+      const named = this.#nodes.find((node) => views.every(({ port }) => port === node));
       if (named === undefined || !views.every(accept)) return false;
       this.#primary = named;
       return true;
@@ -126,7 +120,7 @@ class SentinelStore implements Store {
 
 /** What one Sentinel knows. */
 interface View {
-  /** The announced port of the primary. */
+  /** The port of the primary. */
   readonly port: number;
   /** The primary, both replicas and both other Sentinels are up. */
   readonly healthy: boolean;

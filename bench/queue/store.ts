@@ -1,7 +1,10 @@
 /** What the failover experiment needs from a replicated store. */
-import type { RedisOptions } from "bullmq";
-import { freePorts } from "../cluster/node-process.ts";
-import { DelayingProxy } from "../remote/delaying-proxy.ts";
+
+export type Fault = "kill" | "freeze";
+
+export const SENTINEL_NAME = "mymaster";
+/** A freeze lasts for this many times `timeoutMs`, and at least until there is a new leader. */
+export const FREEZE_TIMEOUTS = 3;
 
 export interface StoreOptions {
   /** An empty directory for configuration files. */
@@ -9,25 +12,23 @@ export interface StoreOptions {
   readonly logDirectory: string;
   /** How long the leader must be silent to count as failed. */
   readonly timeoutMs: number;
-  /** The delay between nodes in each direction. With 0, they connect directly. */
-  readonly delayMs: number;
+}
+
+/** Where clients connect: to one node, or to Sentinels if there is a `sentinelName`. */
+export interface Endpoint {
+  readonly host: string;
+  readonly ports: readonly number[];
+  readonly sentinelName?: string;
 }
 
 export interface Store extends AsyncDisposable {
   readonly description: string;
-  /** How ioredis finds a node that serves it. */
-  readonly connection: RedisOptions;
+  readonly endpoint: Endpoint;
+  /** Resolves when the store is ready for the next fault. No jobs are added meanwhile. */
+  prepare(): Promise<void>;
   /**
-   * Kills the leader, waits for its successor, and restarts the killed node without its data.
-   * Resolves when all three nodes replicate again, with the `performance.now()` of the kill.
+   * Kills or freezes the leader, waits for its successor, and restarts the node without its data or
+   * resumes it. Resolves when all nodes replicate again, with the `performance.now()` of the fault.
    */
-  failOver(): Promise<number>;
-}
-
-/** Starts a proxy in front of `port`, which closes with `stack`, and returns the proxy's port. */
-export function delayPort(port: number, delayMs: number, stack: AsyncDisposableStack): number {
-  if (delayMs === 0) return port;
-  const [proxyPort = 0] = freePorts(1);
-  stack.use(new DelayingProxy(proxyPort, port)).delayMs = delayMs;
-  return proxyPort;
+  failOver(fault: Fault): Promise<number>;
 }

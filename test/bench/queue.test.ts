@@ -1,33 +1,46 @@
-/** The failover experiment of `bench:queue`: its counting, and one kill of a real leader. */
+/** The failover experiment of `bench:queue`: its counting, and faults of a real leader. */
 import { expect, test } from "bun:test";
+import { PYTHON } from "../../bench/queue/application.ts";
 import { runExperiment, toRounds } from "../../bench/queue/experiment.ts";
 import { startKvnodeStore } from "../../bench/queue/kvnode-store.ts";
+import { has, succeeds } from "../support/needs.ts";
 import { createSeededRandom } from "../support/seeded-random.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 
-test("lost, repeated and rejected jobs and the longest gaps are counted for each kill", () => {
+test("lost and repeated jobs, errors, exits and the pause are counted for each fault", () => {
   const jobs = [
-    { sentAt: 1, acceptedAt: 2, ranAt: [3, 80] },
-    { sentAt: 9, acceptedAt: 11, ranAt: [] },
-    { sentAt: 12, ranAt: [] },
-    { sentAt: 13, acceptedAt: 70, ranAt: [90] },
-    { sentAt: 101, acceptedAt: 150, ranAt: [160] },
-  ].map((job) => ({ ...job, delayed: false }));
-  const kills = [10, 110].map((at) => ({ at, recoveredAt: at + 90 }));
-  expect(toRounds(jobs, kills)).toMatchObject([
-    { accepted: 3, rejected: 1, lost: 1, repeated: 1, noAcceptMs: 59, noRunMs: 70 },
-    { accepted: 1, rejected: 0, lost: 0, repeated: 0, noAcceptMs: 50, noRunMs: 50 },
+    { sentAt: 1, accepted: true, ranAt: [3, 80] },
+    { sentAt: 9, accepted: true, ranAt: [] },
+    { sentAt: 12, accepted: false, ranAt: [] },
+    { sentAt: 101, accepted: true, ranAt: [105] },
+    { sentAt: 111, accepted: true, ranAt: [125] },
+  ];
+  const observed = { title: "RQ", jobs, errors: [{ at: 12, message: "closed" }], exits: [300] };
+  const kills = [10, 110].map((at) => ({ fault: "kill" as const, at, recoveredAt: at + 90 }));
+  expect(toRounds(observed, kills)).toMatchObject([
+    { accepted: 2, lost: 1, repeated: 1, errors: 1, exits: 0, pauseMs: 77 },
+    { accepted: 2, lost: 0, repeated: 0, errors: 0, exits: 1, pauseMs: 20 },
   ]);
 });
 
-test("BullMQ loses no accepted job if the leader is killed while replication lags", async () => {
+const hasPython = has("Celery and RQ", succeeds(PYTHON, "-c", "import redis, celery, rq"));
+
+test.if(hasPython)("queues at a surviving node only pause when the leader fails", async () => {
   const directory = makeDirectory();
-  const options = { directory, logDirectory: directory, timeoutMs: 1_000, delayMs: 20 };
+  const options = { directory, logDirectory: directory, timeoutMs: 2_000 };
   await using store = await startKvnodeStore(options);
-  const plan = { kills: 1, rate: 20, steadyMs: 100, lockMs: 3_000, random: createSeededRandom(1) };
-  const { rounds } = await runExperiment(store, plan);
-  expect(rounds).toMatchObject([{ lost: 0 }]);
-  expect(rounds[0]?.accepted).toBeGreaterThan(0);
+  const { applications, failovers } = await runExperiment(store, {
+    libraries: ["bullmq", "celery", "rq"],
+    faults: ["kill", "freeze"],
+    rate: 5,
+    random: createSeededRandom(1),
+  });
+  const clean = { lost: 0, repeated: 0, exits: 0 };
+  for (const each of applications) {
+    expect(each.errors).toEqual([]);
+    expect(each.jobs.filter(({ accepted }) => !accepted)).toEqual([]);
+    expect(toRounds(each, failovers)).toMatchObject([clean, clean]);
+  }
 });
