@@ -28,6 +28,7 @@ export interface JobRecord {
   readonly ranAt: number[];
 }
 
+const HUNG_MS = 45_000;
 const WAIT_MS_MAX = 120_000;
 const STDERR_CHARACTERS_KEPT = 1_000;
 
@@ -40,6 +41,7 @@ export class Application implements Disposable {
   readonly exits: number[] = [];
   readonly #children = new Set<Child>();
   readonly #producer: Child;
+  #lastRunAt = 0;
   #stderr = "";
 
   constructor(library: Library, endpoint: Endpoint) {
@@ -47,7 +49,8 @@ export class Application implements Disposable {
     const start = (role: string) => this.#start([...command, role, JSON.stringify(endpoint)]);
     const startWorker = () => {
       start("worker").on("exit", () => {
-        this.exits.push(performance.now());
+        // Restarts that fail during the same outage count as one exit.
+        if (this.#lastRunAt > (this.exits.at(-1) ?? 0)) this.exits.push(performance.now());
         startWorker();
       });
     };
@@ -66,7 +69,12 @@ export class Application implements Disposable {
   untilServing(): Promise<void> {
     const first = this.jobs.length;
     const hasRun = () => this.jobs.slice(first).some(({ ranAt }) => ranAt.length > 0);
-    return this.#until("a new job to run", hasRun);
+    const watchdog = setTimeout(() => {
+      this.#record("error The worker stopped running jobs, so the benchmark restarted it.");
+      for (const child of this.#children) if (child !== this.#producer) kill(child);
+      this.add();
+    }, HUNG_MS);
+    return this.#until("a new job to run", hasRun).finally(() => clearTimeout(watchdog));
   }
 
   /** Sends one job, and waits until it has run. Without other load, the worker is then idle. */
@@ -83,11 +91,7 @@ export class Application implements Disposable {
 
   readonly [Symbol.dispose] = (): void => {
     process.off("exit", this[Symbol.dispose]);
-    for (const child of this.#children) {
-      child.removeAllListeners("exit");
-      // Celery and RQ run jobs in child processes, so the signal goes to the process group.
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
-    }
+    for (const child of this.#children) kill(child.removeAllListeners("exit"));
   };
 
   #start(command: readonly string[]): Child {
@@ -108,7 +112,10 @@ export class Application implements Disposable {
     const [, event, detail = ""] = /^(\w+) (.*)/.exec(line) ?? [];
     const job = this.jobs[Number(detail)];
     if (event === "accepted" && job) job.accepted = true;
-    if (event === "ran") job?.ranAt.push(performance.now());
+    if (event === "ran") {
+      this.#lastRunAt = performance.now();
+      job?.ranAt.push(this.#lastRunAt);
+    }
     if (event === "error") this.errors.push({ at: performance.now(), message: detail.trim() });
   }
 
@@ -122,4 +129,9 @@ export class Application implements Disposable {
       await Bun.sleep(20);
     }
   }
+}
+
+/** Celery and RQ run jobs in child processes, so the signal goes to the process group. */
+function kill({ pid }: Child): void {
+  if (pid !== undefined) process.kill(-pid, "SIGKILL");
 }

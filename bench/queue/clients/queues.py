@@ -10,6 +10,10 @@ def report(event, detail):
     os.write(1, f"\n{event} {detail}\n".encode())
 
 
+def describe(error):
+    return f"{type(error).__name__}: {error}"
+
+
 def run(job):
     report("ran", job)
 
@@ -18,7 +22,7 @@ class ErrorReporter(logging.Handler):
     def emit(self, record):
         # Celery logs a lost connection as a warning with an exception.
         if record.levelno >= logging.ERROR or record.exc_info:
-            cause = repr(record.exc_info[1]) if record.exc_info else ""
+            cause = describe(record.exc_info[1]) if record.exc_info else ""
             report("error", f"{record.getMessage()} {cause}")
 
 
@@ -59,4 +63,4 @@ if __name__ == "__main__":
                 add(job)
                 report("accepted", job)
             except Exception as error:
-                report("error", repr(error))
+                report("error", describe(error))
