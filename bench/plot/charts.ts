@@ -22,6 +22,7 @@ export interface Chart {
 }
 
 const PALETTE = [...COLORS, INK_SOFT];
+const WIDTH = 1040;
 const TOP = 124;
 const PANEL_GAP = 72;
 const BAR_PIXELS = 17;
@@ -72,7 +73,9 @@ function draw({ name, panels, xName = "", sharesScales, ...texts }: Chart, bars:
   const topOf = (panel: number) => TOP + panel * (height + PANEL_GAP);
   const titles = panels.flatMap(({ title: text }, at) => {
     const textStyle = { ...base.title.textStyle, fontSize: 16 };
-    return text === undefined ? [] : { text, textStyle, right: 66, top: topOf(at) - 30 };
+    return text === undefined
+      ? []
+      : { text, textStyle, left: WIDTH - 65, textAlign: "right" as const, top: topOf(at) - 30 };
   });
   const option: EChartsOption = {
     ...base,
@@ -83,11 +86,11 @@ function draw({ name, panels, xName = "", sharesScales, ...texts }: Chart, bars:
     yAxis: bars ? xAxes : yAxes,
     series,
   };
-  return { name, width: 1040, height: topOf(panels.length), option };
+  return { name, width: WIDTH, height: topOf(panels.length), option };
 }
 
 function rangeOf(points: readonly ChartPoint[], coordinate: 1 | 2) {
-  const values = points.map((point) => Number(point[coordinate]));
+  const values = points.map((point) => Number(point[coordinate])).filter(Number.isFinite);
   return { min: Math.floor(Math.min(...values)), max: Math.ceil(Math.max(...values)) };
 }
 

@@ -16,7 +16,7 @@ export interface Plan {
 /** The load runs on a healthy store for one to two times this long before each fault. */
 export const STEADY_MS = 1_000;
 /** The load continues for at least this long after a fault. */
-const AFTER_MS = 3_000;
+const AFTER_MS = 6_000;
 
 export interface Failover {
   readonly fault: Fault;

@@ -36,7 +36,7 @@ export const queue = defineBenchmark({
     libraries: names("--libraries <list>", "queues to run", ["bullmq", "celery", "rq"] as const),
     kills: integer("--kills <count>", "kills per system", [1, 1_000], [20, 2]),
     freezes: integer("--freezes <count>", "freezes per system", [0, 1_000], [5, 1]),
-    rate: integer("--rate <count>", "jobs per second for each library", [1, 1_000], [10]),
+    rate: integer("--rate <count>", "jobs per second for each library", [1, 1_000], [5]),
     timeoutMs: integer("--timeout <ms>", "failure detection time", [1_000, 10_000], [2_000]),
     seed: common.seed("random seed for the times of the faults"),
     quick: flag("--quick", "use two kills and one freeze"),

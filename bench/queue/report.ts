@@ -99,8 +99,8 @@ function typicalLatencies({ failovers, applications }: Case, fault: Fault) {
   if (typical === undefined) return [];
   const { at, recoveredAt } = typical;
   return applications.flatMap(({ title, jobs }) =>
-    jobs.flatMap(({ sentAt, ranAt: [ranAt] }) => {
-      if (ranAt === undefined || sentAt < at - STEADY_MS || sentAt > recoveredAt) return [];
+    jobs.flatMap(({ sentAt, ranAt: [ranAt = Number.NaN] }) => {
+      if (sentAt < at - STEADY_MS || sentAt > recoveredAt) return [];
       return [[title, (sentAt - at) / 1000, (ranAt - sentAt) / 1000] as const];
     }),
   );
@@ -115,8 +115,8 @@ function plotOf(cases: readonly Case[], fault: Fault) {
     name: fault,
     title: `Job latency around one ${fault} of the leader`,
     subtitle:
-      "From submitting a job until a worker starts it, with default library settings. " +
-      `Each panel shows its ${fault} with the median pause.`,
+      `From submission to start, with default library settings, for the ${fault} with the median ` +
+      "pause. Gaps are jobs that were refused or lost.",
     xName: `time of submission, in seconds since the ${fault}`,
     sharesScales: true,
     panels,
