@@ -77,7 +77,7 @@ export function describePoint({ workload, connections }: Point): string {
 const STORED_BYTES_MAX = 64 * 2 ** 20;
 /** Stays well below LINK_QUEUE_BYTES, above which the leader rejects writes. */
 export const IN_FLIGHT_BYTES_MAX = 4 * 2 ** 20;
-/** MAX_VALUE_BYTES is 1 MiB and includes the two quotes of a JSON string. */
+/** Earlier releases allow 1 MiB, including the two quotes of a JSON string. */
 const VALUE_BYTES_MAX = 2 ** 20 - 2;
 
 /** Writes of a given size, with fewer connections and keys if the values are large. */

@@ -2,9 +2,8 @@
 import { refusal } from "../base/errors.ts";
 import { isWellFormed, partsOf } from "../entries/collections/member-json.ts";
 import { isIdName } from "../entries/collections/stream-entry.ts";
-import { fits } from "../entries/value.ts";
 import type { Load } from "./operations.ts";
-import { valueTooLarge } from "./transaction.ts";
+import { checkValueBytes } from "./transaction.ts";
 
 /** Throws `too_large` or `invalid_request` for what the Redis port would not store either. */
 export function checkLoad(load: Load, maxValueBytes: number): Load {
@@ -14,10 +13,7 @@ export function checkLoad(load: Load, maxValueBytes: number): Load {
     throw refusal("invalid_request", "A member is malformed; clients should use the HTTP API.");
   }
   for (const member of members) {
-    const isSmall = partsOf(type, member).every((value) =>
-      fits({ value, type: "string" }, maxValueBytes),
-    );
-    if (!isSmall) throw valueTooLarge(maxValueBytes);
+    for (const part of partsOf(type, member)) checkValueBytes(part.length, maxValueBytes);
   }
   return load;
 }

@@ -4,6 +4,7 @@
  */
 
 import { KvError, refusal } from "../base/errors.ts";
+import { type PresentValue, sizeOf } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import type { RequestId } from "./idempotency-key.ts";
 import type { Operation, Result } from "./operations.ts";
@@ -11,10 +12,11 @@ import type { SlotAttempt } from "./slot.ts";
 
 const MIB = 1024 * 1024;
 
-/** Ten years. A longer TTL is almost certainly a mistake. */
-export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
+/** It reaches beyond the year 9999, and release 0.3 accepts it in a forwarded request. */
+export const TTL_YEARS_MAX = 8_000;
+export const TTL_MS_MAX = TTL_YEARS_MAX * 365 * 24 * 3_600_000;
 
-/** The maximum size of a batch's body. */
+/** What a batch or a Redis command may always contain besides one value of the maximum size. */
 export const BATCH_BYTES_MAX = 4 * MIB;
 
 /**
@@ -34,9 +36,12 @@ export function replyBytesOf(settings: { maxMemoryBytes?: number; maxValueBytes:
   return Math.ceil(bytes / MIB) * MIB;
 }
 
-export function touchesTooMuch(bytesMax = TOUCHED_BYTES_MAX): KvError {
+export function touchesTooMuch(bytesMax: number, bytes: number): KvError {
   const limit = `${Math.floor(bytesMax / MIB)} MiB`;
-  return refusal("too_large", `These values exceed ${limit} in total; request fewer at once.`);
+  return refusal(
+    "too_large",
+    `These values exceed ${limit} in total, with at least ${bytes} bytes; request fewer at once.`,
+  );
 }
 
 /** The error has no field of its own, because a leader of release 0.3 would not send it. */
@@ -44,12 +49,21 @@ export function isTouchesTooMuch(error: unknown): boolean {
   return error instanceof KvError && error.message.startsWith("These values exceed");
 }
 
-export function valueTooLarge(maxValueBytes: number): KvError {
-  return refusal(
+/** Throws `too_large` unless a value of this size may be stored. */
+export function checkValueBytes(bytes: number, maxValueBytes: number): void {
+  if (bytes <= maxValueBytes) return;
+  throw refusal(
     "too_large",
-    `The value is larger than ${maxValueBytes} bytes of JSON text; send a smaller one.`,
+    `A value of ${bytes} bytes exceeds the limit of ${maxValueBytes}; shorten it, or raise ` +
+      "MAX_VALUE_BYTES.",
     { maxValueBytes },
   );
+}
+
+/** Like `checkValueBytes`, but measures the value only if it may be too large. */
+export function checkValueSize(value: PresentValue, maxValueBytes: number): void {
+  // A UTF-16 unit takes at most three bytes.
+  if (3 * value.value.length > maxValueBytes) checkValueBytes(sizeOf(value), maxValueBytes);
 }
 
 /** A precondition of a transaction. Every field that is set must hold. */

@@ -73,12 +73,17 @@ export function readMs(text: unknown, bare?: Unit): number | undefined {
 
 /** Converts an amount to milliseconds without floating-point noise: 0.1s is exactly 100. */
 export function durationMs(amount: number, unit: Unit): number {
-  return Number((amount * UNIT_MS[unit]).toPrecision(12));
+  return withoutNoise(amount * UNIT_MS[unit]);
+}
+
+/** A TTL of centuries has more than twelve digits, and keeps all of them. */
+function withoutNoise(ms: number): number {
+  return ms >= 1e12 ? Math.round(ms) : Number(ms.toPrecision(12));
 }
 
 /** Formats milliseconds: 0 → `0ms`, 0.1 → `0.1ms`, 2000 → `2s`, 90000 → `90s`. */
 export function formatDuration(ms: number): string {
   if (ms >= 3_600_000 && ms % 3_600_000 === 0) return `${ms / 3_600_000}h`;
   if (ms >= 1_000 && ms % 100 === 0) return `${ms / 1_000}s`;
-  return `${Number(ms.toPrecision(12))}ms`;
+  return `${withoutNoise(ms)}ms`;
 }

@@ -2,7 +2,7 @@
  * Converts between bytes and values as the HTTP API shows them. A string loses its quotes; other
  * JSON stays as it is.
  */
-import { isUtf8Between } from "./utf8.ts";
+import { fromByteString } from "./utf8.ts";
 
 export interface JsonValue {
   /** The value as JSON. Raw bytes are a base64 string. */
@@ -10,9 +10,33 @@ export interface JsonValue {
   readonly raw?: true;
 }
 
-/** Stores well-formed UTF-8 as a string, and anything else as raw bytes. */
+/** Each of these control characters takes six bytes in JSON, as in `\u0000`. */
+const LONG_ESCAPE = /[^\b\t\n\f\r -\xff]/g;
+const LONG_ESCAPES_MAX = 2 ** 19;
+
+/** Whether a byte string, such as a large bitmap, would grow too much as a JSON string. */
+export function hasManyControls(bytes: string): boolean {
+  if (bytes.length <= LONG_ESCAPES_MAX) return false;
+  LONG_ESCAPE.lastIndex = 0;
+  let count = 0;
+  while (count <= LONG_ESCAPES_MAX && LONG_ESCAPE.test(bytes)) count++;
+  return count > LONG_ESCAPES_MAX;
+}
+
+/** The most that this many bytes take as JSON, without the quotes. */
+export function jsonBytesMax(bytes: number): number {
+  return 2 * bytes + 4 * Math.min(bytes, LONG_ESCAPES_MAX);
+}
+
+/** Decodes a byte string. Returns undefined if JSON shows it as base64 instead. */
+export function textIn(bytes: string): string | undefined {
+  return hasManyControls(bytes) ? undefined : fromByteString(bytes);
+}
+
+/** Stores text as a string, and anything else as raw bytes. */
 export function fromBytes(bytes: Buffer): JsonValue {
-  if (isUtf8Between(bytes, 0, bytes.length)) return { value: JSON.stringify(bytes.toString()) };
+  const text = textIn(bytes.toString("latin1"));
+  if (text !== undefined) return { value: JSON.stringify(text) };
   return { value: `"${bytes.toString("base64")}"`, raw: true };
 }
 

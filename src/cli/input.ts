@@ -54,7 +54,9 @@ export async function* linesOf(
   const decoder = new TextDecoder("utf-8", { fatal, ignoreBOM: true });
   let rest = "";
   for await (const bytes of stream) {
-    const lines = (rest + decoder.decode(bytes, { stream: true })).split("\n");
+    const lines = decoder.decode(bytes, { stream: true }).split("\n");
+    // Splitting only the new text keeps a long line from being copied for each chunk.
+    lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
     yield* lines;
   }

@@ -29,7 +29,7 @@ export function ttlOption(meaning = "expire the key after this time (default: ne
   return durationOption("--ttl <duration>", meaning);
 }
 
-/** An option for a duration of up to ten years, parsed to milliseconds. */
+/** An option for a duration up to the longest TTL, parsed to milliseconds. */
 export function durationOption(flags: string, meaning: string, leastMs = 1): Option {
   return new Option(flags, meaning).argParser(asOption(parseTimeout(leastMs, TTL_MS_MAX)));
 }

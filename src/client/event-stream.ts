@@ -32,16 +32,19 @@ export async function* readParts(
   const stream = body.getReader();
   const decoder = new TextDecoder();
   let rest = "";
+  let recent = "";
   try {
     for (;;) {
       const { done, value } = await within(silenceMs, stream.read(), connection);
       if (done) return;
       // Search only the new text, because a large value arrives in many chunks.
-      const from = Math.max(0, rest.length - end.length);
-      rest += decoder.decode(value, { stream: true });
-      if (!rest.includes(end, from)) continue;
+      const text = decoder.decode(value, { stream: true });
+      rest += text;
+      recent = recent.slice(-end.length) + text;
+      if (!recent.includes(end)) continue;
       const parts = rest.split(end);
       rest = parts.pop() ?? "";
+      recent = rest;
       yield parts;
     }
   } finally {

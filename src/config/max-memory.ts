@@ -10,6 +10,8 @@ const MIB = 1024 ** 2;
 const DEFAULT_PERCENT = 70;
 /** Below this limit, the defaults of the buffers shrink in proportion. */
 const PLENTIFUL_BYTES = 1024 * MIB;
+/** A node holds several copies of a value while it receives and replicates it. */
+const VALUE_SHARE = 1 / 32;
 
 /** `available` is called only if MAX_MEMORY is not set. */
 export function resolveMemory(parsed: Parsed, available: () => AvailableMemory = availableMemory) {
@@ -20,6 +22,9 @@ export function resolveMemory(parsed: Parsed, available: () => AvailableMemory =
   return {
     settings: {
       maxMemoryBytes: bytes,
+      maxValueBytes:
+        parsed.MAX_VALUE_BYTES ??
+        Math.min(SETTINGS.MAX_VALUE_BYTES.default, Math.floor(bytes * VALUE_SHARE)),
       pendingBytes: parsed.PENDING_BYTES ?? scaled(SETTINGS.PENDING_BYTES.default),
       linkQueueBytes: parsed.LINK_QUEUE_BYTES ?? scaled(SETTINGS.LINK_QUEUE_BYTES.default),
     },

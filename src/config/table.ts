@@ -365,8 +365,9 @@ export const SETTINGS = {
   }),
   MAX_VALUE_BYTES: setting(size(1, 64 * MIB), {
     field: "maxValueBytes",
-    default: MIB,
-    meaning: "The maximum size of a value, in bytes of JSON.",
+    default: 16 * MIB,
+    defaultText: "16MiB, at most MAX_MEMORY / 32",
+    meaning: "The maximum size of a value or member, not counting its encoding for HTTP.",
   }),
   LINK_QUEUE_BYTES: setting(size(64 * KIB, 1024 * MIB), {
     field: "linkQueueBytes",

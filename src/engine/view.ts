@@ -3,10 +3,12 @@
  * batch, over the replica. Commands are synchronous functions over this view. Nothing that they
  * write takes effect until the whole request has succeeded.
  */
+
 import type { Operation, RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
+import { madeProgress } from "../base/progress.ts";
 import { type TextBytes, utf8Length } from "../base/utf8.ts";
 import { type BodyBytes, plainBytesIn } from "../entries/body.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
@@ -217,11 +219,35 @@ export class View {
 
   /** Throws `too_large` if the request has read and written too much. */
   checkTouched(): void {
-    if (this.touchedBytes > this.touchedBytesMax) throw touchesTooMuch(this.touchedBytesMax);
+    const { touchedBytes, touchedBytesMax } = this;
+    if (touchedBytes > touchedBytesMax) throw touchesTooMuch(touchedBytesMax, touchedBytes);
   }
 
   delete(key: string): void {
     this.work.wrote("keys", this.#writes.set({ key, value: undefined }), key.length);
+  }
+
+  /**
+   * Deletes the client keys with this prefix. It overwrites uncommitted entries instead of waiting
+   * for them, which would never end while other clients keep creating keys. `found` gets the keys
+   * that existed.
+   */
+  deleteAll(prefix: string, found?: (key: string) => void): void {
+    const remove = (key: string) => {
+      if (found !== undefined && this.has(key)) found(key);
+      this.delete(key);
+    };
+    for (const { key } of [...this.#writes.items, ...(this.#earlier?.items ?? [])]) {
+      madeProgress();
+      if (covers(prefix, key) && this.written(key)?.value !== undefined) remove(key);
+    }
+    const entries = this.#source.replica.walk({ prefix, after: null, values: false });
+    for (const { key, value, sequence } of entries) {
+      madeProgress();
+      // A failover could bring back a key that has expired, or whose tombstone is uncommitted.
+      const mayExist = value !== undefined || !this.#source.isCommitted(sequence);
+      if (mayExist && this.written(key) === undefined) remove(key);
+    }
   }
 
   // The following methods are for types/collection.ts.

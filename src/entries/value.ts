@@ -5,7 +5,7 @@
  * | type | written by | `value` holds | HTTP shows | Redis shows |
  * |---|---|---|---|---|
  * | none | HTTP, counters | JSON text | the JSON | a string's contents, or else the JSON |
- * | `string` | Redis | bytes | a string if it is UTF-8, or else base64 | the bytes |
+ * | `string` | Redis | bytes | a string if it is text, or else base64 | the bytes |
  * | `bytes` | HTTP with `?raw` | bytes | base64 | the bytes |
  *
  * Bytes are held as a *byte string*, with one Latin-1 character per byte. The runtime stores such a
@@ -13,8 +13,8 @@
  */
 
 import type { CollectionType } from "../base/collection-types.ts";
-import { fromByteString, isAscii, toByteString, utf8Length } from "../base/utf8.ts";
-import { type JsonValue, toBytes } from "../base/value-bytes.ts";
+import { toByteString, utf8Length } from "../base/utf8.ts";
+import { type JsonValue, textIn, toBytes } from "../base/value-bytes.ts";
 import { parseMetadata } from "./collections/metadata.ts";
 
 /** A collection's value is its metadata; see collections/metadata.ts. */
@@ -44,7 +44,7 @@ export function summaryOf({ value = "", type }: Partial<Value>) {
 export function toJson({ value = "null", type }: Partial<Value>): JsonValue {
   if (type === undefined) return { value };
   if (isCollection(type)) return { value: JSON.stringify(summaryOf({ value, type })) };
-  const text = type === "string" ? fromByteString(value) : undefined;
+  const text = type === "string" ? textIn(value) : undefined;
   return text === undefined
     ? { value: `"${btoa(value)}"`, raw: true }
     : { value: JSON.stringify(text) };
@@ -70,17 +70,19 @@ export function bytesOf({ value = "", type }: Partial<Value>): string {
 /** Whether HTTP shows the value as JSON rather than as base64. */
 export function isText({ value = "", type }: Value): boolean {
   if (type !== "string") return type === undefined;
-  return isAscii(value) || fromByteString(value) !== undefined;
+  return textIn(value) !== undefined;
 }
 
-/** A control character takes six bytes in JSON, as `\u0000`. */
-const GROWTH_MAX = 6;
+/** The size that MAX_VALUE_BYTES limits: that of the value as Redis shows it. */
+export function sizeOf({ value, type }: PresentValue): number {
+  if (type !== undefined) return value.length;
+  const text = toBytes(value, undefined) as string;
+  // A lone surrogate exists only as an escape.
+  return utf8Length(text.isWellFormed() ? text : value);
+}
 
-/**
- * Whether the value is within MAX_VALUE_BYTES. The limit applies to the JSON form, so that whatever
- * is stored can be exported and restored over HTTP.
- */
-export function fits(value: PresentValue, bytesMax: number): boolean {
-  const surelyFits = GROWTH_MAX * value.value.length + '""'.length <= bytesMax;
-  return surelyFits || utf8Length(toJson(value).value) <= bytesMax;
+/** JSON text is stored as it is, unless a string's quotes and escapes take it beyond the limit. */
+export function storedJson(value: string, maxValueBytes: number): PresentValue {
+  const fits = 3 * value.length <= maxValueBytes || utf8Length(value) <= maxValueBytes;
+  return fits ? { value } : { value: bytesOf({ value }), type: "string" };
 }

@@ -2,9 +2,9 @@
 
 import { isUtf8 } from "node:buffer";
 import { checkKey } from "../api/keys.ts";
-import { TTL_MS_MAX } from "../api/transaction.ts";
+import { checkValueBytes, TTL_MS_MAX, TTL_YEARS_MAX } from "../api/transaction.ts";
+import { refusal } from "../base/errors.ts";
 import { DATABASES, storedKey } from "../entries/databases.ts";
-import { fits } from "../entries/value.ts";
 import type { Session } from "./client.ts";
 import { ReplyError } from "./reply.ts";
 
@@ -33,14 +33,8 @@ export function toDatabase(arg: string | undefined): number {
 
 /** An argument is stored as it is. */
 export function toValue(value: string | undefined = "", bytesMax: number): string {
-  if (fits({ value, type: "string" }, bytesMax)) return value;
-  throw valueTooLarge(bytesMax);
-}
-
-export function valueTooLarge(bytesMax: number): ReplyError {
-  return new ReplyError(
-    `ERR The value would exceed ${bytesMax} bytes; shorten it, or raise MAX_VALUE_BYTES.`,
-  );
+  checkValueBytes(value.length, bytesMax);
+  return value;
 }
 
 /** Parses a 64-bit integer. The result is not exact above 2^53. */
@@ -76,7 +70,10 @@ export function toTtlMs(amount: number, unit: TimeUnit, command: string): number
   if (Math.abs(ms) >= 2 ** 63) throw invalidExpiry(command);
   const leftMs = unit === "EXAT" || unit === "PXAT" ? ms - Date.now() : ms;
   if (leftMs <= TTL_MS_MAX) return Math.max(0, leftMs);
-  throw new ReplyError("ERR The maximum TTL is ten years; use a shorter one, or none.");
+  throw refusal(
+    "too_large",
+    `A TTL of ${leftMs} ms exceeds the limit of ${TTL_YEARS_MAX} years; shorten it, or use none.`,
+  );
 }
 
 export function invalidExpiry(command: string): ReplyError {

@@ -2,7 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import type { Grant, Operation } from "../api/operations.ts";
-import { BATCH_BYTES_MAX, type Condition } from "../api/transaction.ts";
+import type { Condition } from "../api/transaction.ts";
 import type { CollectionType } from "../base/collection-types.ts";
 import { Account } from "../base/scheduler.ts";
 import type { View } from "../engine/view.ts";
@@ -11,7 +11,6 @@ import type { Token } from "../security/tokens.ts";
 import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
 import type { InputMemory } from "./input-memory.ts";
-import { backlogBudgetOf } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
 import type { Args } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
@@ -19,7 +18,7 @@ import type { Mailbox } from "./pubsub/mailbox.ts";
 import { Subscriber } from "./pubsub/subscriber.ts";
 import { type Protocol, type Reply, ReplyError } from "./reply.ts";
 import { type ReplyMemory, ReplyRoom } from "./reply-memory.ts";
-import type { Rewind } from "./rewind.ts";
+import type { Change, Rewind } from "./rewind.ts";
 
 /**
  * How long the commands of a closed connection keep running. Without a limit, clients that time out
@@ -52,6 +51,10 @@ export interface Plan {
   readonly item?: ((found: Found, session: Session) => Reply) | undefined;
   /** Builds the reply if the transaction failed. By default that is one error. */
   replyToError?(error: unknown): Reply;
+  /** Called if its MULTI fails. */
+  failed?(error: unknown): void;
+  /** The keys that it has created or deleted, if its operations do not name them. */
+  readonly changesIn?: (results: readonly Found[]) => Change[];
 }
 
 /** The kinds differ in where a command runs, and in what it can use there; see DESIGN.md. */
@@ -122,7 +125,11 @@ export interface NodeCommand extends Signature {
    * By default, MULTI just queues it. One that `selects` a database also runs while EXEC plans the
    * commands that follow. One that `lists` keys gets a Rewind.
    */
-  readonly inMulti?: "immediate" | "refused" | "selects" | "lists";
+  readonly inMulti?: "immediate" | "selects" | "lists";
+  /** Makes it a part of the transaction in EXEC. `isListed` if an earlier command lists keys. */
+  readonly planInMulti?: (args: Args, client: Client, isListed: boolean) => Plan;
+  /** Runs the calls of that plan at the leader. */
+  readonly evaluate?: ViewCommand["evaluate"];
   /** Runs at the start of EXEC. */
   readonly prepare?: (args: Args, client: Client) => Promise<void>;
   /** Replaces `run` inside EXEC, where commands must not block. */
@@ -140,7 +147,7 @@ export type Commands = Readonly<Record<string, Command>>;
 export interface Queue {
   readonly commands: { readonly command: Command; readonly args: Args }[];
   /** A command was rejected, so EXEC will fail. */
-  aborted: boolean;
+  readonly aborted: boolean;
 }
 
 interface Remote {
@@ -180,6 +187,8 @@ export class Client implements Session {
   heldBytes = 0;
   /** How many arguments those have. */
   heldArgs = 0;
+  /** Its share of `counts.heldBytes`, which includes the command that is arriving. */
+  inputBytes = 0;
   /** No further commands will run. */
   quits = false;
   /** The client has stopped sending, and may have disconnected. */
@@ -229,24 +238,6 @@ export class Client implements Session {
     this.token = token;
     this.subscriber?.useToken(token);
     this.keyspace.service = token === undefined ? service : scopeService(service, token);
-  }
-
-  /** Returns an error if a command or transaction of this size may not be buffered. */
-  refuseSize(bytes: number): ReplyError | undefined {
-    const { maxValueBytes, pendingBytes, counts } = this.server;
-    const bytesMax = BATCH_BYTES_MAX + maxValueBytes;
-    if (!this.admitted) return notAdmitted();
-    if (bytes > bytesMax) {
-      return new ReplyError(
-        `ERR The command or transaction is larger than ${bytesMax} bytes; send it in parts.`,
-      );
-    }
-    // A paused connection keeps its last read, and does not notice that its client has left.
-    const mayWait = counts.backlogBytes <= 2 * backlogBudgetOf(this.server);
-    if (mayWait && counts.heldBytes - bytes <= pendingBytes) return undefined;
-    return new ReplyError(
-      "TRYAGAIN Too much data is being received; try again, or raise PENDING_BYTES.",
-    );
   }
 
   /** Clears the queue and the watched keys. */

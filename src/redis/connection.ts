@@ -12,6 +12,7 @@ import { Client, LEFTOVER_MS, type Plan, type Server } from "./client.ts";
 import { CommandTimer } from "./command-timer.ts";
 import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
+import { refuseSize } from "./input-limits.ts";
 import { InputThrottle } from "./input-throttle.ts";
 import type { Waiter } from "./keyspace.ts";
 import { Outbox, type Output } from "./outbox.ts";
@@ -83,7 +84,7 @@ export class Connection {
     this.#socket = socket;
     this.#outbox = new Outbox(socket);
     this.#done = done;
-    this.#parser = new Parser((bytes) => this.client.refuseSize(bytes));
+    this.#parser = new Parser((bytes, args) => refuseSize(this.client, bytes, args));
     this.client = new Client(server, socket, this.#parser, () => this.#openMailbox());
     this.#timer = new CommandTimer(this.client);
     this.#throttle = new InputThrottle(socket, this.client, () => this.#resume());

@@ -142,7 +142,11 @@ function refuse(args: Args | Error, client: Client, error: unknown): Reply {
   const name = args instanceof Error ? "" : (args[0] ?? "");
   client.quits ||= error instanceof ProtocolError || OF_HTTP.test(name);
   if (OF_HTTP.test(name)) return "";
-  if (client.queue !== undefined) client.queue.aborted = true;
+  if (client.queue !== undefined) {
+    // The queue may be large, and will never run.
+    client.discard();
+    client.queue = { commands: [], aborted: true };
+  }
   if (name.toLowerCase() !== "exec" || !(error instanceof ReplyError)) return errorReply(error);
   client.discard();
   const why = error.message.replace(/^ERR /, "");

@@ -19,6 +19,11 @@ export function failsOneCommand(error: unknown): boolean {
   return ["invalid_request", "forbidden", "wrong_type"].includes(error.code);
 }
 
+/** Whether one of kvnode's own limits was exceeded, so that the request must apply nothing. */
+export function exceedsLimit(error: unknown): boolean {
+  return error instanceof KvError && error.code === "too_large";
+}
+
 /** Formats an error reply. Rethrows internal errors. */
 export function errorReply(error: unknown): Reply {
   if (error instanceof ReplyError) return Buffer.from(lineOf(error.message), "latin1");

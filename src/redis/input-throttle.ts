@@ -26,8 +26,7 @@ export class InputThrottle implements Receiver {
   /** The state of the large command or MULTI that is arriving or running, if there is one. */
   #large: "waiting" | "admitted" | undefined;
   #largeBytes = 0;
-  /** This connection's shares of the server's counts of the same names. */
-  #heldBytes = 0;
+  /** This connection's share of the server's count of the same name. */
   #backlogBytes = 0;
   /** Runs while neither side makes progress. */
   #deadlock: Timer | undefined;
@@ -130,9 +129,9 @@ export class InputThrottle implements Receiver {
 
   #hold(heldBytes: number, backlogBytes: number): void {
     const { counts } = this.#client.server;
-    counts.heldBytes += heldBytes - this.#heldBytes;
+    counts.heldBytes += heldBytes - this.#client.inputBytes;
     counts.backlogBytes += backlogBytes - this.#backlogBytes;
-    this.#heldBytes = heldBytes;
+    this.#client.inputBytes = heldBytes;
     this.#backlogBytes = backlogBytes;
   }
 }

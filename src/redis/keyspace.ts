@@ -102,7 +102,7 @@ export class Keyspace {
       const whole = this.service.readLocal(operation.key) as Found | undefined;
       const found = narrowed(operation, whole ?? NOTHING);
       units += found.value?.length ?? 0;
-      if (units > bytesMax) throw touchesTooMuch(bytesMax);
+      if (units > bytesMax) throw touchesTooMuch(bytesMax, units);
       results.push(found);
     }
     return results;

@@ -16,20 +16,11 @@ export class ProtocolError extends ReplyError {
   }
 }
 
-/** Returns an error if a command of this size is rejected. The rest of it is then skipped. */
-export type RefuseSize = (bytes: number) => Error | undefined;
-
 /**
- * A command or MULTI is applied in one piece, so its arguments are limited even if MAX_VALUE_BYTES
- * allows for many more bytes. With the default MAX_VALUE_BYTES, at most 81,920 fit anyway.
+ * Returns an error if a command with this many arguments, and this many bytes in them so far, is
+ * rejected. The rest of it is then skipped.
  */
-export const COMMAND_ARGS_MAX = 100_000;
-
-export function tooManyArgs(): ReplyError {
-  return new ReplyError(
-    `ERR The command or transaction has more than ${COMMAND_ARGS_MAX} arguments; send it in parts.`,
-  );
-}
+export type RefuseSize = (bytes: number, args: number) => Error | undefined;
 
 const LINE_BYTES_MAX = 64 * 1024;
 const ARGS_MAX = 2 ** 31 - 1;
@@ -181,8 +172,11 @@ export class Parser {
   }
 
   #readArg(): boolean {
-    if (this.#commandBytes > SMALL_BYTES) this.#refusal ??= this.#refuseSize(this.#commandBytes);
-    if (this.#args.length === COMMAND_ARGS_MAX) this.#refusal ??= tooManyArgs();
+    if (this.#commandBytes > SMALL_BYTES) {
+      const { length } = this.#args;
+      const bytes = this.#commandBytes - (length + 1) * ARG_OVERHEAD_BYTES;
+      this.#refusal ??= this.#refuseSize(bytes, length + this.#argsLeft);
+    }
     if (!this.#has(this.#argBytes)) {
       if (this.#refusal !== undefined) this.#skip();
       return false;

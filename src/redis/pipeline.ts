@@ -4,7 +4,7 @@
  */
 
 import type { Operation } from "../api/operations.ts";
-import { runsScript, TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { runsScript } from "../api/transaction.ts";
 import { KvError } from "../base/errors.ts";
 import type { Client, Plan } from "./client.ts";
 import { errorReply } from "./errors.ts";
@@ -15,6 +15,8 @@ import { joined, type Reply } from "./reply.ts";
 
 const COMMANDS_MAX = 1_000;
 const BYTES_MAX = 256 * 1024;
+/** More values would often exceed the room for replies, and would then be read one at a time. */
+const READS_MAX = 40;
 /**
  * Merged scripts share one time budget. If a backlog exceeded it, its scripts would run one per
  * round trip, which can be slower than new ones arrive, so that the backlog would never clear.
@@ -29,7 +31,7 @@ export class Pipeline implements Plan {
   readonly #parser: Parser;
   #partition: number | undefined;
   #bytes = 0;
-  /** How many operations may read a value of the maximum size. */
+  /** How many operations read a value. */
   #reads = 0;
   #scripts = 0;
 
@@ -51,8 +53,7 @@ export class Pipeline implements Plan {
     }
     if (runsScript(plan.operations) && ++this.#scripts > SCRIPTS_MAX) return false;
     this.#bytes += bytesOf(args);
-    const isSmall =
-      this.#bytes <= BYTES_MAX && this.#reads * server.maxValueBytes <= TOUCHED_BYTES_MAX / 2;
+    const isSmall = this.#bytes <= BYTES_MAX && this.#reads <= READS_MAX;
     if (!isSmall || this.#plans.length === COMMANDS_MAX) return false;
     this.#plans.push(plan);
     this.#commands.push(args);

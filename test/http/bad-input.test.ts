@@ -47,8 +47,8 @@ afterEach(async () => {
 });
 
 const LONG_KEY = "k".repeat(1025);
-const LARGE = "x".repeat(MAX_VALUE_BYTES);
-const HUGE = `{"value":"${"x".repeat(MAX_VALUE_BYTES + 100_000)}"}`;
+const LARGE = "x".repeat(MAX_VALUE_BYTES + 1);
+const HUGE = `{"value":"${"x".repeat(7 * MAX_VALUE_BYTES)}"}`;
 const BROKEN_UTF8 = Buffer.concat([
   Buffer.from('{"key":"a","value":"'),
   Buffer.from([0xc3, 0x28, 0xff]),

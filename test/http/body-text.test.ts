@@ -37,8 +37,8 @@ test.each(NOT_PLAIN)(
 );
 
 test("the size limit also applies to plain strings", async () => {
-  expect(valueOfBody('{"value":"12"}', 4)).toBe('"12"');
-  expect(await kvErrorOf(() => valueOfBody('{"value":"123"}', 4))).toMatchObject({
+  expect(valueOfBody('{"value":"12"}', 2)).toBe('"12"');
+  expect(await kvErrorOf(() => valueOfBody('{"value":"123"}', 2))).toMatchObject({
     code: "too_large",
   });
 });

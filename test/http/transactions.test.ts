@@ -249,7 +249,7 @@ describe("invalid input gets a one-sentence error, and nothing is applied", () =
   test.each([
     ["a ttl of 0", "ttl", ttl("0s")],
     ["a negative ttl", "ttl", ttl("-5s")],
-    ["a ttl of a hundred years", "ten years", ttl("876000h")],
+    ["a ttl of 80,000 years", "8000 years", ttl("700800000h")],
     ["a ttl without a unit", "unit", ttl("30")],
     ["a ttl that is a number", "unit", ttl(30)],
     ["a version without quotes", "quotes", on({ "if-match": "1.42" })],

@@ -116,10 +116,10 @@ describe.if(has("redis-server"))("an import from Redis", () => {
 
   test("lists every kind of unsupported key, and fails without --skip-unsupported", async () => {
     await redis.select(2);
-    await redis.mset("b/fine", "1", "b/large", "x".repeat(MAX_VALUE_BYTES), "", "1");
+    await redis.mset("b/fine", "1", "b/large", "x".repeat(MAX_VALUE_BYTES + 1), "", "1");
     await redis.mset(Buffer.from([255]), "1", "b".repeat(1_025), "1");
-    await redis.set("b/far", "1", "EX", 20 * 365 * 86_400);
-    await redis.hset("b/hash", "field", "x".repeat(MAX_VALUE_BYTES));
+    await redis.set("b/far", "1", "EX", 9_000 * 365 * 86_400);
+    await redis.hset("b/hash", "field", "x".repeat(MAX_VALUE_BYTES + 1));
     expect((await run(urlOf(port, "2"), ["--dry-run"])).stderr).toContain("6 keys cannot be");
     expect(await stored("b/")).toEqual([]);
     const { code, stderr } = await run(urlOf(port, "2"));
@@ -131,7 +131,7 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     expect(accepted.code).toBe(0);
     expect(Object.keys(JSON.parse(accepted.stdout).skipped).sort()).toEqual([
       "a member is larger than MAX_VALUE_BYTES",
-      "the TTL is longer than ten years",
+      "the TTL is longer than 8000 years",
       "the key is empty",
       "the key is not UTF-8",
       "the key is over 1024 bytes long",

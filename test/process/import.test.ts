@@ -45,7 +45,7 @@ test("an oversized value is reported by key, and nothing is written", async () =
   // The value with the most characters is not the one with the most bytes.
   const rows = Array.from({ length: 1_500 }, (_, index) => `size/${index},1\n`).join("");
   const long = `size/long,${"x".repeat(MAX_VALUE_BYTES - 2)}\n`;
-  const large = `size/large,${"ü".repeat(MAX_VALUE_BYTES / 2)}\n`;
+  const large = `size/large,${"ü".repeat(MAX_VALUE_BYTES / 2 + 1)}\n`;
   const { code, stderr } = await importText(`key,value\n${long}${rows}${large}`);
   expect([code, stderr]).toEqual([
     1,
@@ -56,7 +56,7 @@ test("an oversized value is reported by key, and nothing is written", async () =
 
 test("a dry run applies the node's limits, and writes nothing", async () => {
   const rows = Array.from({ length: 2_500 }, (_, index) => `dry/${index},1\n`).join("");
-  const large = `dry/large,${"x".repeat(MAX_VALUE_BYTES)}\n`;
+  const large = `dry/large,${"x".repeat(MAX_VALUE_BYTES + 1)}\n`;
   const [fits, exceeds, unchecked] = await Promise.all([
     importText(`key,value\n${rows}`, "--dry-run"),
     importText(`key,value\n${large}`, "--dry-run"),

@@ -44,10 +44,26 @@ test("after FLUSHDB, a lagging follower shows the connection none of the keys", 
   await untilLogged(follower, '"what":"FLUSHDB"');
 });
 
-test("a flush inside MULTI aborts the transaction", async () => {
+test("a flush inside MULTI is a part of the transaction", async () => {
   using wire = await dialAs("write");
-  const replies = await wire.pipelined(["MULTI", "SET m 1", "FLUSHALL", "EXEC", "EXISTS m"]);
-  expect(replies.slice(2).join("")).toMatch(/^-ERR .*\r\n-EXECABORT .*\r\n:0\r\n$/);
+  const exec = async (...all: string[]) => (await wire.pipelined(["MULTI", ...all, "EXEC"])).pop();
+  await wire.oneByOne(["FLUSHALL", "SELECT 2", "SET other 1", "SELECT 0", "HSET h old 1"]);
+  expect(await exec("FLUSHALL", "SETRANGE m 99999999 x")).toStartWith("-ERR A value of ");
+  expect(await exec("SADD m 1", "DBSIZE", "FLUSHDB", "KEYS *", "HSET h new 1", "HKEYS h")).toBe(
+    `*6\r\n:1\r\n:2\r\n${OK}*0\r\n:1\r\n*1\r\n${bulk("new")}`,
+  );
+  expect(await exec("EXISTS m", "SELECT 2", "EXISTS other")).toBe(`*3\r\n:0\r\n${OK}:1\r\n`);
+  expect(await exec("FLUSHDB x", "FLUSHALL ASYNC")).toBe(`*2\r\n-ERR syntax error\r\n${OK}`);
+  expect(await wire.oneByOne(["DBSIZE", "WAIT 1 0"])).toEqual([":0\r\n", ":1\r\n"]);
+  await untilLogged(follower, '"what":"FLUSHDB"');
+});
+
+test("a flush inside MULTI removes only the keys of the token", async () => {
+  using admin = await dialAs("admin");
+  using app = await dialAs("app");
+  await admin.ask("MSET app/a 1 secret 1");
+  await app.pipelined(["MULTI", "FLUSHALL", "EXEC"]);
+  expect(await admin.ask("MGET app/a secret")).toBe(`*2\r\n$-1\r\n${bulk("1")}`);
 });
 
 test("a token's prefix applies in every database, also to a flush", async () => {

@@ -1,20 +1,22 @@
 /** Clients that send too much, read too little, or disconnect. */
 import { beforeAll, expect, test } from "bun:test";
-import type { GroupNode } from "../support/kvnode-process.ts";
+import { join } from "node:path";
+import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { dial, portOf, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 
-const { nodes } = redisNodes();
+const { nodes, directory } = redisNodes();
 const MIB = 2 ** 20;
-const LARGE = "x".repeat(MIB - 2);
+const LARGE = "x".repeat(MIB);
+const LIMITS = { MAX_VALUE_BYTES: "1MiB", MAX_MEMORY: "320MiB" };
 let leader: GroupNode;
 let follower: GroupNode;
 
 beforeAll(async () => {
   // A node sends no pings while it applies a huge command. On a busy machine that can outlast the
   // 3 s after which its peer drops the link, which would fail a write that waits for a quorum.
-  ({ leader, follower } = await nodes.pair({ WRITE_QUORUM: "0" }));
+  ({ leader, follower } = await nodes.pair({ WRITE_QUORUM: "0", ...LIMITS }));
 });
 
 async function figure(wire: Wire, name: string): Promise<number> {
@@ -32,16 +34,79 @@ test("oversized commands are rejected, and the connection stays usable", async (
   expect(await wire.ask(["SET", "large", LARGE])).toBe(OK);
   expect(await wire.ask(["SET", "large", `${LARGE}x`])).toMatch(/^-ERR .*MAX_VALUE_BYTES/);
   expect(await wire.ask("APPEND large x")).toMatch(/^-ERR .*MAX_VALUE_BYTES/);
-  expect(await wire.ask(["SET", "large", LARGE.repeat(9)])).toMatch(/^-ERR .*in parts/);
-  expect(await wire.ask(`MGET${" large".repeat(99)}`)).toMatch(/^-ERR .*80 MiB/);
-  const failing = await wire.pipelined(["MULTI", ...times(99, () => "APPEND large x"), "EXEC"]);
-  expect(failing.pop()?.slice(0, 99)).toMatch(/^-ERR .*80 MiB/);
-  const queued = await wire.pipelined(["MULTI", ...times(6, () => ["SET", "q", LARGE]), "EXEC"]);
+  expect(await wire.ask(["SET", "large", LARGE.repeat(21)])).toMatch(/^-ERR .*in parts/);
+  expect(await wire.ask(`MGET${" large".repeat(99)}`)).toMatch(/^-ERR .*20 MiB/);
+  const queued = await wire.pipelined(["MULTI", ...times(21, () => ["SET", "q", LARGE]), "EXEC"]);
   expect(queued.pop()).toStartWith("-EXECABORT");
   for (const key of ["", "\xff", "k".repeat(1_025)]) {
     expect(await wire.ask(["SET", key, "v"])).toStartWith("-ERR The key ");
   }
   expect(await wire.ask("MGET q large")).toBe(`*2\r\n$-1\r\n${bulk(LARGE)}`);
+});
+
+test("the arguments of a command or MULTI are limited by the memory", async () => {
+  using wire = dial(follower);
+  const half = ["SREM", ...times(100_000, () => "m")];
+  const refusal = /^-ERR .* 200002 arguments, and the limit is 196608;/;
+  expect(await wire.ask(half)).toBe(":0\r\n");
+  expect(await wire.ask([...half, ...half])).toMatch(refusal);
+  const [, , second, exec] = await wire.pipelined(["MULTI", half, half, "EXEC"]);
+  expect(second).toMatch(refusal);
+  expect(exec).toStartWith("-EXECABORT");
+});
+
+const OVER = `${LARGE}x`;
+
+test.each([
+  ["SET", ["over", OVER]],
+  ["APPEND", ["full", "x"]],
+  ["SETRANGE", ["over", String(MIB), "x"]],
+  ["HSET", ["over", "field", OVER]],
+  ["XADD", ["over", "*", "f", LARGE]],
+  ["PEXPIRE", ["full", "2522880000000000"]],
+  ["GETEX", ["full", "PX", "2522880000000000"]],
+])("%s beyond a limit fails a whole script or MULTI, but not a pipeline", async (name, args) => {
+  using wire = dial(follower);
+  const [command, count] = [[name, ...args], `INCR ${name}`];
+  const error = expect.stringMatching(
+    /^-ERR A (value of 1048577 bytes .* 1048576|TTL of 2522880000000000 ms .* 8000 years);/,
+  );
+  await wire.ask(`SETRANGE full ${MIB - 1} x`);
+  const script = "redis.call('INCR', KEYS[1]) pcall(redis.pcall, unpack(ARGV))";
+  expect(await wire.ask(["EVAL", script, "1", name, ...command])).toEqual(error);
+  const queued = await wire.pipelined(["MULTI", count, command, "SELECT 1", "EXEC"]);
+  expect(queued.pop()).toEqual(error);
+  expect(await wire.pipelined([count, command, count])).toEqual([":1\r\n", error, ":2\r\n"]);
+});
+
+test("a key may expire at the end of the year 9999", async () => {
+  using wire = dial(follower);
+  expect(await wire.ask("SET far 1 EXAT 253402300799")).toBe(OK);
+  expect(Number((await wire.ask("EXPIRETIME far")).slice(1))).toBeCloseTo(253402300799, -2);
+});
+
+test("values and members at the limit survive a backup and an export", async () => {
+  const node = await nodes.alone({ MAX_VALUE_BYTES: "2MiB" });
+  using wire = dial(node);
+  const [zeros = "", binary = "", quotes = ""] = [...'\0\xff"'].map((one) => one.repeat(2 * MIB));
+  const writes = [
+    ["MSET", "z", zeros, "q", quotes],
+    ["HMSET", "h", binary, zeros],
+  ];
+  expect(await wire.oneByOne([...writes, "SET far 1 EXAT 253402300799"])).toEqual([OK, OK, OK]);
+  const expected = `*2\r\n${bulk(zeros)}${bulk(quotes)}*2\r\n${bulk(binary)}${bulk(zeros)}`;
+  for (const commands of [
+    ["backup", "restore"],
+    ["export", "import"],
+  ]) {
+    const file = join(directory(), "copy.jsonl");
+    for (const [at, command] of commands.entries()) {
+      if (at === 1) await wire.ask("FLUSHALL");
+      expect(await runKvnode([command, file, "--node", node.url])).toMatchObject({ code: 0 });
+    }
+    expect((await wire.oneByOne(["MGET z q", "HGETALL h"])).join("") === expected).toBe(true);
+    expect(Number((await wire.ask("EXPIRETIME far")).slice(1))).toBeCloseTo(253402300799, -3);
+  }
 });
 
 test("a MULTI of very long decimals is rejected entirely", async () => {

@@ -104,17 +104,6 @@ test("a pull reads a dump that is streamed", async () => {
   expect((await nodes.ask(group[2], "GET /kv/manual")).body.value).toBe(1);
 });
 
-test("a command or MULTI with too many arguments is refused whole", async () => {
-  const keys = times(KEYS, keyAt);
-  const refusal = "-ERR The command or transaction has more than 100000 arguments";
-  expect(await askOnce([["DEL", ...keys]])).toStartWith(refusal);
-  const halves = [keys.slice(0, KEYS / 2), keys.slice(KEYS / 2)].map((half) => ["DEL", ...half]);
-  const [, , second, exec] = (await askOnce(["MULTI", ...halves, "EXEC"])).split("\r\n");
-  expect(second).toStartWith(refusal);
-  expect(exec).toStartWith("-EXECABORT");
-  expect(await askOnce(["DBSIZE"])).toBe(`:${KEYS + 1}\r\n`);
-});
-
 test("listings and dumps get past a long run of deleted keys", async () => {
   // The leader keeps the tombstones for a member that is down.
   await nodes.ask(leader, "PATCH /config", { body: { writeQuorum: 0 } });

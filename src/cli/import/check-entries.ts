@@ -2,7 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import { checkKey, MAX_KEY_BYTES } from "../../api/keys.ts";
-import { TTL_MS_MAX } from "../../api/transaction.ts";
+import { TTL_MS_MAX, TTL_YEARS_MAX } from "../../api/transaction.ts";
 import { readDuration, readMs } from "../../base/duration.ts";
 import { findUnkeepable, tryParse } from "../../base/json-text.ts";
 import { selectedDatabase } from "../database.ts";
@@ -43,7 +43,8 @@ export function withTtlUnit(ttl: string): string {
 function ttlProblem(ttl: string): string | undefined {
   const ms = readMs(ttl) ?? 0;
   if (ms > TTL_MS_MAX) {
-    return `the ttl ${quote(ttl)} is longer than ten years; give the time left, not a timestamp`;
+    const limit = `${TTL_YEARS_MAX} years`;
+    return `the ttl ${quote(ttl)} is longer than ${limit}; give the time left, not a timestamp`;
   }
   if (ms >= 1) return undefined;
   return `the ttl ${quote(ttl)} is not a positive duration; write 30, 30s or 1h, or leave it out`;

@@ -4,7 +4,13 @@ import { nameOfInput, readInput } from "../input.ts";
 import { Progress, printNote } from "../output.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
 import { type FileFormat, formatOfName } from "../transfer/formats.ts";
-import { largestMemberOf, loadOperation, loadOperations, putText } from "../transfer/operations.ts";
+import {
+  largestMemberOf,
+  loadOperation,
+  loadOperations,
+  putText,
+  valueBytesOf,
+} from "../transfer/operations.ts";
 import { checkEntries } from "./check-entries.ts";
 import { decodeText, refuseWrongFile } from "./decode-text.ts";
 import {
@@ -88,10 +94,10 @@ function operationsOf(entry: FileEntry): BulkOperation[] {
 function largestOf(entries: readonly FileEntry[]): Largest | undefined {
   let largest: Largest | undefined;
   for (const entry of entries) {
-    const { collection, value } = entry;
+    const { collection } = entry;
     const { bytes, member } = collection
       ? largestMemberOf(collection)
-      : { bytes: Buffer.byteLength(value), member: undefined };
+      : { bytes: valueBytesOf(entry), member: undefined };
     if (bytes > (largest?.bytes ?? -1)) largest = { entry, bytes, member };
   }
   return largest;

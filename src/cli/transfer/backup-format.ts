@@ -1,6 +1,8 @@
 /** Reads a backup's lines, and checks that it is complete, undamaged and in a known format. */
+
 import { createHash } from "node:crypto";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
+import { TTL_MS_MAX } from "../../api/transaction.ts";
 import type { CollectionType } from "../../base/collection-types.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { memberTexts } from "../../base/json-text.ts";
@@ -76,7 +78,7 @@ export function shortNameOf(type: CollectionType, member: string): string {
  */
 export function ttlAt(momentMs: number, { endsMs }: BackupEntry): { ttl?: string } | null {
   if (endsMs === undefined) return {};
-  return endsMs > momentMs ? { ttl: `${endsMs - momentMs}ms` } : null;
+  return endsMs > momentMs ? { ttl: `${Math.min(TTL_MS_MAX, endsMs - momentMs)}ms` } : null;
 }
 
 const LINE_FEED = 0x0a;
@@ -94,6 +96,8 @@ export class BackupCheck {
   readonly #seen = { lines: 0, resets: 0 };
   /** The last line so far, which may be incomplete. The checksum covers all lines before it. */
   #last: Buffer<ArrayBufferLike> = Buffer.alloc(0);
+  /** More of that line. A long one is joined only once, when it is complete. */
+  readonly #more: Buffer[] = [];
 
   /** `source` names the backup at the start of error messages. */
   constructor(source: string) {
@@ -102,7 +106,11 @@ export class BackupCheck {
 
   /** Adds the next bytes. Throws CommandError if they are not part of a backup. */
   add(bytes: Uint8Array): void {
-    const all = this.#last.length === 0 ? Buffer.from(bytes) : Buffer.concat([this.#last, bytes]);
+    const chunk = Buffer.from(bytes);
+    this.#more.push(chunk);
+    const continues = this.head !== undefined && this.#last.at(-1) !== LINE_FEED;
+    if (continues && !chunk.includes(LINE_FEED)) return;
+    const all = Buffer.concat([this.#last, ...this.#more.splice(0)]);
     if (this.head === undefined && (all.includes(LINE_FEED) || all.length > HEAD_BYTES_MAX)) {
       this.head = this.#readHead(all);
     }

@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
+import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { NodeOrder } from "../../client/rounds.ts";
@@ -28,7 +29,7 @@ export interface BulkOperation {
   readonly continues?: boolean;
 }
 
-/** A node accepts up to 1,000 operations and 4 MiB per batch. */
+/** A node accepts up to 1,000 operations per batch, and always 4 MiB. */
 const BATCH_MAX = { operations: 1_000, bytes: 1024 * 1024, members: 2_000 };
 /** The most batches in flight per lane, if all keys are distinct. */
 const LANE_IN_FLIGHT_MAX = 4;
@@ -99,6 +100,11 @@ export class BulkWriter {
     const lane = this.#lanes.get(at) ?? { db, buffer: emptyBuffer(), inFlight: new Set() };
     this.#lanes.set(at, lane);
     const bytes = Buffer.byteLength(text);
+    if (bytes > BATCH_BYTES_MAX) {
+      // A small node would refuse several of these at once.
+      await this.end();
+      return this.writeAlone(operation);
+    }
     const isFull =
       lane.buffer.bytes + bytes > BATCH_MAX.bytes ||
       lane.buffer.members + members > BATCH_MAX.members;

@@ -1,7 +1,7 @@
 /** Turns entries into the operations of batches: a `put`, or the `load`s of a collection. */
 import type { CollectionType } from "../../base/collection-types.ts";
 import { memberFromJson, partsOf } from "../../entries/collections/member-json.ts";
-import { toJson } from "../../entries/value.ts";
+import { sizeOf } from "../../entries/value.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
 
 export interface Contents {
@@ -71,14 +71,18 @@ export function* loadOperations(
   }
 }
 
+/** The size of the value as MAX_VALUE_BYTES counts it. */
+export function valueBytesOf({ value, raw }: StoredEntry): number {
+  return raw ? Buffer.byteLength(JSON.parse(value), "base64") : sizeOf({ value });
+}
+
 /** The member with the longest string, and the size of that string as MAX_VALUE_BYTES counts it. */
 export function largestMemberOf({ type, members }: Contents) {
   let largest: { bytes: number; member: string | undefined } = { bytes: 0, member: undefined };
   for (const member of members) {
     if (Buffer.byteLength(member) <= largest.bytes) continue;
     const parsed = memberFromJson(type, JSON.parse(member));
-    for (const value of parsed ? partsOf(type, parsed) : []) {
-      const bytes = Buffer.byteLength(toJson({ value, type: "string" }).value);
+    for (const { length: bytes } of parsed ? partsOf(type, parsed) : []) {
       if (bytes > largest.bytes) largest = { bytes, member };
     }
   }

@@ -1,13 +1,22 @@
 /** Releases 0.1 and 0.2 have neither databases nor collections, and would misread their entries. */
+import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { databaseOf } from "../../entries/databases.ts";
 import type { Write } from "../../entries/entry.ts";
-import { isCollection } from "../../entries/value.ts";
+import { isCollection, toJson } from "../../entries/value.ts";
 
 /** Throws `upgrade_first` unless 0.2 can store all of these writes. */
 export function checkOldFeatures(writes: readonly Write[]): void {
   if (writes.some(({ key }) => databaseOf(key) !== 0)) throw needsUpgrade("Databases other than 0");
   if (writes.some(({ type }) => isCollection(type))) throw needsUpgrade("Collections");
+  // Their frames carry bytes as JSON, which can be several times as large.
+  if (writes.reduce((sum, write) => sum + jsonBytesOf(write), 0) > TOUCHED_BYTES_MAX) {
+    throw needsUpgrade("Writes of this size");
+  }
+}
+
+function jsonBytesOf({ value = "", type }: Write): number {
+  return type === undefined ? value.length : toJson({ value, type }).value.length;
 }
 
 /** `feature` is a plural. */

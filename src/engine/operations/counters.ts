@@ -92,7 +92,8 @@ export function decimalSum(current: string, by: string, view: View): { total: st
   view.touchedBytes += current.length;
   view.addedDigits += digitsOf(current) + digitsOf(by);
   if (view.addedDigits > DECIMAL_DIGITS_MAX) {
-    throw refusal("too_large", "These numbers have over a million digits; add fewer at once.");
+    const size = `${view.addedDigits} digits, and the limit is ${DECIMAL_DIGITS_MAX}`;
+    throw refusal("too_large", `These numbers have at least ${size}; add fewer at once.`);
   }
   const total = addDecimals(current, by);
   if (total !== undefined) return { total };

@@ -46,7 +46,7 @@ export const TTL: Codec<TimeToLive | undefined> = {
     const kind = TTL_KIND.read(from);
     if (kind !== "ms") return kind;
     const ttlMs = from.number();
-    // The limit keeps expiry times valid. The user's limit, TTL_MS_MAX, is far lower.
+    // The limit keeps expiry times valid. The user's limit, TTL_MS_MAX, is lower.
     if (ttlMs < 0 || ttlMs > 2 ** 48) throw new FrameError("a TTL is out of range");
     return ttlMs;
   },

@@ -1,7 +1,8 @@
 /** Operations on whole values: what Redis calls strings, and any JSON over HTTP. */
 
 import type { StringOperation } from "../../api/operations.ts";
-import { bytesOf, fits, isCollection } from "../../entries/value.ts";
+import { checkValueBytes } from "../../api/transaction.ts";
+import { bytesOf, isCollection } from "../../entries/value.ts";
 import { absent, described, failed, shown } from "../results.ts";
 import { type Handlers, KEY, TTL, VALUE } from "./handler.ts";
 
@@ -52,10 +53,7 @@ export const STRING_HANDLERS: Handlers<StringOperation> = {
       const item = view.get(key);
       if (isCollection(item?.type)) return failed(key, "wrong type");
       const joined = { value: bytesOf(item ?? {}) + bytesOf(append), type: "string" } as const;
-      if (!fits(joined, bytesMax)) {
-        view.touchedBytes += joined.value.length;
-        return failed(key, "too large");
-      }
+      checkValueBytes(joined.value.length, bytesMax);
       const result = described(view.put(key, joined, item?.expiresAtMs), view);
       result.value = String(joined.value.length);
       return result;

@@ -12,7 +12,8 @@ import {
   type Part,
   type ValueForm,
 } from "../../base/collection-types.ts";
-import { fromByteString, toByteString } from "../../base/utf8.ts";
+import { toByteString } from "../../base/utf8.ts";
+import { hasManyControls, textIn } from "../../base/value-bytes.ts";
 import { type CollectionMember, SCORE_LENGTH } from "./member-entry.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
 import {
@@ -66,7 +67,7 @@ const FORMS: Readonly<Record<NameForm | ValueForm, Form>> = {
     isValid: (stored) => isIdName(stored) && stored !== nameOfId(MIN_ID),
   },
   fields: {
-    toJson: (stored) => splitFields(stored).map(bytesToJson),
+    toJson: (stored) => splitFields(stored).map(hasManyControls(stored) ? base64Of : bytesToJson),
     fromJson: fieldsFromJson,
     isValid: areJoinedFields,
     limited: (stored) => splitFields(stored).join(""),
@@ -119,9 +120,13 @@ export function lastIdField(type: CollectionType, extra: string): string {
   return hasIds(type) ? `,"lastId":"${formatId(parseId(extra) ?? MIN_ID)}"` : "";
 }
 
-/** Bytes are a string if they are UTF-8. */
+/** Bytes are a string if they are text. */
 export function bytesToJson(bytes: string): string | { readonly base64: string } {
-  return fromByteString(bytes) ?? { base64: btoa(bytes) };
+  return textIn(bytes) ?? base64Of(bytes);
+}
+
+function base64Of(bytes: string) {
+  return { base64: btoa(bytes) };
 }
 
 /** Returns a byte string, or undefined if the JSON is neither valid text nor valid base64. */

@@ -11,7 +11,7 @@ import { type ErrorCode, KvError } from "../../base/errors.ts";
 import { exampleError } from "../openapi/error-docs.ts";
 import { ANY_VALUE, answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
-import { checkValue, invalidField, parseFields, readBody } from "../request/body.ts";
+import { checkValue, invalidField, parseFields, readBody, valueLimits } from "../request/body.ts";
 import { type Fetch, keyOfPath } from "../request/path.ts";
 import { queryOf } from "../request/query.ts";
 import { errorFields, jsonOf, toKvError } from "../response/answers.ts";
@@ -101,7 +101,7 @@ export interface Item {
 }
 
 export async function readItem(request: Request, parts: HttpParts): Promise<Item> {
-  const fields = parseFields(await readBody(request, parts));
+  const fields = parseFields(await readBody(request, valueLimits(parts)));
   const key: unknown = JSON.parse(required(fields, "key", "the body"));
   if (typeof key !== "string") throw invalidField("key", 'The field "key" must be a string.');
   return { key: checkKey(key), value: valueField(fields, parts), fields };
@@ -114,7 +114,7 @@ export async function readItemAt(
   parts: HttpParts,
 ): Promise<Item> {
   const key = keyOfPath(request.url, prefix);
-  const fields = parseFields(await readBody(request, parts));
+  const fields = parseFields(await readBody(request, valueLimits(parts)));
   return { key, value: valueField(fields, parts), fields };
 }
 

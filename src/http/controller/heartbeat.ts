@@ -31,7 +31,8 @@ const ADDRESS_CHARACTERS_MAX = 300;
 export function heartbeat({ service, bodies, atLeader }: ControllerParts) {
   return [
     rawRoute("POST /heartbeat", HEARTBEAT_DOC, async (request) => {
-      const body = await readLarge(request, { maxValueBytes: HEARTBEAT_BYTES_MAX, bodies });
+      const limits = { maxValueBytes: 0, encodedBytesMax: HEARTBEAT_BYTES_MAX, bodies };
+      const body = await readLarge(request, limits);
       const received = readHeartbeat(body);
       const { id: worker, address } = received;
       // A heartbeat that is forwarded shows this controller, too, that the worker is up.

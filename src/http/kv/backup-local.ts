@@ -122,7 +122,8 @@ async function* remotePages(open: () => Promise<Response>): AsyncGenerator<Sourc
   const beganAtMs = performance.now();
   let rest = "";
   for await (const text of (ok && body?.pipeThrough(new TextDecoderStream())) || []) {
-    const lines = (rest + text).split("\n");
+    const lines = text.split("\n");
+    lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
     const data = lines.filter((line) => isEntryLine(line) || isMemberLine(line));
     yield { type: "lines", lines: data, beganAtMs };

@@ -3,7 +3,7 @@
 import type { Operation } from "../../api/operations.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { toBytes } from "../../base/value-bytes.ts";
-import { toJson, type Value } from "../../entries/value.ts";
+import { isText, type Value } from "../../entries/value.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readRawBody } from "../request/body.ts";
 import { keyOfPath } from "../request/path.ts";
@@ -35,10 +35,11 @@ export function notRaw(key: string): KvError {
 
 /** Responds with a raw value's bytes, a string without its quotes, or any other value as JSON. */
 export function rawAnswer(stored: Value, etag: string): Response {
-  const { value, raw } = toJson(stored);
-  const isText = value.startsWith('"');
-  const body = toBytes(value, raw);
-  const type = raw ? "application/octet-stream" : isText ? "text/plain" : "application/json";
+  const { value = "null" } = stored;
+  const isJson = stored.type === undefined;
+  const body = isJson ? toBytes(value, undefined) : Buffer.from(value, "latin1");
+  const textType = isJson && !value.startsWith('"') ? "application/json" : "text/plain";
+  const type = isText(stored) ? textType : "application/octet-stream";
   // A browser must not interpret a stored value as HTML.
   const headers = { etag, "cache-control": REVALIDATE, "x-content-type-options": "nosniff" };
   const answer = new Response(body, { headers: { ...headers, "content-type": type } });

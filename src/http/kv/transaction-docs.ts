@@ -118,7 +118,7 @@ export const BATCH_DOC: RouteDoc = {
     "operations in `do` apply in order under one version: `put` with `value` (or `base64`) " +
     "and `ttl`, `delete`, `add` with `by`, `get`, `renew` with `ttl`, and `load`, " +
     "which adds `members` to a collection of this `type`. The limits are " +
-    "1,000 operations and 4 MiB. In a partitioned cluster all keys must be in one " +
+    "1,000 operations. In a partitioned cluster all keys must be in one " +
     "partition; give them the same tag in braces.",
   parameters: [DATABASE_IN_QUERY, IDEMPOTENCY_KEY],
   body: {

@@ -1,4 +1,5 @@
 /** `PUT`, `DELETE` and `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
+
 import { checkKey } from "../../api/keys.ts";
 import type { Operation } from "../../api/operations.ts";
 import type { Writes } from "../../api/service.ts";
@@ -10,9 +11,17 @@ import {
 } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
 import { invariant } from "../../base/invariant.ts";
+import { storedJson } from "../../entries/value.ts";
 import { countWrites, type HttpParts, keysFor, partsFor } from "../parts.ts";
-import { readBatch, wholeNumber } from "../request/batch-body.ts";
-import { invalidRequest, onlyFields, parseFields, readBody, valueOfBody } from "../request/body.ts";
+import { batchLimits, readBatch, wholeNumber } from "../request/batch-body.ts";
+import {
+  invalidRequest,
+  onlyFields,
+  parseFields,
+  readBody,
+  valueLimits,
+  valueOfBody,
+} from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { keyOfPath } from "../request/path.ts";
 import { conditionsOf, hasPreconditions, onceOf, requestIdOf } from "../request/preconditions.ts";
@@ -53,7 +62,8 @@ export async function writeItem(
   parts: HttpParts,
   { key, value }: { readonly key: string; readonly value: string },
 ) {
-  const { version, acks } = await executeOne(request, parts, { do: "put", key, value });
+  const stored = storedJson(value, parts.maxValueBytes);
+  const { version, acks } = await executeOne(request, parts, { do: "put", key, ...stored });
   invariant(version !== null, "a put returns a version");
   return { version, acks };
 }
@@ -75,8 +85,7 @@ export function transactions(parts: HttpParts) {
   }
 
   async function batch(request: Request): Promise<Response> {
-    const limits = { ...parts, maxValueBytes: BATCH_BYTES_MAX };
-    const body = await readBody(request, limits);
+    const body = await readBody(request, batchLimits(parts));
     const asked = readBatch(body, parts.maxValueBytes);
     const reads = asked.operations.some((operation) => operation.do === "get");
     const writes = reads
@@ -155,6 +164,7 @@ function patchOf(key: string, fields: ReadonlyMap<string, string>): Operation {
 /** `PUT` and `DELETE /kv/{key}`, each a transaction with one operation. This is the hot path. */
 export function createKeyWrites(parts: HttpParts) {
   const { maxValueBytes } = parts;
+  const limits = valueLimits(parts);
   const confirmed = createConfirmed(parts);
 
   async function put(request: Request): Promise<Response> {
@@ -162,7 +172,7 @@ export function createKeyWrites(parts: HttpParts) {
     const operation =
       url.includes("?") && isRaw(url)
         ? await rawPutOf(request, parts)
-        : putOf(keyOf(url), await readBody(request, parts));
+        : putOf(keyOf(url), await readBody(request, limits));
     const answer = await executeOne(request, parts, operation, databaseIn(url));
     const version = versionText(answer.version);
     return writtenText(`{"key":${quote(operation.key)},"version":${version},${confirmed(answer)}}`);
@@ -170,11 +180,12 @@ export function createKeyWrites(parts: HttpParts) {
 
   function putOf(key: string, body: string): Operation {
     let ttl: string | undefined;
-    const value = valueOfBody(body, maxValueBytes, (found) => {
+    const text = valueOfBody(body, maxValueBytes, (found) => {
       ttl = found;
     });
-    if (ttl === undefined) return { do: "put", key, value };
-    return { do: "put", key, value, ttlMs: ttlOfJson(ttl) };
+    const { value, type } = storedJson(text, maxValueBytes);
+    if (ttl === undefined) return { do: "put", key, value, type };
+    return { do: "put", key, value, type, ttlMs: ttlOfJson(ttl) };
   }
 
   async function remove(request: Request): Promise<Response> {

@@ -16,7 +16,7 @@ const GROWTH_MAX = 8;
 /** Served by every node that stores keys. */
 export function transact(parts: HttpParts) {
   const { maxValueBytes, service } = parts;
-  const limits = { ...parts, maxValueBytes: GROWTH_MAX * (BATCH_BYTES_MAX + maxValueBytes) };
+  const limits = { ...parts, encodedBytesMax: GROWTH_MAX * BATCH_BYTES_MAX + 3 * maxValueBytes };
   // Compiled on first use, because most nodes never need it.
   let validator: ReturnType<typeof createValidator> | undefined;
   return route("POST /transact", DOC, async (request) => {

@@ -100,8 +100,9 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
   ],
   key_reused: "This Idempotency-Key belongs to another request; use a new key for each request.",
   too_large: [
-    "The value is larger than 1048576 bytes of JSON text; send a smaller one.",
-    { maxValueBytes: 1_048_576 },
+    "A value of 20000000 bytes exceeds the limit of 16777216; shorten it, or raise " +
+      "MAX_VALUE_BYTES.",
+    { maxValueBytes: 16_777_216 },
   ],
   not_enough_replicas: [
     "2 of 3 required followers are connected and synced; start any one of " +

@@ -3,18 +3,35 @@
 import { checkLoad } from "../../api/check-load.ts";
 import { checkKey } from "../../api/keys.ts";
 import type { Load, Operation } from "../../api/operations.ts";
-import type { Condition, Transaction } from "../../api/transaction.ts";
+import {
+  BATCH_BYTES_MAX,
+  type Condition,
+  checkValueBytes,
+  type Transaction,
+} from "../../api/transaction.ts";
 import { COLLECTION_TYPES, DESCRIPTORS, hasIds } from "../../base/collection-types.ts";
-import { elementTexts, isObject, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
+import { eachElement, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
+import { madeProgress } from "../../base/progress.ts";
+import { toBytes } from "../../base/value-bytes.ts";
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { memberFromJson } from "../../entries/collections/member-json.ts";
 import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
-import { fromJson } from "../../entries/value.ts";
-import { checkValue, invalidField, onlyFields, parseFields } from "./body.ts";
+import { storedJson } from "../../entries/value.ts";
+import { type BodyLimits, checkValue, invalidField, onlyFields, parseFields } from "./body.ts";
 import { VERSION_FORM } from "./preconditions.ts";
 import { ttlOfJson } from "./ttl.ts";
 
 /** The maximum number of operations in a batch, and of preconditions. */
 export const OPERATIONS_MAX = 1_000;
+
+/** It is below the size of a frame, and above that of the largest value as base64. */
+const BODY_BYTES_MAX = 90 * 1024 * 1024;
+
+/** A restore must fit, also of a hash's field and value that both have the maximum size. */
+export function batchLimits({ maxValueBytes, bodies }: BodyLimits): BodyLimits {
+  const encodedBytesMax = Math.min(BODY_BYTES_MAX, BATCH_BYTES_MAX + 3 * maxValueBytes);
+  return { maxValueBytes, encodedBytesMax, bodies };
+}
 
 type Fields = ReadonlyMap<string, string>;
 
@@ -47,17 +64,20 @@ export function readBatch(text: string, maxValueBytes: number): Omit<Transaction
 function listOf(fields: Fields, name: string): Fields[] {
   const text = fields.get(name);
   if (text === undefined) return [];
-  const value: unknown = JSON.parse(text);
-  const isList = Array.isArray(value) && value.every((item) => isObject(item));
-  if (!isList) throw invalidField(name, `"${name}" must be a list of objects.`);
-  if (value.length > OPERATIONS_MAX) {
-    throw invalidField(
-      name,
-      `A batch can have at most ${OPERATIONS_MAX} operations and as many conditions; split ` +
-        "it into several.",
-    );
-  }
-  return elementTexts(text).map((item) => memberTexts(item));
+  const noList = () => invalidField(name, `"${name}" must be a list of objects.`);
+  if (!text.startsWith("[")) throw noList();
+  const items: Fields[] = [];
+  let count = 0;
+  eachElement(text, (item) => {
+    if (!item.startsWith("{")) throw noList();
+    if (++count <= OPERATIONS_MAX) items.push(memberTexts(item));
+  });
+  if (count <= OPERATIONS_MAX) return items;
+  throw invalidField(
+    name,
+    `A batch can have at most ${OPERATIONS_MAX} operations and as many conditions, not ${count}; ` +
+      "split it into several.",
+  );
 }
 
 function readCondition(fields: Fields, place: string): Condition {
@@ -131,12 +151,16 @@ function readPut(fields: Fields, place: string, maxValueBytes: number) {
   if ((value === undefined) === (base64 === undefined)) {
     throw invalidField(place, `${place} needs either value or base64, but not both.`);
   }
-  if (base64 === undefined) return { value: checkValue(value as string, maxValueBytes) };
-  const text: unknown = JSON.parse(base64);
-  if (typeof text !== "string" || Buffer.from(text, "base64").toString("base64") !== text) {
+  if (base64 === undefined) {
+    return storedJson(checkValue(value as string, maxValueBytes), maxValueBytes);
+  }
+  const text = base64.startsWith('"') ? (toBytes(base64, undefined) as string) : undefined;
+  const bytes = Buffer.from(text ?? "", "base64");
+  if (bytes.toString("base64") !== text) {
     throw invalidAt(place, "base64 must be a string of letters, digits, + and /, padded with =.");
   }
-  return fromJson({ value: checkValue(base64, maxValueBytes), raw: true });
+  checkValueBytes(bytes.length, maxValueBytes);
+  return { value: bytes.toString("latin1"), type: "bytes" } as const;
 }
 
 /** Parses a safe integer from JSON text. */
@@ -175,14 +199,16 @@ function readLoad(fields: ReadonlyMap<string, string>, context: LoadContext): Lo
   const wrong = (what: string) => invalidAt(place, `${what}.`);
   const type = COLLECTION_TYPES.find((name) => name === read("type", "null"));
   if (type === undefined) throw wrong(`type must be one of ${COLLECTION_TYPES.join(", ")}`);
-  const [listed, replaces] = [read("members", "[]"), read("replace", "false")];
-  if (!Array.isArray(listed)) throw wrong("members must be a list");
+  const [listed, replaces] = [fields.get("members") ?? "[]", read("replace", "false")];
+  if (!listed.startsWith("[")) throw wrong("members must be a list");
   if (typeof replaces !== "boolean") throw wrong("replace must be true or false");
-  const members = listed.map((json, at) => {
-    const member = memberFromJson(type, json);
+  const members: CollectionMember[] = [];
+  eachElement(listed, (text) => {
+    madeProgress();
+    const member = memberFromJson(type, JSON.parse(text));
     if (member === undefined)
-      throw wrong(`members[${at}] must look like ${DESCRIPTORS[type].example}`);
-    return member;
+      throw wrong(`members[${members.length}] must look like ${DESCRIPTORS[type].example}`);
+    members.push(member);
   });
   const lastId = hasIds(type) ? idNameFromJson(read("lastId", "null")) : undefined;
   if (fields.has("lastId") && lastId === undefined) {

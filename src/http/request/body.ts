@@ -1,7 +1,10 @@
 /** Reads request bodies with a size limit and strict UTF-8, and keeps JSON fields as raw text. */
-import { valueTooLarge } from "../../api/transaction.ts";
+
+import { checkValueBytes, checkValueSize } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
+import { isJson, PARSED_LENGTH_MAX } from "../../base/json-syntax.ts";
 import { findUnkeepable, memberTexts } from "../../base/json-text.ts";
+import { jsonBytesMax } from "../../base/value-bytes.ts";
 import { decompress, KNOWN_ENCODINGS } from "./content-encoding.ts";
 
 /** Allowance for everything in a body except the value: field names, whitespace, an escaped key. */
@@ -27,9 +30,30 @@ const PLAIN_STRING_BODY_MAX = 512;
 const FORM = /^(?:[\w.%+-]+=|--)/;
 
 export interface BodyLimits {
-  /** The maximum size of a value, in bytes of UTF-8 JSON text. */
+  /** The maximum size of a value, in bytes. */
   readonly maxValueBytes: number;
+  /** Limits the body without its overhead. The default is for a body that is parsed whole. */
+  readonly encodedBytesMax?: number;
   readonly bodies: BodyBudget;
+}
+
+/** The limits for a body with one value as JSON, whose escapes do not count toward its size. */
+export function valueLimits({ maxValueBytes, bodies }: BodyLimits): BodyLimits {
+  return { maxValueBytes, encodedBytesMax: jsonBytesMax(maxValueBytes), bodies };
+}
+
+function bodyBytesMax({ maxValueBytes, encodedBytesMax }: BodyLimits): number {
+  return (encodedBytesMax ?? Math.min(maxValueBytes, 2 * PARSED_LENGTH_MAX)) + BODY_OVERHEAD_BYTES;
+}
+
+/** The size is unknown if the body is chunked or compressed. */
+function bodyTooLarge(limits: BodyLimits, bytes?: number): KvError {
+  const body = bytes === undefined ? "The body" : `A body of ${bytes} bytes`;
+  return refusal(
+    "too_large",
+    `${body} exceeds the limit of ${bodyBytesMax(limits)} bytes; send less at once.`,
+    { maxValueBytes: limits.maxValueBytes },
+  );
 }
 
 /** A 400 `invalid_request`; nothing was applied. */
@@ -53,9 +77,10 @@ export function readBody(request: Request, limits: BodyLimits): Promise<string> 
 
 /** Like `readBody`, but returns the bytes unchanged. */
 export function readRawBody(request: Request, limits: BodyLimits): Promise<Buffer> {
-  return readBytes(request, limits, (bytes) => {
-    const buffer = Buffer.from(bytes as Uint8Array);
-    if (buffer.length > limits.maxValueBytes) throw valueTooLarge(limits.maxValueBytes);
+  const { maxValueBytes, bodies } = limits;
+  return readBytes(request, { maxValueBytes, encodedBytesMax: maxValueBytes, bodies }, (bytes) => {
+    const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes as Uint8Array);
+    checkValueBytes(buffer.length, maxValueBytes);
     return buffer;
   });
 }
@@ -65,10 +90,10 @@ function readBytes<T>(
   limits: BodyLimits,
   make: (bytes: Uint8Array | ArrayBuffer) => T,
 ): Promise<T> {
-  const limitBytes = limits.maxValueBytes + BODY_OVERHEAD_BYTES;
+  const limitBytes = bodyBytesMax(limits);
   const announced = request.headers.get("content-length");
   const announcedBytes = announced === null ? Number.NaN : Number(announced);
-  if (announcedBytes > limitBytes) return Promise.reject(valueTooLarge(limits.maxValueBytes));
+  if (announcedBytes > limitBytes) return Promise.reject(bodyTooLarge(limits, announcedBytes));
   if (announcedBytes <= SMALL_BODY_BYTES) {
     return request.arrayBuffer().then(make, failCutOff);
   }
@@ -88,9 +113,8 @@ function textOf(bytes: Uint8Array | ArrayBuffer, limits: BodyLimits, request?: R
 }
 
 function unpack(packed: Uint8Array | ArrayBuffer, encoding: string, limits: BodyLimits) {
-  const { maxValueBytes } = limits;
-  const bytes = decompress(new Uint8Array(packed), encoding, maxValueBytes + BODY_OVERHEAD_BYTES);
-  if (bytes === "too large") throw valueTooLarge(maxValueBytes);
+  const bytes = decompress(new Uint8Array(packed), encoding, bodyBytesMax(limits));
+  if (bytes === "too large") throw bodyTooLarge(limits);
   if (bytes !== undefined) return bytes;
   throw invalidRequest(
     "The body can't be decoded with its Content-Encoding, " +
@@ -102,8 +126,9 @@ function unpack(packed: Uint8Array | ArrayBuffer, encoding: string, limits: Body
 async function readStream(
   stream: ReadableStream<Uint8Array>,
   limitBytes: number,
-  { maxValueBytes, bodies }: BodyLimits,
+  limits: BodyLimits,
 ): Promise<Uint8Array> {
+  const { bodies } = limits;
   const chunks: Uint8Array[] = [];
   let size = 0;
   const reader = stream.getReader();
@@ -111,7 +136,7 @@ async function readStream(
     for (;;) {
       const { done, value } = await reader.read().catch(failCutOff);
       if (done) return Buffer.concat(chunks, size);
-      if (size + value.byteLength > limitBytes) throw valueTooLarge(maxValueBytes);
+      if (size + value.byteLength > limitBytes) throw bodyTooLarge(limits);
       bodies.take(value.byteLength, size);
       size += value.byteLength;
       chunks.push(value);
@@ -154,12 +179,7 @@ function quickValue(text: string): string | undefined {
   if (end < start) return undefined;
   if (end !== text.length - 1 && !LAST_BRACE_AND_SPACE.test(text.slice(end))) return undefined;
   const slice = text.slice(start, end);
-  try {
-    JSON.parse(slice);
-  } catch {
-    return undefined;
-  }
-  return slice.trim();
+  return isJson(slice) ? slice.trim() : undefined;
 }
 
 function strictValue(text: string, takeTtl?: (text: string) => void): string {
@@ -176,8 +196,7 @@ function strictValue(text: string, takeTtl?: (text: string) => void): string {
 
 /** Returns the value if it can be stored. Otherwise throws `too_large` or `invalid_request`. */
 export function checkValue(value: string, maxValueBytes: number): string {
-  const mayBeTooLarge = value.length * 3 > maxValueBytes;
-  if (mayBeTooLarge && Buffer.byteLength(value) > maxValueBytes) throw valueTooLarge(maxValueBytes);
+  checkValueSize({ value }, maxValueBytes);
   const reason = findUnkeepable(value);
   if (reason !== undefined) {
     throw invalidField("value", `The value can't be stored exactly: ${reason}.`);
@@ -187,7 +206,10 @@ export function checkValue(value: string, maxValueBytes: number): string {
 
 /** Returns the raw text of each field of a JSON object. */
 export function parseFields(text: string): Map<string, string> {
-  parseObject(text);
+  if (text.length <= PARSED_LENGTH_MAX) parseObject(text);
+  else if (!/^\s*\{/.test(text) || !isJson(text)) {
+    throw invalidRequest("The body is not a valid JSON object; check its syntax.");
+  }
   return memberTexts(text);
 }
 

@@ -1,6 +1,6 @@
 /** Parses the TTLs in requests. */
 
-import { TTL_MS_MAX } from "../../api/transaction.ts";
+import { TTL_MS_MAX, TTL_YEARS_MAX } from "../../api/transaction.ts";
 import { readMs } from "../../base/duration.ts";
 import { invalidField } from "./body.ts";
 
@@ -17,7 +17,8 @@ export function ttlOf(text: string, name = "ttl"): number {
   const ttlMs = readMs(text);
   if (ttlMs === undefined) throw invalidTtl(text, name);
   if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
-  throw invalidField(name, `The ${name} must be from 1ms to ten years (87600h).`);
+  const range = `from 1ms to ${TTL_YEARS_MAX} years`;
+  throw invalidField(name, `The ${name} must be ${range}, not ${text.slice(0, 32)}.`);
 }
 
 function invalidTtl(text: string, name = "ttl") {

@@ -1,37 +1,100 @@
 /**
- * FLUSHDB and FLUSHALL. They are prefix deletes, so they are not atomic, and a token with a prefix
- * removes only its own keys. ASYNC waits too, because no client may see the keys afterward.
+ * FLUSHDB and FLUSHALL. Alone they are prefix deletes, which have no limit and are not atomic. In
+ * MULTI they are a part of its batch. A token with a prefix removes only its own keys. ASYNC waits
+ * too, because no client may see the keys afterward.
  */
 import { KvError } from "../../base/errors.ts";
+import { fromByteString } from "../../base/utf8.ts";
+import { needsUpgrade } from "../../engine/legacy/old-features.ts";
+import type { View } from "../../engine/view.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
-import type { Client, Commands } from "../client.ts";
+import { storedPrefix } from "../../entries/internal-keys.ts";
+import type { Client, Commands, Plan, Session } from "../client.ts";
 import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
-import { OK, type Reply } from "../reply.ts";
+import { OK, type Reply, ReplyError } from "../reply.ts";
 import { atNode } from "./shapes.ts";
 
-const FLUSH = { needs: "write", inMulti: "refused" } as const;
+const FLUSH = atNode(-1, flush, { needs: "write", check, planInMulti, evaluate });
 
-export const FLUSHES: Commands = {
-  flushdb: atNode(-1, (args, client) => flush(args, client, [client.database]), FLUSH),
-  flushall: atNode(-1, (args, client) => flush(args, client, ALL_DATABASES), FLUSH),
-};
+export const FLUSHES: Commands = { flushdb: FLUSH, flushall: FLUSH };
 
-async function flush(args: Args, client: Client, databases: readonly number[]): Promise<Reply> {
-  if (args.length > 2 || !/^a?sync$/i.test(args[1] ?? "sync")) throw syntaxError();
-  const { server, token, ip: from, command, database } = client;
-  const audited = { who: token?.name ?? "(anonymous)", from, what: command?.typed };
-  const asked = databases.length === 1 ? { db: database } : undefined;
-  let outcome = "done";
+/** Asks the leader for the deleted keys, which an earlier listing in the MULTI must still show. */
+const WITH_KEYS = "WITHKEYS";
+
+async function flush(args: Args, client: Client): Promise<Reply> {
+  const name = nameIn(args);
+  const audit = auditOf(name, client);
   try {
-    await deleteAll(client, databases);
-    return OK;
+    await deleteAll(client, databasesOf(name, client));
   } catch (error) {
-    outcome = error instanceof KvError ? error.code : "internal";
+    audit(error);
     throw error;
-  } finally {
-    server.logger.info("audit", { ...audited, asked, outcome });
   }
+  audit();
+  return OK;
+}
+
+function check(_: Args, { queue, server }: Client): void {
+  if (queue === undefined) return;
+  if (server.service.partitioned !== undefined) {
+    throw new ReplyError("ERR A transaction can't flush a partitioned cluster; omit the MULTI.");
+  }
+  if (server.peers.featureLevel < 2) throw needsUpgrade("Flushes inside MULTI");
+}
+
+function planInMulti(typed: Args, client: Client, isListed: boolean): Plan {
+  const name = nameIn(typed);
+  const audit = auditOf(name, client);
+  const { protocol, database, token: grant } = client;
+  // WAIT and later reads locate a write by a key, which may be any that the token allows.
+  const key = grant?.prefix || name;
+  const args = isListed ? [name, WITH_KEYS] : [name];
+  const session = { protocol, database, grant };
+  return {
+    operations: [
+      { do: "call", key, keys: [key], args, writes: true, script: undefined, ...session },
+    ],
+    reply() {
+      audit();
+      return OK;
+    },
+    failed: audit,
+    changesIn([found]) {
+      const deleted: string[] = JSON.parse(fromByteString(found?.value ?? "") ?? "");
+      return deleted.map((key) => ({ key, made: false }));
+    },
+  };
+}
+
+/** Its reply is not for the client: it lists the deleted keys as JSON, if they were asked for. */
+function evaluate([name = "", option]: Args, session: Session, view: View): Reply {
+  const deleted: string[] = [];
+  const found = option === WITH_KEYS ? (key: string) => deleted.push(key) : undefined;
+  for (const database of databasesOf(name, session)) {
+    view.deleteAll(storedPrefix(database, session.token?.prefix ?? ""), found);
+  }
+  return JSON.stringify(deleted);
+}
+
+/** Checks the options, and returns the command's name in uppercase. */
+function nameIn([name = "", mode = "sync", ...others]: Args): string {
+  if (others.length > 0 || !/^a?sync$/i.test(mode)) throw syntaxError();
+  return name.toUpperCase();
+}
+
+function databasesOf(name: string, { database }: Session): readonly number[] {
+  return name === "FLUSHDB" ? [database] : ALL_DATABASES;
+}
+
+/** Returns the function that logs the outcome. */
+function auditOf(what: string, { server, token, ip: from, database }: Client) {
+  const asked = what === "FLUSHDB" ? { db: database } : undefined;
+  return (error?: unknown) => {
+    const failure = error instanceof KvError ? error.code : "internal";
+    const outcome = error === undefined ? "done" : failure;
+    server.logger.info("audit", { who: token?.name ?? "(anonymous)", from, what, asked, outcome });
+  };
 }
 
 async function deleteAll({ keyspace }: Client, databases: readonly number[]): Promise<void> {

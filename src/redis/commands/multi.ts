@@ -3,17 +3,18 @@
 import type { Condition } from "../../api/transaction.ts";
 import { systemClock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
+import { madeProgress } from "../../base/progress.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
-import { errorReply } from "../errors.ts";
-import { type Args, COMMAND_ARGS_MAX, tooManyArgs } from "../parser.ts";
+import { errorReply, exceedsLimit } from "../errors.ts";
+import { refuseSize } from "../input-limits.ts";
+import { ARG_OVERHEAD_BYTES, type Args } from "../parser.ts";
 import { bytesOf, planOf, replyOrError, sharesOf } from "../plans.ts";
 import { joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
-import { Rewind, tested } from "../rewind.ts";
+import { type Change, Rewind, tested } from "../rewind.ts";
 import { atNode } from "./shapes.ts";
 
-const NOT_IN_MULTI = "ERR Command not allowed inside a transaction";
 const IMMEDIATE = { inMulti: "immediate" } as const;
 
 export const TRANSACTIONS: Commands = {
@@ -26,10 +27,7 @@ export const TRANSACTIONS: Commands = {
 
 /** Returns false if the command is to run now instead. Throws if the queue grows too large. */
 export function enqueue(client: Client, command: Command, args: Args): boolean {
-  if (command.kind === "node") {
-    if (command.inMulti === "immediate") return false;
-    if (command.inMulti === "refused") throw new ReplyError(NOT_IN_MULTI);
-  }
+  if (command.kind === "node" && command.inMulti === "immediate") return false;
   if (client.queue?.aborted === false) {
     hold(client, args);
     client.queue.commands.push({ command, args });
@@ -39,11 +37,11 @@ export function enqueue(client: Client, command: Command, args: Args): boolean {
 
 function hold(client: Client, args: Args): void {
   const bytes = client.heldBytes + bytesOf(args);
-  const refusal = client.refuseSize(bytes);
+  const count = client.heldArgs + args.length;
+  const refusal = refuseSize(client, bytes - count * ARG_OVERHEAD_BYTES, count);
   if (refusal !== undefined) throw refusal;
-  if (client.heldArgs + args.length > COMMAND_ARGS_MAX) throw tooManyArgs();
   client.heldBytes = bytes;
-  client.heldArgs += args.length;
+  client.heldArgs = count;
 }
 
 function begin(_: Args, client: Client): Reply {
@@ -77,6 +75,7 @@ async function watch(args: Args, client: Client): Promise<Reply> {
 }
 
 const NEVER_GIVEN = "0.0";
+const NO_CHANGES: readonly Change[] = [];
 
 async function execute(_: Args, client: Client): Promise<Reply> {
   const { queue } = client;
@@ -90,21 +89,13 @@ async function execute(_: Args, client: Client): Promise<Reply> {
     const prepared = "prepare" in command ? command.prepare?.(args, client) : undefined;
     if (prepared !== undefined) await prepared;
   }
-  const firstList = queue.commands.findIndex(
-    ({ command }) => command.kind === "node" && command.inMulti === "lists",
-  );
-  const { database } = client;
-  const steps = queue.commands.map((queued, index) => {
-    const plan = planOfQueued(queued, client);
-    const tests = firstList >= 0 && index > firstList ? tested(plan.operations) : undefined;
-    return { ...queued, plan, tests, operations: (tests ?? plan).operations };
-  });
-  // A SELECT takes effect when it runs below, and so only if the transaction is applied.
-  client.database = database;
+  const steps = stepsOf(queue, client);
   const results = await transact(steps, conditions, client);
   if (results === undefined) return nil(client.protocol, "*");
   const shares = sharesOf(steps, results);
-  const changes = steps.map(({ tests }, index) => tests?.changesIn(shares[index] ?? []) ?? []);
+  const changes = steps.map(
+    ({ plan, tests }, index) => (tests ?? plan).changesIn?.(shares[index] ?? []) ?? NO_CHANGES,
+  );
   const rewind = new Rewind(changes.flat());
   const slice = new TimeSlice(systemClock);
   const replies: Reply[] = [`*${steps.length}\r\n`];
@@ -112,12 +103,30 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   for (const [index, { command, args, plan, tests }] of steps.entries()) {
     rewind.pass(changes[index] ?? []);
     const share = shares[index] ?? [];
-    const run = command.kind === "node" ? (command.runInMulti ?? command.run) : undefined;
+    const runsHere = command.kind === "node" && command.planInMulti === undefined;
+    const run = runsHere ? (command.runInMulti ?? command.run) : undefined;
     if (run === undefined) replies.push(replyOrError(plan, tests?.ownOf(share) ?? share, client));
     else replies.push(await Promise.try(run, args, client, rewind).catch(afterwards));
     if (slice.over) await slice.next();
   }
   return joinedInSlices(replies);
+}
+
+function stepsOf({ commands }: Queue, client: Client) {
+  const { database } = client;
+  let isListed = false;
+  try {
+    return commands.map(({ command, args }) => {
+      madeProgress();
+      const plan = planOfQueued(command, args, client, isListed);
+      const tests = isListed && !plan.changesIn ? tested(plan.operations) : undefined;
+      isListed ||= command.kind === "node" && command.inMulti === "lists";
+      return { command, args, plan, tests, operations: (tests ?? plan).operations };
+    });
+  } finally {
+    // A SELECT takes effect when it runs again, and so only if the transaction is applied.
+    client.database = database;
+  }
 }
 
 /** The transaction has already committed, so a later error must not make the client retry it. */
@@ -126,27 +135,29 @@ function afterwards(error: unknown): Reply {
 }
 
 /** A command with invalid arguments gets an error reply, and the other commands still run. */
-function planOfQueued({ command, args }: Queue["commands"][number], client: Client): Plan {
+function planOfQueued(command: Command, args: Args, client: Client, isListed: boolean): Plan {
   try {
     if (command.kind !== "node") return planOf(command, args, client);
     if (command.inMulti === "selects") command.run(args, client);
-    return { operations: [], reply: () => "" };
+    return command.planInMulti?.(args, client, isListed) ?? { operations: [], reply: () => "" };
   } catch (error) {
+    if (exceedsLimit(error)) throw error;
     return { operations: [], reply: () => errorReply(error) };
   }
 }
 
 /** Returns undefined if a watched key has changed. */
 async function transact(
-  plans: readonly Pick<Plan, "operations">[],
+  steps: ReturnType<typeof stepsOf>,
   conditions: readonly Condition[],
   client: Client,
 ) {
-  const operations = plans.flatMap((plan) => plan.operations);
+  const operations = steps.flatMap((step) => step.operations);
   if (operations.length + conditions.length === 0) return [];
   try {
     return await client.keyspace.run(operations, conditions);
   } catch (error) {
+    for (const { plan } of steps) plan.failed?.(error);
     if (error instanceof KvError && error.code === "condition_failed") return undefined;
     throw error;
   }

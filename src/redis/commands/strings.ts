@@ -1,6 +1,7 @@
 /** Commands that read and write whole values. */
 
 import type { Operation, Put } from "../../api/operations.ts";
+import { checkValueBytes } from "../../api/transaction.ts";
 import type { View } from "../../engine/view.ts";
 import { isCollection } from "../../entries/value.ts";
 import {
@@ -11,10 +12,9 @@ import {
   toKey,
   toTtlMs,
   toValue,
-  valueTooLarge,
 } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Session } from "../client.ts";
-import { syntaxError, WRONG_TYPE, wrongArity } from "../errors.ts";
+import { exceedsLimit, syntaxError, WRONG_TYPE, wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
@@ -153,6 +153,7 @@ function getAndRenew(key: string, args: Args): Plan {
     const ttlMs = ttlMsOf(time, expiry, "getex");
     return getAnd(key, guarded([{ key, is: "present" }], [renewal(key, ttlMs)]));
   } catch (error) {
+    if (exceedsLimit(error)) throw error;
     // Redis validates the expiry only if the key exists.
     const reply: Plan["reply"] = ([found], session) => {
       if (counted(found, session).value === undefined) return nil(session.protocol);
@@ -170,7 +171,8 @@ function append(key: string, args: Args, session: Session): Plan {
     operations: [{ do: "append", key, value, type: "string", bytesMax }],
     reply([found = {}]) {
       if (found.failed === "wrong type") throw new ReplyError(WRONG_TYPE);
-      if (found.failed) throw valueTooLarge(bytesMax);
+      // Only a leader of 0.3 or earlier fails this operation alone.
+      if (found.failed) throw new ReplyError("ERR The value is too large; raise MAX_VALUE_BYTES.");
       return integer(Number(found.value));
     },
   };
@@ -184,10 +186,10 @@ function setRange([, name, at, patch = ""]: Args, session: Session, view: View):
   const item = view.get(key);
   const old = stringIn(item ?? {});
   if (patch === "") return integer(old.length);
-  if (offset + patch.length > maxValueBytes) throw valueTooLarge(maxValueBytes);
+  checkValueBytes(Math.max(old.length, offset + patch.length), maxValueBytes);
   const patched =
     old.slice(0, offset).padEnd(offset, "\0") + patch + old.slice(offset + patch.length);
-  view.put(key, { value: toValue(patched, maxValueBytes), type: "string" }, item?.expiresAtMs);
+  view.put(key, { value: patched, type: "string" }, item?.expiresAtMs);
   return integer(patched.length);
 }
 

@@ -43,11 +43,11 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
   let reply: Reply;
   try {
     const command = commandOf(args);
-    if (command.kind !== "view") {
+    if (!("evaluate" in command)) {
       throw refusal("invalid_request", `${command.typed} can't be forwarded; upgrade all nodes.`);
     }
-    const session = { server, protocol, database, token: undefined };
-    if (call.pins) {
+    const session = { server, protocol, database, token: call.grant };
+    if (call.pins && command.kind === "view") {
       const pinned = command.blocking?.pinned?.(args, session, view) ?? args;
       return { reply: JSON.stringify(pinned), messages: undefined };
     }

@@ -81,8 +81,10 @@ export class Channels {
     const prefix = prefixOf(token);
     for (const name of names) {
       if (name.length > MAX_KEY_BYTES) {
-        throw new ReplyError(
-          `ERR A channel or pattern has at most ${MAX_KEY_BYTES} bytes; shorten it.`,
+        throw refusal(
+          "too_large",
+          `A channel or pattern has at most ${MAX_KEY_BYTES} bytes, not ${name.length}; ` +
+            "shorten it.",
         );
       }
       if (token !== undefined) checkScope(token, name.startsWith(prefix) ? token.prefix : "");

@@ -5,10 +5,11 @@
 
 import { checkLoad } from "../../api/check-load.ts";
 import { parseRequestId, type RequestId } from "../../api/idempotency-key.ts";
-import { type Transaction, valueTooLarge } from "../../api/transaction.ts";
+import { checkValueSize, type Transaction } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
-import { findUnkeepable, tryParse } from "../../base/json-text.ts";
-import { fits, isCollection } from "../../entries/value.ts";
+import { isJson } from "../../base/json-syntax.ts";
+import { findUnkeepable } from "../../base/json-text.ts";
+import { isCollection } from "../../entries/value.ts";
 
 /** The quoted spelling of the longest idempotency key, with every character escaped. */
 const ALIAS_LENGTH_MAX = 2 + 2 * 64;
@@ -23,10 +24,10 @@ export function checkTransaction(transaction: Transaction, maxValueBytes: number
     if (operation.do === "load") checkLoad(operation, maxValueBytes);
     if (!("value" in operation)) continue;
     if (isCollection(operation.type)) throw invalid("a value has the type of a collection");
-    if (!fits(operation, maxValueBytes)) throw valueTooLarge(maxValueBytes);
     if (operation.type === undefined && !isStorable(operation.value)) {
       throw invalid("a value is not JSON that can be stored");
     }
+    checkValueSize(operation, maxValueBytes);
     appends ||= operation.do === "append";
   }
   if (!appends) return transaction;
@@ -46,7 +47,7 @@ export function checkRequestId<T extends RequestId>(request: T): T {
 }
 
 function isStorable(text: string): boolean {
-  return tryParse(text) !== undefined && findUnkeepable(text) === undefined;
+  return isJson(text) && findUnkeepable(text) === undefined;
 }
 
 function invalid(why: string): KvError {

@@ -41,8 +41,7 @@ test("counts and offsets do not read the members that they pass", async () => {
 });
 
 test("a member or entry may have MAX_VALUE_BYTES, and a larger one changes nothing", async () => {
-  // The limit applies to the JSON form, which has two quotes.
-  const large = "m".repeat(VALUE_BYTES - 2);
+  const large = "m".repeat(VALUE_BYTES);
   const tooLarge = expect.stringContaining("raise MAX_VALUE_BYTES");
   const replies = await wire.oneByOne([
     `ZADD jobs 1 a 2 ${large}x`,

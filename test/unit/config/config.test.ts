@@ -207,8 +207,8 @@ describe("the settings", () => {
       replicationTimeoutMs: 2_000,
       dataDirectory: undefined,
       cluster: "kvnode",
-      maxValueBytes: 1_048_576,
       maxMemoryBytes: expect.any(Number),
+      maxValueBytes: 16_777_216,
       eviction: "none",
       tombstoneMaxAgeMs: 3_600_000,
       tombstoneMaxBytes: undefined,
@@ -373,4 +373,12 @@ describe("the settings", () => {
     const rows = settingsTable().trim().split("\n").slice(2);
     expect(rows.map((row) => /`(\w+)`/.exec(row)?.[1])).toEqual([...settingNames()]);
   });
+});
+
+test.each([
+  ["128MiB", 4],
+  ["256MiB", 8],
+  ["4GiB", 16],
+])("with MAX_MEMORY=%s, a value may have %d MiB", (MAX_MEMORY, mebibytes) => {
+  expect(settingsOf({ MAX_MEMORY }).maxValueBytes).toBe(mebibytes * 2 ** 20);
 });

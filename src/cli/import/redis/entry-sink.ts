@@ -10,6 +10,7 @@ import {
   putText,
   type StoredEntry,
   type Target,
+  valueBytesOf,
 } from "../../transfer/operations.ts";
 import type { PreviewEntry } from "../report.ts";
 import type { ScannedKey } from "./scan.ts";
@@ -34,7 +35,7 @@ export class EntrySink {
 
   /** False if the value is too large for the node. */
   add(entry: StoredEntry): Promise<boolean> {
-    return this.#write({ key: entry.key, text: putText(entry) }, Buffer.byteLength(entry.value));
+    return this.#write({ key: entry.key, text: putText(entry) }, valueBytesOf(entry));
   }
 
   /** Like `add`. Unless the chunk is the whole collection, it is written before this resolves. */

@@ -1,6 +1,6 @@
 /** Reads the keys of one Redis server with their TTLs, a few megabytes at a time. */
 
-import { TTL_MS_MAX } from "../../../api/transaction.ts";
+import { TTL_MS_MAX, TTL_YEARS_MAX } from "../../../api/transaction.ts";
 import { COLLECTION_TYPES, type CollectionType, hasIds } from "../../../base/collection-types.ts";
 import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
 import { keyBytesProblem } from "../check-entries.ts";
@@ -173,7 +173,7 @@ function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]
 function ttlProblem(key: Buffer, ttlMs: number): ScannedKey | undefined {
   if (ttlMs === PTTL.missing) return { kind: "gone", key };
   if (ttlMs <= TTL_MS_MAX) return undefined;
-  return { kind: "unsupported", key, reason: "the TTL is longer than ten years" };
+  return { kind: "unsupported", key, reason: `the TTL is longer than ${TTL_YEARS_MAX} years` };
 }
 
 function isWrongType(reply: unknown): boolean {

@@ -111,7 +111,7 @@ test.each<[string, string | Uint8Array, ReadOptions?]>([
   ["line 2: text follows a closing quote", 'key,value\na,"x" y\n'],
   ['line 2: the value "TRUE" is not valid JSON', "key,value,type\na,TRUE,json\n"],
   ['line 2: the ttl "-1" is not a positive duration', "key,value,ttl\na,1,-1\n"],
-  ['line 2: the ttl "1800000000s" is longer than ten years', "key,value,ttl\na,1,1800000000\n"],
+  ['line 2: the ttl "1800000000000s" is longer than 8000', "key,value,ttl\na,1,1800000000000\n"],
   ["may separate thousands or decimals", "key;value;ttl\na;1;3.600\n"],
   ["line 2: the key is reserved", "key,value\n\0kvnode\0x,1\n"],
   ["line 3: the text is not valid UTF-8", iconv.encode("key,value\na,x\nb,ü\n", "win1252")],

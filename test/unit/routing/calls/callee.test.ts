@@ -78,7 +78,7 @@ describe("a stopping callee", () => {
 
 describe("a callee", () => {
   test.each([
-    ["too_large", `"${"x".repeat(MAX_VALUE_BYTES)}"`],
+    ["too_large", `"${"x".repeat(MAX_VALUE_BYTES + 1)}"`],
     ["invalid_request", "{not JSON"],
   ])("refuses a value with %s, and keeps the link", async (code, value) => {
     const { world } = started();
