@@ -304,7 +304,10 @@ export class VoteCount {
     const epoch = maxOf(counted.map(([, { synced }]) => synced));
     const electorates = this.#electoratesOf(counted.filter(([, { synced }]) => synced === epoch));
     return [...new Set(electorates.flatMap(({ slots }) => slots))].filter((slot) => {
-      return slot !== this.#slot && (!this.#received.has(slot) || this.#inDoubt(slot));
+      const answer = this.#received.get(slot)?.answer;
+      if (answer === undefined) return slot !== this.#slot;
+      // If another member has replied at its address, this one may still have data.
+      return hasState(answer) ? !counted.some(([voter]) => voter === slot) : this.#inDoubt(slot);
     });
   }
 

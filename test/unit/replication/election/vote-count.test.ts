@@ -324,3 +324,15 @@ describe("votes in doubt", () => {
     expect(election.decide()).toMatchObject({ step: "wait", missing: [2] });
   });
 });
+
+test("in memory, members whose addresses are swapped are awaited, since they have data", () => {
+  const members = [0, 1, 2].map((slot) => ({ slot, address: `n${slot}`, role: "voter" as const }));
+  const quorum = {
+    ...stableQuorum(0),
+    membership: { revision: 1, members },
+  } as VoteState["quorum"];
+  const from = (slot: number) => ({ quorum, provenance: { slot } }) as Partial<VoteState>;
+  const answers = { 0: from(2), 2: from(0) };
+  const election = voteCountOf({ members: 3, inMemory: true, own: { quorum }, answers });
+  expect(election.decide()).toMatchObject({ step: "wait", missing: [0, 2] });
+});
