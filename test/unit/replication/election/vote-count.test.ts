@@ -329,8 +329,16 @@ test("in memory, members whose addresses are swapped are awaited, since they hav
   const members = [0, 1, 2].map((slot) => ({ slot, address: `n${slot}`, role: "voter" as const }));
   const quorum = {
     ...stableQuorum(0),
-    membership: { revision: 1, members },
-  } as VoteState["quorum"];
+    membership: {
+      revision: 1,
+      members,
+      nextSlot: 3,
+      defaultQuorum: false,
+      formerAddresses: [],
+      formerNames: [],
+      incarnationRecords: [],
+    },
+  };
   const from = (slot: number) => ({ quorum, provenance: { slot } }) as Partial<VoteState>;
   const answers = { 0: from(2), 2: from(0) };
   const election = voteCountOf({ members: 3, inMemory: true, own: { quorum }, answers });
