@@ -219,6 +219,7 @@ module.exports = {
       to: [
         inside("http/ui"),
         "^src/base/(arrays|databases|json-text|words|collection-types|duration|order-statistic)\\.ts$",
+        "^src/base/binary-keys\\.ts$",
         "^src/api/quorum-risk\\.ts$",
         "^node_modules/preact/",
       ],

@@ -14,6 +14,8 @@ export interface CollectionInfo {
 /** A key with its value. */
 export interface Entry<Value = unknown> extends CollectionInfo {
   readonly key: string;
+  /** The bytes of a binary key. `key` is then only a printable form. */
+  readonly keyBase64?: string | undefined;
   /** A JSON value; raw bytes are a `Uint8Array`. Undefined if `type` is set. */
   readonly value: Value;
   /** An opaque string. The versions of a key only increase. */
@@ -35,12 +37,16 @@ export interface Confirmed {
 /** The response to a write. */
 export interface Written extends Confirmed {
   readonly key: string;
+  /** The bytes of a binary key. `key` is then only a printable form. */
+  readonly keyBase64?: string | undefined;
   readonly version: string;
 }
 
 /** The response to a delete. */
 export interface Deleted extends Confirmed {
   readonly key: string;
+  /** The bytes of a binary key. `key` is then only a printable form. */
+  readonly keyBase64?: string | undefined;
   /** Null if the key has no tombstone, for example because it never existed. */
   readonly version: string | null;
   /** Whether the key existed. */
@@ -50,6 +56,8 @@ export interface Deleted extends Confirmed {
 /** The state of a key after an operation. */
 export interface Result {
   readonly key: string;
+  /** The bytes of a binary key. `key` is then only a printable form. */
+  readonly keyBase64?: string | undefined;
   /** Absent if the key does not exist, and for a `put`. */
   readonly value?: unknown;
   readonly version: string | null;
@@ -76,6 +84,8 @@ export interface Settled {
 /** A key in a listing without values. */
 export interface KeyInfo extends CollectionInfo {
   readonly key: string;
+  /** The bytes of a binary key. `key` is then only a printable form. */
+  readonly keyBase64?: string | undefined;
   readonly version: string;
   /** The size of the value as it is stored, or of all members. */
   readonly bytes: number;
@@ -86,13 +96,15 @@ export interface KeyInfo extends CollectionInfo {
 /** The number and size of the keys with one prefix. */
 export interface PrefixUsage {
   readonly prefix: string;
+  /** The bytes of a binary prefix. */
+  readonly prefixBase64?: string | undefined;
   readonly keys: number;
   /** The bytes of the keys, values and members, without overhead, in one replica. */
   readonly bytes: number;
 }
 
 /** The number and size of all keys with a prefix, and of the groups that a delimiter forms. */
-export interface Usage extends Omit<PrefixUsage, "prefix"> {
+export interface Usage extends Omit<PrefixUsage, "prefix" | "prefixBase64"> {
   /** Largest first. A key without a delimiter after the prefix counts only toward the totals. */
   readonly prefixes: readonly PrefixUsage[];
   /** Whether smaller prefixes were left out. */
@@ -131,6 +143,8 @@ export interface SlowRequest extends TimeSplit {
   readonly operation: string;
   /** The first few of its `keyCount` keys. */
   readonly keys: readonly string[];
+  /** The bytes of all `keys`, if one of them is binary. */
+  readonly keysBase64?: readonly string[];
   readonly keyCount: number;
   /** The database of its first key. Absent for database 0. */
   readonly db?: number;

@@ -6,6 +6,7 @@
  *   {"key":"b","value":2,"ends":9000} expires 9,000 ms after the backup started
  *   {"key":"a"}                       deleted during the backup
  *   {"db":3,"key":"a","value":1}      an entry of a database other than 0
+ *   {"keyBase64":"/w==","db":0,…}     an entry or a collection with a binary key
  *   {"in":"H…","member":{"field":"f","value":"v"}}     a member of the collection with this ID
  *   {"in":"H…","removed":"Zg=="}                       its `shortName` in base64
  *   {"db":0,"key":"c","type":"hash","id":"H…"}         may have "ends", and a stream "lastId"
@@ -22,6 +23,7 @@
  * Format 2 adds the lines with "db" or "in". A store that has only strings in database 0 when the
  * backup starts declares format 1, which earlier releases read. If such a line follows after all,
  * they still refuse the backup before they write anything, because `entries` does not count it.
+ * In the same way, 0.3 refuses a backup that has lines with "keyBase64", which `binary` counts.
  */
 export const BACKUP_FORMAT = 2;
 
@@ -32,7 +34,11 @@ export const FIRST_BACKUP_FORMAT = 1;
 export const FORMAT_HEADER = "x-kvnode-backup-format";
 
 export function isEntryLine(line: string): boolean {
-  return line.startsWith('{"key":') || line.startsWith('{"db":');
+  return line.startsWith('{"key":') || line.startsWith('{"db":') || isBinaryKeyLine(line);
+}
+
+export function isBinaryKeyLine(line: string): boolean {
+  return line.startsWith('{"keyBase64":');
 }
 
 export function isMemberLine(line: string): boolean {
@@ -53,8 +59,10 @@ export interface BackupEnd {
   readonly moment: number;
   /** The number of lines between the first and the last, without those with "db" or "in". */
   readonly entries: number;
-  /** The number of lines that have "db". Absent if there are none. */
+  /** The number of lines that start with "db". Absent if there are none. */
   readonly others?: number;
+  /** The same for "keyBase64". */
+  readonly binary?: number;
   /** The same for "in". */
   readonly members?: number;
   /** How many of those lines are resets. */

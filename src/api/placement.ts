@@ -11,13 +11,15 @@
  * is a cheap integer mix of seeds that are computed once per worker and partition.
  */
 
+import { bytesOfKey } from "../base/binary-keys.ts";
 import { mixBits, sha256Prefix } from "../base/hash.ts";
 import { clientKey } from "../entries/databases.ts";
 import type { ClusterIdentity } from "./assignment.ts";
 
 /** Returns a number from 0 to partitions − 1. This mapping must never change. */
 export function partitionOf(key: string, partitions: number): number {
-  return sha256Prefix(key) % partitions;
+  // UTF-8 would make all escapes the same character, and so put binary keys in few partitions.
+  return sha256Prefix(key.isWellFormed() ? key : bytesOfKey(key)) % partitions;
 }
 
 /**

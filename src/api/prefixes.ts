@@ -55,7 +55,7 @@ export interface UsageOptions extends Grouping {
 /** Each key is searched for every delimiter. */
 export const DELIMITERS_MAX = 8;
 
-const KEY_TEXT = text("", { format: "unicode" });
+const KEY_TEXT = text("");
 const AFTER = orNull(KEY_TEXT, { example: null });
 const COUNT = whole(0, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 
@@ -63,7 +63,9 @@ const COUNT = whole(0, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 export const USAGE_STEP = closed({
   prefix: KEY_TEXT,
   delimiters: rare(
-    list(about(KEY_TEXT, { minLength: 1, example: "/" }), { maxItems: DELIMITERS_MAX }),
+    list(about(KEY_TEXT, { format: "unicode", minLength: 1, example: "/" }), {
+      maxItems: DELIMITERS_MAX,
+    }),
   ),
   partitions: list(COUNT, { uniqueItems: true }),
   after: AFTER,

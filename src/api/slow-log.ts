@@ -1,5 +1,6 @@
 /** The most recent slow requests of one node, from all its listeners. */
 
+import { CUT_OFF } from "../base/binary-keys.ts";
 import type { Clock } from "../base/clock.ts";
 import { isoTime } from "../base/words.ts";
 import { clientKey, databaseOf } from "../entries/databases.ts";
@@ -99,5 +100,5 @@ function rounded(ms: number): number {
 
 /** Copies a key, because a substring would keep its whole request in memory. */
 function detached(key: string): string {
-  return JSON.parse(JSON.stringify(key));
+  return JSON.parse(JSON.stringify(key.split(CUT_OFF)[0]));
 }

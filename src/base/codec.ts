@@ -1,5 +1,7 @@
 /** Encodes values in a frame. Each codec writes and reads one type of value. */
-import { isUtf8Between, type TextBytes } from "./utf8.ts";
+
+import { isPackedKey, readKey, writeKey } from "./packed-keys.ts";
+import { type TextBytes } from "./utf8.ts";
 
 export interface Codec<T> {
   write(to: ByteWriter, value: T): void;
@@ -40,6 +42,11 @@ export const NAME: Codec<string> = {
 export const NUMBER: Codec<number> = {
   write: (to, value) => to.count(value),
   read: (from) => from.number(),
+};
+
+export const PACKED_KEY: Codec<string> = {
+  write: (to, key) => to.key(key),
+  read: (from) => from.key(),
 };
 
 export const TEXT: Codec<string> = {
@@ -197,6 +204,12 @@ export class ByteWriter {
     const bytesMax = value.length * 3;
     const start = this.open(bytesMax);
     this.close(start + this.bytes.utf8Write(value, start, bytesMax));
+  }
+
+  /** Like `text`, for a key, which may have escapes. */
+  key(key: string): void {
+    const start = this.open(key.length * 3);
+    this.close(start + writeKey(key, this.bytes, start));
   }
 
   /** Writes a string with one Latin-1 character per byte, prefixed with its length. */
@@ -357,6 +370,12 @@ export class ByteReader {
     return text;
   }
 
+  key(): string {
+    const length = this.uint32();
+    const start = this.skipKey(length);
+    return readKey(this.bytes, start, start + length);
+  }
+
   /** Reads a string with one Latin-1 character per byte. */
   byteString(): string {
     const length = this.uint32();
@@ -378,10 +397,10 @@ export class ByteReader {
     return this.#buffer as TextBytes;
   }
 
-  /** Validates and skips a string of this many bytes, and returns its offset. */
-  skipText(length: number): number {
+  /** Validates and skips a key of this many bytes, and returns its offset. */
+  skipKey(length: number): number {
     const start = this.skip(length);
-    if (!isUtf8Between(this.#buffer, start, start + length)) {
+    if (!isPackedKey(this.bytes, start, start + length)) {
       throw new FrameError(NOT_UTF8);
     }
     return start;

@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import type { Command } from "commander";
 import { NotAllowed } from "../config/setting.ts";
 import { addKeyOptions, asOption, type ClientOptions } from "./client-options.ts";
+import { type KeyEncoding, keyEncodingOption } from "./key-encoding.ts";
 import { keyPath } from "./nodes/node-client.ts";
 import { printLine, showKey, showTtl } from "./output.ts";
 import {
@@ -28,6 +29,7 @@ export function addAdd(program: Command): void {
     .argument("[by]", "the amount to add; a negative amount subtracts", asOption(parseSummand), 1)
     .addOption(ttlOption("set a new TTL for the key"))
     .addOption(idempotencyKeyOption())
+    .addOption(keyEncodingOption())
     .action(add);
   addKeyOptions(command, [
     "kvnode add visits",
@@ -42,12 +44,21 @@ function parseSummand(text: string): number {
   throw new NotAllowed("expected an integer below 2^53, such as 1 or -3");
 }
 
-async function add(key: string, by: number, options: ClientOptions & WriteOptions): Promise<void> {
+async function add(
+  key: string,
+  by: number,
+  options: ClientOptions & WriteOptions & KeyEncoding,
+): Promise<void> {
   // If the response is lost, a retry would add twice. The key lets the user settle the request.
   const { idempotencyKey = randomUUID(), ttl } = options;
   const body = { add: by, ttl: ttlText(ttl) };
   const headers = headersOf({ idempotencyKey });
-  const request = { method: "PATCH", path: keyPath(key), body, headers } as const;
+  const request = {
+    method: "PATCH",
+    path: keyPath(key, { keyEncoding: options.keyEncoding }),
+    body,
+    headers,
+  } as const;
   const answer = await sendWrite(options, request, key);
   if (options.json) return;
   const { value, version, ttl: left } = answer;

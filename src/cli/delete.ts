@@ -8,6 +8,7 @@ import type { Answer, Reply } from "../client/exchange.ts";
 import { pathWith } from "../client/keys.ts";
 import { addKeyOptions, type ClientOptions, clientOf } from "./client-options.ts";
 import { selectedDatabase } from "./database.ts";
+import { type KeyEncoding, keyEncodingOption } from "./key-encoding.ts";
 import { isIndeterminate } from "./nodes/errors.ts";
 import { keyPath, type NodeClient } from "./nodes/node-client.ts";
 import { requestAtLeader } from "./nodes/reach.ts";
@@ -24,7 +25,7 @@ import {
   type WriteOptions,
 } from "./writes.ts";
 
-interface DeleteOptions extends ClientOptions, WriteOptions {
+interface DeleteOptions extends KeyEncoding, ClientOptions, WriteOptions {
   readonly prefix?: string;
   readonly all?: boolean;
   readonly yes?: boolean;
@@ -46,6 +47,7 @@ export function addDelete(program: Command): void {
     .option("--all", "remove all keys")
     .option("--yes", "with --prefix or --all: do not ask")
     .option("--dry-run", "with --prefix or --all: only count the keys")
+    .addOption(keyEncodingOption())
     .action(run);
   addKeyOptions(command, [
     "kvnode delete greeting",
@@ -59,6 +61,8 @@ function run(key: string | undefined, options: DeleteOptions): Promise<void> {
   const isPrefix = options.prefix !== undefined || options.all === true;
   if (key === undefined) {
     if (!isPrefix) throw new UsageError("The key is missing: specify a key, or --prefix.");
+    if (options.keyEncoding)
+      throw new UsageError("--key-encoding applies to one key: omit it for a prefix.");
     if (!hasWriteOptions(options)) return deletePrefix(options);
     throw new UsageError(
       "--if-version and --idempotency-key apply to one key: omit them for a prefix.",
@@ -72,7 +76,10 @@ function run(key: string | undefined, options: DeleteOptions): Promise<void> {
 }
 
 async function remove(key: string, options: DeleteOptions): Promise<void> {
-  const request = { method: "DELETE", path: keyPath(key) } as const;
+  const request = {
+    method: "DELETE",
+    path: keyPath(key, { keyEncoding: options.keyEncoding }),
+  } as const;
   const answer = await (hasWriteOptions(options)
     ? removeInBatch(key, options)
     : sendWrite(options, request, key));
@@ -86,7 +93,8 @@ function removeInBatch(key: string, options: DeleteOptions): Promise<Answer> {
   const { ifVersion: version, idempotencyKey } = options;
   const body = { if: version === undefined ? [] : [{ key, version }], do: [{ delete: key }] };
   const headers = headersOf({ idempotencyKey });
-  const request = { method: "POST", path: "/batch", body, headers } as const;
+  const path = pathWith("/batch", { keyEncoding: options.keyEncoding });
+  const request = { method: "POST", path, body, headers } as const;
   // The response gets the format of `DELETE /kv/{key}`.
   return sendWrite(options, request, key, ({ version, results, acks, required, node }) => {
     return { key, version, existed: (results as Answer[])[0]?.existed, acks, required, node };

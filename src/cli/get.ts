@@ -6,6 +6,7 @@ import { CommandError } from "../base/exit-code.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import type { Reply } from "../client/exchange.ts";
 import { addKeyOptions, type ClientOptions, clientOf, parseCount } from "./client-options.ts";
+import { type KeyEncoding, keyEncodingOption } from "./key-encoding.ts";
 import { keyPath } from "./nodes/node-client.ts";
 import { requestAtLeader } from "./nodes/reach.ts";
 import { refusal } from "./nodes/replies.ts";
@@ -48,6 +49,7 @@ export function addGet(program: Command): void {
     .option("--limit <count>", "the number of members per page (default: 100)", parseCount(1, 1000))
     .option("--after <cursor>", "start at this page of a collection")
     .option("--all", "print all pages of a collection")
+    .addOption(keyEncodingOption())
     .action(get);
   addKeyOptions(command, [
     "kvnode get greeting",
@@ -59,12 +61,14 @@ export function addGet(program: Command): void {
   ]);
 }
 
-async function get(key: string, options: GetOptions): Promise<void> {
+async function get(key: string, options: GetOptions & KeyEncoding): Promise<void> {
   const client = clientOf(options);
   const { level, limit } = options;
   onClosedOutput("fail");
   for (let { after } = options; ; ) {
-    const reply = await requestAtLeader(client, { path: keyPath(key, { level, limit, after }) });
+    const reply = await requestAtLeader(client, {
+      path: keyPath(key, { level, limit, after, keyEncoding: options.keyEncoding }),
+    });
     if (options.json) printLine(reply.text.trim());
     if (reply.status === 404 && reply.body.error === "not_found") {
       throw new CommandError(`There is no key ${showKey(key)} at ${client.url}.`);

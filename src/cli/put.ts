@@ -6,6 +6,7 @@ import { UsageError } from "../base/exit-code.ts";
 import { whyNotJson } from "../base/json-text.ts";
 import { addKeyOptions, type ClientOptions } from "./client-options.ts";
 import { nameOfInput, readInput, textOf } from "./input.ts";
+import { type KeyEncoding, keyEncodingOption } from "./key-encoding.ts";
 import { keyPath } from "./nodes/node-client.ts";
 import { count, printable, printLine, showKey } from "./output.ts";
 import {
@@ -48,6 +49,7 @@ export function addPut(program: Command): void {
     .addOption(ifVersionOption())
     .option("--if-absent", "only if the key does not exist")
     .addOption(idempotencyKeyOption())
+    .addOption(keyEncodingOption())
     .action(put);
   addKeyOptions(command, [
     "kvnode put greeting hello",
@@ -61,9 +63,12 @@ export function addPut(program: Command): void {
   ]);
 }
 
-async function put(key: string, value: string, options: PutOptions): Promise<void> {
+async function put(key: string, value: string, options: PutOptions & KeyEncoding): Promise<void> {
   const { raw, ttl } = options;
-  const path = keyPath(key, raw ? { raw: "", ttl: ttlText(ttl) } : {});
+  const path = keyPath(key, {
+    ...(raw && { raw: "", ttl: ttlText(ttl) }),
+    keyEncoding: options.keyEncoding,
+  });
   const headers = headersOf(options);
   const { body, shown } = await bodyOf(value, options);
   const answer = await sendWrite(options, { method: "PUT", path, body, headers }, key);

@@ -103,8 +103,8 @@ async function writeAll(
 
 async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerator<BulkOperation> {
   const collections = new BackupCollections();
-  // Every collection has a line with "db".
-  if (end.others !== undefined) await collections.plan(linesIn(source, end), end.moment);
+  // Every collection has a line that starts with "db" or "keyBase64".
+  if (end.others ?? end.binary) await collections.plan(linesIn(source, end), end.moment);
   for await (const numbered of linesIn(source, end)) {
     const [line] = numbered;
     if (isMemberLine(line)) {

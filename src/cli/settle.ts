@@ -2,7 +2,9 @@
 
 import type { Command } from "commander";
 import { CommandError, EXIT } from "../base/exit-code.ts";
+import { pathWith } from "../client/keys.ts";
 import { addKeyOptions, asOption, type ClientOptions, clientOf } from "./client-options.ts";
+import { type KeyEncoding, keyEncodingOption } from "./key-encoding.ts";
 import { requestAtLeader } from "./nodes/reach.ts";
 import { errorOfReply } from "./nodes/replies.ts";
 import { printLine } from "./output.ts";
@@ -31,6 +33,7 @@ export function addSettle(program: Command): void {
         "how long ago the write was sent; makes an unknown result less likely",
       ),
     )
+    .addOption(keyEncodingOption())
     .action(settle);
   addKeyOptions(command, [
     "kvnode settle visits 0d2f3a9a-1c55-4f0e-9a57-b1f6c1d27a6e",
@@ -38,10 +41,15 @@ export function addSettle(program: Command): void {
   ]);
 }
 
-async function settle(key: string, idempotencyKey: string, options: SettleOptions): Promise<void> {
+async function settle(
+  key: string,
+  idempotencyKey: string,
+  options: SettleOptions & KeyEncoding,
+): Promise<void> {
   const { age } = options;
   const body = { idempotencyKey, key, age: ttlText(age) };
-  const request = { method: "POST", path: "/settle", body } as const;
+  const path = pathWith("/settle", { keyEncoding: options.keyEncoding });
+  const request = { method: "POST", path, body } as const;
   const reply = await requestAtLeader(clientOf(options), request);
   if (options.json) printLine(reply.text.trim());
   if (!reply.ok) throw errorOfReply(reply);

@@ -102,7 +102,8 @@ export async function sendWrite(
   } catch (error) {
     if (idempotencyKey === undefined || !isIndeterminate(error)) throw error;
     const message = error.message.replace(/(, so|:) read the key[^;:]*$|\.$/, "");
-    const settle = `kvnode settle ${shellWord(key)} ${shellWord(idempotencyKey)}`;
+    const flag = "keyEncoding" in options ? "--key-encoding base64 " : "";
+    const settle = `kvnode settle ${flag}${shellWord(key)} ${shellWord(idempotencyKey)}`;
     throw new CommandError(`${message}: run ${settle} to find out.`, error.exitCode);
   }
 }

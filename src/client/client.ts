@@ -5,7 +5,7 @@ import { LAST_DATABASE, parseDatabase } from "../base/databases.ts";
 import { invalid, KvnodeError, wrongType } from "./errors.ts";
 import { SILENCE_MS } from "./event-stream.ts";
 import type { Answer, NodeRequest } from "./exchange.ts";
-import { inKeyOrder, keyOf, pathOfKey, pathWith, type Query } from "./keys.ts";
+import { inKeyOrder, keyOf, pathOfKey, pathWith, type Query, withEncodedKey } from "./keys.ts";
 import { type Lock, type LockOptions, takeLock } from "./lock.ts";
 import { Nodes } from "./nodes.ts";
 import { Requests, settleRequest } from "./requests.ts";
@@ -15,6 +15,7 @@ import type {
   Batch,
   BatchAnswer,
   BrowseOptions,
+  Bytes,
   ChangeOptions,
   CommonPrefix,
   Credentials,
@@ -75,7 +76,7 @@ export class Client {
 
   /** Reads a key. Returns undefined if it does not exist. A collection has no `value`. */
   async get<Value = unknown>(
-    key: string,
+    key: Bytes,
     { level = "linearizable" }: GetOptions = {},
   ): Promise<Entry<Value> | undefined> {
     const answer = await this.#read(key, { level });
@@ -86,12 +87,12 @@ export class Client {
    * Yields the members of a collection, or nothing if the key does not exist. Pages are fetched on
    * demand, so the members are not a snapshot.
    */
-  async *members(key: string, options: MembersOptions = {}): AsyncGenerator<Member, void> {
+  async *members(key: Bytes, options: MembersOptions = {}): AsyncGenerator<Member, void> {
     const { level = "linearizable", pageSize = 100 } = options;
     for (let after: string | undefined; ; ) {
       const page = await this.#read(key, { level, limit: pageSize, after });
       if (page === undefined) return;
-      if (page.type === undefined) throw wrongType(key, "a value; read it with get");
+      if (page.type === undefined) throw wrongType(String(page.key), "a value; read it with get");
       yield* (page.members as Answer[]).map(memberOf);
       if (page.next === null) return;
       after = page.next as string;
@@ -99,11 +100,11 @@ export class Client {
   }
 
   /** Writes a JSON value, or raw bytes given as a Uint8Array. */
-  async put(key: string, value: unknown, options: PutOptions = {}): Promise<Written> {
+  async put(key: Bytes, value: unknown, options: PutOptions = {}): Promise<Written> {
     const operation = { put: key, value, ttl: options.ttl };
     const change = async () => {
-      const { results: _, version, ...confirmed } = await this.#change(operation, options);
-      return { key, version: version as string, ...confirmed };
+      const { results, version, ...confirmed } = await this.#change(operation, options);
+      return { ...namesOf(results), version: version as string, ...confirmed };
     };
     if (options.ttl !== undefined || isBytes(value)) return await change();
     const write = { method: "PUT", path: pathOfKey(key), body: bodyOf({ value }) } as const;
@@ -111,16 +112,16 @@ export class Client {
   }
 
   /** Deletes a key. */
-  async delete(key: string, options: KeyOptions = {}): Promise<Deleted> {
+  async delete(key: Bytes, options: KeyOptions = {}): Promise<Deleted> {
     const change = async () => {
       const { results, version, ...confirmed } = await this.#change({ delete: key }, options);
-      return { key, version, existed: results[0]?.existed === true, ...confirmed };
+      return { ...namesOf(results), version, existed: results[0]?.existed === true, ...confirmed };
     };
     return await this.#changeOrWrite({ method: "DELETE", path: pathOfKey(key) }, options, change);
   }
 
   /** Atomically adds an integer to the stored number. A missing key counts as 0. */
-  async add(key: string, by = 1, options: AddOptions = {}): Promise<Entry<number>> {
+  async add(key: Bytes, by = 1, options: AddOptions = {}): Promise<Entry<number>> {
     const { results } = await this.#change({ add: key, by, ttl: options.ttl }, options);
     return results[0] as Entry<number>;
   }
@@ -129,7 +130,7 @@ export class Client {
    * Sets a new TTL on an existing key, or removes it with null. The value and version do not
    * change.
    */
-  async renew(key: string, ttl: Duration | null, options: KeyOptions = {}): Promise<Entry> {
+  async renew(key: Bytes, ttl: Duration | null, options: KeyOptions = {}): Promise<Entry> {
     const { results } = await this.#change({ renew: key, ttl }, options);
     return results[0] as Entry;
   }
@@ -218,7 +219,7 @@ export class Client {
    */
   async settle(
     idempotencyKey: string,
-    key: string,
+    key: Bytes,
     { age }: { readonly age?: Duration } = {},
   ): Promise<Settled> {
     return await this.#requests.send(settleRequest({ idempotencyKey, key, age }));
@@ -232,7 +233,7 @@ export class Client {
     return await this.#requests.send({ path: "/slowlog" });
   }
 
-  async #read(key: string, query: Query): Promise<Answer | undefined> {
+  async #read(key: Bytes, query: Query): Promise<Answer | undefined> {
     try {
       return await this.#requests.send({ path: pathWith(pathOfKey(key), query) });
     } catch (error) {
@@ -295,6 +296,16 @@ function entryOf<Value>(answer: Answer): Entry<Value> {
 }
 
 function batchRequest(batch: Batch): NodeRequest {
-  const body = bodyOf({ ...batch, do: batch.do.map(sentOperation) });
-  return { method: "POST", path: "/batch", body };
+  const sent = { ...batch, do: batch.do.map(sentOperation) };
+  if (!batch.do.map(keyOf).some(isBytes) && !batch.if?.some(({ key }) => isBytes(key))) {
+    return { method: "POST", path: "/batch", body: bodyOf(sent) };
+  }
+  const encoded = { ...sent, if: sent.if?.map(withEncodedKey), do: sent.do.map(withEncodedKey) };
+  return { method: "POST", path: "/batch?keyEncoding=base64", body: bodyOf(encoded) };
+}
+
+/** The fields that name the key of the only result. */
+function namesOf(results: readonly Result[]) {
+  const { key, keyBase64 } = results[0] as Result;
+  return { key, ...(keyBase64 !== undefined && { keyBase64 }) };
 }

@@ -1,6 +1,7 @@
 /** Keys in requests and responses: their paths, and their order. */
 import { invalid } from "./errors.ts";
-import type { CommonPrefix, Operation } from "./types.ts";
+import type { Bytes, CommonPrefix, Operation } from "./types.ts";
+import { isBytes, toBase64 } from "./values.ts";
 
 type Parameter = string | number | boolean | readonly string[] | null | undefined;
 export type Query = Readonly<Record<string, Parameter>>;
@@ -38,7 +39,11 @@ function precedes(a: string, b: string): boolean {
 }
 
 /** The keys `.` and `..` cannot appear in a path, so they use a query. */
-export function pathOfKey(key: string): string {
+export function pathOfKey(key: Bytes): string {
+  if (isBytes(key)) {
+    const urlSafe = toBase64(key).replaceAll("+", "-").replaceAll("/", "_");
+    return pathWith("/kv/", { key: urlSafe, keyEncoding: "base64" });
+  }
   if (key === "." || key === "..") return `/kv/?key=${key}`;
   try {
     return `/kv/${encodeURIComponent(key)}`;
@@ -47,9 +52,28 @@ export function pathOfKey(key: string): string {
   }
 }
 
-export function keyOf(operation: Operation): string {
+export function keyOf(operation: Operation): Bytes {
   if ("put" in operation) return operation.put;
   if ("delete" in operation) return operation.delete;
   if ("get" in operation) return operation.get;
   return "add" in operation ? operation.add : operation.renew;
+}
+
+const KEY_FIELD = /^(?:key|put|delete|get|add|renew)$/;
+
+/** Gives the key of a condition or operation in base64. */
+export function withEncodedKey(item: object): object {
+  const fields = Object.entries(item).map(([name, value]) => [
+    name,
+    KEY_FIELD.test(name) ? encodedKey(value) : value,
+  ]);
+  return Object.fromEntries(fields);
+}
+
+function encodedKey(key: Bytes): string {
+  if (isBytes(key)) return toBase64(key);
+  if (typeof key === "string" && !/\p{Surrogate}/u.test(key)) {
+    return toBase64(new TextEncoder().encode(key));
+  }
+  throw invalid("A key must be a Uint8Array or a string of valid Unicode.");
 }

@@ -9,10 +9,12 @@
 import { inDatabase } from "../base/databases.ts";
 import { isTransient, KvnodeError } from "./errors.ts";
 import type { Answer } from "./exchange.ts";
+import { withEncodedKey } from "./keys.ts";
 import { explainRefusal } from "./legacy/older-nodes.ts";
 import { type ClientRequest, isRepeatable, type Nodes } from "./nodes.ts";
 import { Rounds } from "./rounds.ts";
-import { bodyOf } from "./values.ts";
+import type { Bytes } from "./types.ts";
+import { bodyOf, isBytes } from "./values.ts";
 
 /** A group keeps each idempotency key for at least a minute, so retries stop before that. */
 const REPEATED_MS_MAX = 45_000;
@@ -44,7 +46,7 @@ export class Requests {
    * Applies a write at most once. `key` is any key of the write. An error's outcome is
    * `indeterminate` only if no node could settle it.
    */
-  async sendOnce(write: ClientRequest, key: string, idempotencyKey = randomKey()): Promise<Answer> {
+  async sendOnce(write: ClientRequest, key: Bytes, idempotencyKey = randomKey()): Promise<Answer> {
     const once = { ...write, headers: { "idempotency-key": idempotencyKey }, repeatable: true };
     const startedMs = performance.now();
     const endMs = startedMs + this.#timeoutMs;
@@ -105,8 +107,11 @@ export class Requests {
   }
 }
 
-export function settleRequest(fields: object): ClientRequest {
-  return { method: "POST", path: "/settle", body: bodyOf(fields), repeatable: true };
+export function settleRequest(fields: Answer): ClientRequest {
+  const [path, sent] = isBytes(fields.key)
+    ? ["/settle?keyEncoding=base64", withEncodedKey(fields)]
+    : ["/settle", fields];
+  return { method: "POST", path, body: bodyOf(sent), repeatable: true };
 }
 
 /** Not `crypto.randomUUID`: browsers offer that only to pages from https or localhost. */

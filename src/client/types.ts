@@ -45,20 +45,20 @@ export interface Terms {
 
 /** A precondition of a batch. */
 export interface Condition extends Terms {
-  readonly key: string;
+  readonly key: Bytes;
 }
 
 /** One operation of a batch. A `ttl` of null removes the key's TTL. */
 export type Operation =
-  | { readonly put: string; readonly value: unknown; readonly ttl?: Duration | null | undefined }
-  | { readonly delete: string }
-  | { readonly get: string }
+  | { readonly put: Bytes; readonly value: unknown; readonly ttl?: Duration | null | undefined }
+  | { readonly delete: Bytes }
+  | { readonly get: Bytes }
   | {
-      readonly add: string;
+      readonly add: Bytes;
       readonly by?: number;
       readonly ttl?: Duration | null | undefined;
     }
-  | { readonly renew: string; readonly ttl: Duration | null };
+  | { readonly renew: Bytes; readonly ttl: Duration | null };
 
 /** Preconditions and operations that apply atomically. */
 export interface Batch {
@@ -177,6 +177,8 @@ export interface WatchOptions {
 /** A key that was written or deleted. */
 export interface Change<Value = unknown> extends CollectionInfo {
   readonly key: string;
+  /** The bytes of a binary key. `key` is then only a printable form. */
+  readonly keyBase64?: string;
   /** Absent if the key was deleted, or if `type` is set. */
   readonly value?: Value;
   readonly version: string;

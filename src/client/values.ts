@@ -47,7 +47,7 @@ function bytesOf(json: unknown): Bytes {
   return typeof json === "string" ? json : fromBase64((json as { base64: string }).base64);
 }
 
-function toBase64(bytes: Uint8Array): string {
+export function toBase64(bytes: Uint8Array): string {
   let text = "";
   for (let at = 0; at < bytes.length; at += CHUNK) {
     text += String.fromCharCode(...bytes.subarray(at, at + CHUNK));

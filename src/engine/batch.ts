@@ -17,7 +17,7 @@ import type { ByKey } from "./by-key.ts";
 import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import type { KeyQueues } from "./key-queues.ts";
-import { checkOldFeatures } from "./legacy/old-features.ts";
+import { checkOldFeatures, checkOldKeys } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 import type { Receipts } from "./receipts.ts";
 import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
@@ -251,6 +251,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
+    if (leader.featureLevel < 2) checkOldKeys(view.writes.items.map(({ key }) => key));
     if (leader.featureLevel < 1) checkOldFeatures(view.writes.items);
     if (!request.isPlain()) {
       leader.checkUpgraded(this.#parts.clock.exists);

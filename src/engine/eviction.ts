@@ -14,6 +14,8 @@ import { bytesOf } from "./memory-guard.ts";
 
 /** How many keys are considered at first, and at most. The most take about 40 ms. */
 const CANDIDATES = { first: 64, most: 4_096 };
+/** Keeps the tombstones of long keys well within a frame. */
+const KEY_UNITS_MAX = 16 * 1024 * 1024;
 
 export class Eviction implements Evictor {
   readonly #leader: Proposer;
@@ -34,11 +36,13 @@ export class Eviction implements Evictor {
     if (!this.canEvict || leader.refusal !== undefined) return 0;
     const tombstones: Write[] = [];
     let freed = 0;
+    let keyUnits = 0;
     for (const key of this.#soonestFirst()) {
       if (!this.#mayEvict(key)) continue;
       tombstones.push({ key, value: undefined });
       freed += bytesOf(leader.replica.outline(key));
-      if (freed >= bytes) break;
+      keyUnits += key.length;
+      if (freed >= bytes || keyUnits > KEY_UNITS_MAX) break;
     }
     if (tombstones.length > 0) {
       leader.propose(tombstones, undefined);

@@ -26,7 +26,7 @@ export function encodeResults(
     const result = results[at] as DraftResult;
     const hasOtherKey = result.key !== operations[at]?.key;
     writer.flag(hasOtherKey);
-    if (hasOtherKey) writer.text(result.key);
+    if (hasOtherKey) writer.key(result.key);
     writeResult(writer, result);
   }
   return writer.takeByteString();
@@ -47,7 +47,7 @@ export function decodeOutcome(reply: string, operations: readonly Operation[]): 
   if (!from.flag()) throw asRecorded(errorIn(JSON.parse(from.text())) as KvError);
   const wrote = from.flag();
   const results = operations.map(({ key }) => {
-    const result = readResult(from, from.flag() ? from.text() : key);
+    const result = readResult(from, from.flag() ? from.key() : key);
     for (const field of ["version", "tombstone", "written"] as const) {
       if (result[field]?.epoch === 0 && result[field].sequence === 0) result[field] = OWN_VERSION;
     }

@@ -4,6 +4,7 @@
  * write takes effect until the whole request has succeeded.
  */
 
+import { checkWritable } from "../api/keys.ts";
 import type { Operation, RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
@@ -205,7 +206,7 @@ export class View {
     clientVersion?: Version,
   ): Item {
     const item = { key, value, type, expiresAtMs, clientVersion };
-    this.work.wrote("keys", this.#writes.set(item), key.length + value.length);
+    this.work.wrote("keys", this.#write(item), key.length + value.length);
     this.touch(item);
     this.addsFirst ||= !this.isRemoving;
     return item;
@@ -224,7 +225,7 @@ export class View {
   }
 
   delete(key: string): void {
-    this.work.wrote("keys", this.#writes.set({ key, value: undefined }), key.length);
+    this.work.wrote("keys", this.#write({ key, value: undefined }), key.length);
   }
 
   /**
@@ -276,13 +277,13 @@ export class View {
   /** Stores or deletes a member's entry. */
   putMember(key: string, value: string | undefined): void {
     const write: Write = value === undefined ? { key, value } : { key, value, type: "bytes" };
-    this.work.wrote("members", this.#writes.set(write), key.length + (value?.length ?? 0));
+    this.work.wrote("members", this.#write(write), key.length + (value?.length ?? 0));
     this.addsFirst ||= value !== undefined && !this.isRemoving;
   }
 
   /** Unlike `put`, it counts only once, because it is repeated for each member. */
   putMetadata(item: Item): void {
-    if (this.#writes.set(item)) this.work.wrote("keys", true, item.key.length + item.value.length);
+    if (this.#write(item)) this.work.wrote("keys", true, item.key.length + item.value.length);
   }
 
   /** Counts a lookup in the collection with this prefix. */
@@ -307,6 +308,11 @@ export class View {
   /** What this request or an earlier one of its batch has written. */
   written(key: string): Write | undefined {
     return this.#writes.get(key) ?? this.#earlier?.get(key);
+  }
+
+  #write(write: Write): boolean {
+    checkWritable(write.key);
+    return this.#writes.set(write);
   }
 
   #committed(key: string): Write | undefined {

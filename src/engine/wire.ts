@@ -178,10 +178,10 @@ export function readResult(from: ByteReader, key: string): DraftResult {
 const RESULTS = list<Result>(
   {
     write(to, result) {
-      to.text(result.key);
+      to.key(result.key);
       writeResult(to, result);
     },
-    read: (from) => readResult(from, from.text()),
+    read: (from) => readResult(from, from.key()),
   },
   5,
 );

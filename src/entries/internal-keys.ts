@@ -2,13 +2,15 @@
  * Keys that a group uses internally. They are replicated like any other, but clients can't address
  * them, and listings, counts and digests exclude them.
  */
+
+import { RESERVED, unreserved } from "../base/binary-keys.ts";
 import { DATABASE_PREFIX, databaseOf, storedKey } from "./databases.ts";
 
 /**
  * The prefix of every internal key except the quorum's, which is empty. Clients can't use it. The
  * keys of databases 1 and up are stored within it too, but are not internal.
  */
-export const INTERNAL_PREFIX = "\u0000kvnode\u0000";
+export const INTERNAL_PREFIX = RESERVED;
 
 /** Sorts after the internal keys that are in use, and before the client keys that follow them. */
 export const LAST_INTERNAL_KEY = `${INTERNAL_PREFIX}\u{10ffff}`;
@@ -24,9 +26,9 @@ export function isReserved(name: string): boolean {
   return name.charCodeAt(0) === 0 && name.startsWith(INTERNAL_PREFIX);
 }
 
-/** The stored form of a client's prefix. A reserved one, which may name a database, has no keys. */
+/** The stored form of a client's prefix. */
 export function storedPrefix(database: number, prefix: string): string {
-  return storedKey(database, isReserved(prefix) ? INTERNAL_PREFIX : prefix);
+  return storedKey(database, unreserved(prefix));
 }
 
 /** As the prefix of a watch, this stands for all databases and members: a backup. */

@@ -5,6 +5,7 @@
  * JavaScript compares strings by UTF-16 unit, which differs in one case: a surrogate (D800–DFFF,
  * half of a code point above FFFF) sorts before E000–FFFF although its code point is larger.
  * Ranking surrogates after E000–FFFF fixes that (Unicode, "UTF-8 order on UTF-16").
+ * The escapes of binary keys are lone low surrogates, so they sort after all characters.
  */
 export function compareKeys(a: string, b: string): number {
   if (a === b) {

@@ -5,6 +5,8 @@
  *
  * A packed entry keeps its whole message alive, so call `unpacked` before holding one for long.
  */
+
+import { readKey } from "../base/packed-keys.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import {
   type BodyBytes,
@@ -48,7 +50,7 @@ export class PackedEntry implements Entry, PackedBytes {
   }
 
   get key(): string {
-    return this.bytes.utf8Slice(this.keyStart, this.keyStart + this.keyLength);
+    return readKey(this.bytes, this.keyStart, this.keyStart + this.keyLength);
   }
 
   get value(): string | undefined {

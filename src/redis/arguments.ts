@@ -1,14 +1,12 @@
 /** Converts command arguments to keys, values, numbers and times. */
 
-import { isUtf8 } from "node:buffer";
-import { checkKey } from "../api/keys.ts";
+import { keyOfBytes } from "../api/keys.ts";
 import { checkValueBytes, TTL_MS_MAX, TTL_YEARS_MAX } from "../api/transaction.ts";
 import { refusal } from "../base/errors.ts";
 import { DATABASES, storedKey } from "../entries/databases.ts";
 import type { Session } from "./client.ts";
 import { ReplyError } from "./reply.ts";
 
-const NOT_ASCII = /[\x80-\xff]/;
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
 export const NO_INTEGER = "ERR value is not an integer or out of range";
@@ -19,10 +17,7 @@ export function toKey(arg: string | undefined, { database }: Session): string {
 }
 
 export function toClientKey(arg = ""): string {
-  if (!NOT_ASCII.test(arg)) return checkKey(arg);
-  const bytes = Buffer.from(arg, "latin1");
-  if (isUtf8(bytes)) return checkKey(bytes.toString());
-  throw new ReplyError("ERR The key is not UTF-8; encode binary keys as hex or base64.");
+  return keyOfBytes(arg);
 }
 
 export function toDatabase(arg: string | undefined): number {

@@ -61,7 +61,7 @@ export class CommandTimer {
       {
         protocol: "redis",
         operation: this.#isPipeline ? "PIPELINE" : command.typed,
-        keys: timedKeys(timing) ?? validKeys(keysOf(command, args), this.#client),
+        keys: timedKeys(timing) ?? keysOf(command, args).map((arg) => toKey(arg, this.#client)),
         client: address,
         clientName: labels.name || (token?.name ?? ""),
         outcome: outcomeOf(reply),
@@ -69,15 +69,6 @@ export class CommandTimer {
       totalMs,
       timing,
     );
-  }
-}
-
-function validKeys(args: Args, client: Client): string[] {
-  try {
-    return args.map((arg) => toKey(arg, client));
-  } catch {
-    // The command has failed for the same reason.
-    return [];
   }
 }
 

@@ -5,13 +5,18 @@
  * its own, so that one application's scans can't evict the cursors of another.
  */
 import { randomInt } from "node:crypto";
+import { TEXT_KEY_BYTES_MAX } from "../base/binary-keys.ts";
 import { ReplyError } from "./reply.ts";
 
 const CURSORS_MAX = 16_384;
+/** Cursors after long keys are dropped sooner, so that they take no more memory. */
+const LONG_CURSORS_MAX = 1_024;
 
 export class Cursors {
   /** By prefix, and then ordered from oldest to newest. */
   readonly #keys = new Map<string, Map<number, string>>();
+  /** Those after long keys, in the same order. */
+  readonly #long = new Map<string, number[]>();
 
   /**
    * Creates a cursor. It is random, so that cursors of other nodes or earlier runs are rejected.
@@ -22,6 +27,11 @@ export class Cursors {
     this.#keys.set(prefix, keys.set(cursor, key));
     const [oldest = 0] = keys.keys();
     if (keys.size > CURSORS_MAX) keys.delete(oldest);
+    if (key.length > TEXT_KEY_BYTES_MAX) {
+      const long = this.#long.get(prefix) ?? [];
+      this.#long.set(prefix, long);
+      if (long.push(cursor) > LONG_CURSORS_MAX) keys.delete(long.shift() as number);
+    }
     return cursor;
   }
 

@@ -2,10 +2,10 @@
  * Redis glob patterns, matched against bytes: `*`, `?`, `[a-z]`, `[^a]` and `\`.
  *
  * Matching never backtracks. The pattern is a state machine with one state per element, and all
- * states advance together as the bits of a few words (the Shift-And algorithm). The worst case, the
- * longest pattern against the longest key, is about 33,000 word operations.
+ * states advance together as the bits of a few words (the Shift-And algorithm). So each byte costs
+ * one word operation for every 32 elements.
  */
-import { MAX_KEY_BYTES } from "../api/keys.ts";
+import { bytesOfKey, KEY_BYTES_MAX, TEXT_KEY_BYTES_MAX } from "../base/binary-keys.ts";
 
 const BYTES = 256;
 
@@ -19,8 +19,11 @@ interface Element {
 const ANY_BYTE = new Uint8Array(BYTES).fill(1);
 
 /** Compiles a pattern. It and the words to match have one character per byte. */
-export function compileGlob(pattern: string): (word: string) => boolean {
-  const { elements, endsWithStar } = parse(pattern);
+export function compileGlob(
+  pattern: string,
+  longest = TEXT_KEY_BYTES_MAX,
+): (word: string) => boolean {
+  const { elements, endsWithStar } = parse(pattern, longest);
   // Bit n of the state is set if the first n elements can match the bytes read so far.
   const width = (elements.length >> 5) + 1;
   const entered = new Int32Array(BYTES * width);
@@ -54,9 +57,16 @@ export function compileGlob(pattern: string): (word: string) => boolean {
   };
 }
 
+/** Like `compileGlob`, to match keys. */
+export function compileKeyGlob(pattern: string): (key: string) => boolean {
+  if (pattern === "*") return () => true;
+  const glob = compileGlob(pattern, KEY_BYTES_MAX);
+  return (key) => glob(bytesOfKey(key));
+}
+
 /** The ASCII text with which every match starts. */
 export function prefixOfGlob(pattern: string): string {
-  return pattern.slice(0, pattern.search(/[*?[\\\x80-\xff]|$/));
+  return pattern.slice(0, pattern.slice(0, TEXT_KEY_BYTES_MAX).search(/[*?[\\\x80-\xff]|$/));
 }
 
 function setBit(words: Int32Array, offset: number, bit: number): void {
@@ -64,11 +74,11 @@ function setBit(words: Int32Array, offset: number, bit: number): void {
   words[at] = (words[at] as number) | (1 << (bit & 31));
 }
 
-function parse(pattern: string): { elements: Element[]; endsWithStar: boolean } {
+function parse(pattern: string, longest: number): { elements: Element[]; endsWithStar: boolean } {
   const elements: Element[] = [];
   let followsStar = false;
   // No key matches more elements than it has bytes, so the rest of a longer pattern is irrelevant.
-  for (let at = 0; at < pattern.length && elements.length <= MAX_KEY_BYTES; at++) {
+  for (let at = 0; at < pattern.length && elements.length <= longest; at++) {
     const sign = pattern[at];
     if (sign === "[") {
       const { accepts, end } = parseClass(pattern, at + 1);

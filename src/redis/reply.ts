@@ -1,5 +1,6 @@
 /** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
 
+import { bytesOfKey } from "../base/binary-keys.ts";
 import { systemClock } from "../base/clock.ts";
 import { madeProgress } from "../base/progress.ts";
 import { TimeSlice } from "../base/time-slice.ts";
@@ -31,6 +32,10 @@ export function bulk(bytes: string | Buffer): Reply {
 export function echoed(bytes: string): Reply {
   const reply = `$${bytes.length}\r\n${bytes}\r\n`;
   return isAscii(bytes) ? reply : Buffer.from(reply, "latin1");
+}
+
+export function keyBulk(key: string): Reply {
+  return key.isWellFormed() ? bulk(key) : echoed(bytesOfKey(key));
 }
 
 /** The null reply, in place of a bulk string or an array. */

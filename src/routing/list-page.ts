@@ -1,14 +1,14 @@
 /** Builds one page of a listing in limited time, whatever lies between its keys. */
-import { PAST_ALL_KEYS } from "../api/keys.ts";
 import { commonPrefixOf, type ListedEntry, prefixEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
+import { PAST_ALL_KEYS } from "../base/binary-keys.ts";
 import { type SliceClock, TimeSlice } from "../base/time-slice.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
 
-/** A page ends early once its values have this many UTF-16 units. A thousand can have a billion. */
+/** A page ends early once its entries have this many UTF-16 units. It could have billions. */
 const PAGE_UNITS_MAX = 8 * 1024 * 1024;
 /**
  * A page also ends early once it has passed this many keys that it does not list and then taken
@@ -49,7 +49,7 @@ export function listPage(
     } else {
       items.push(common === undefined ? entry : prefixEntry(common));
       listedPrefix = common;
-      units += value.length;
+      units += key.length + value.length;
     }
   }
   return { items, next: null };

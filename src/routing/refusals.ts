@@ -1,6 +1,7 @@
 /** The errors that group members and workers have in common. */
 
 import type { Readiness } from "../api/service.ts";
+import { printableKey } from "../base/binary-keys.ts";
 import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
 import { clientKey } from "../entries/databases.ts";
 import { formatVersion, type Version } from "../entries/version.ts";
@@ -31,7 +32,7 @@ export function invalid(field: string, message: string): KvError {
 
 /** The keys of a batch belong to more than one partition. */
 export function manyPartitions(one: string, other: string): KvError {
-  const keys = [one, other].map(clientKey);
+  const keys = [one, other].map(clientKey).map(printableKey);
   const [first, second] = keys.map((key) => JSON.stringify(key));
   return refusal(
     "many_partitions",

@@ -16,6 +16,7 @@ import {
   transactionOf,
 } from "../api/transaction.ts";
 import type { Wait, Waiting } from "../api/wait.ts";
+import { checkOldKeys } from "../engine/legacy/old-features.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
@@ -104,6 +105,7 @@ export class Service {
   };
 
   block(wait: Wait): Waiting {
+    if (this.#node.featureLevel < 2) checkOldKeys(wait.call.keys);
     const partition = this.#partitionOfAll(transactionOf(wait.call));
     if (this.#waits !== undefined) return this.#waits.start(partition, wait);
     const leader = this.#node.groups.get(partition)?.leader;

@@ -1,8 +1,9 @@
 /**
  * The rows of node file 4, which hold each entry's body (see src/entries/body.ts). The checksum
- * covers side, epoch and sequence as three little-endian doubles, the key as UTF-8, and the body.
+ * covers side, epoch and sequence as three little-endian doubles, the packed key, and the body.
  */
 import { crc32 } from "node:zlib";
+import { writeKey } from "../base/packed-keys.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import { readBody } from "../entries/body.ts";
 import { bodyLengthMaxOf, writeBodyOf } from "../entries/packed-entry.ts";
@@ -45,7 +46,7 @@ function writeHead(to: TextBytes, side: number, key: string, version: Version): 
   to.writeDoubleLE(side, 0);
   to.writeDoubleLE(version.epoch, 8);
   to.writeDoubleLE(version.sequence, 16);
-  return KEY_START + to.utf8Write(key, KEY_START, to.length - KEY_START);
+  return KEY_START + writeKey(key, to, KEY_START);
 }
 
 function view(bytes: TextBytes, start: number, end: number): Uint8Array {

@@ -1,5 +1,7 @@
 /** The statements on a table of entries. */
 import type { Database, Statement } from "bun:sqlite";
+import { packKey, readKey } from "../base/packed-keys.ts";
+import type { TextBytes } from "../base/utf8.ts";
 import type { Entry } from "../entries/entry.ts";
 import { sizeOf } from "../entries/packed-entry.ts";
 import { DamagedRow } from "./disk-error.ts";
@@ -39,7 +41,23 @@ interface Row<Stored> {
   readonly checksum: number;
 }
 
-type PutColumns = [number, string, Content, number, number, number];
+/**
+ * The driver converts strings as UTF-8, so a key with escapes passes through it as bytes. It is
+ * still stored as text, because SQLite sorts all blobs after all texts.
+ */
+type BoundKey = string | Uint8Array;
+const KEY_IN = "CAST(?2 AS TEXT)";
+const KEY_OUT = "iif(instr(CAST(key AS BLOB), x'ff'), CAST(key AS BLOB), key) AS bound";
+
+function toBound(key: string): BoundKey {
+  return key.isWellFormed() ? key : packKey(key);
+}
+
+function fromBound(key: BoundKey): string {
+  return typeof key === "string" ? key : readKey(Buffer.from(key) as TextBytes, 0, key.length);
+}
+
+type PutColumns = [number, BoundKey, Content, number, number, number];
 
 /** How a table holds its entries. */
 export interface RowFormat<Stored extends Content> {
@@ -57,10 +75,10 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   // Created with `query`, so that closing the database finalizes them.
   readonly #put: Statement<void, PutColumns>;
   readonly #putUnlessNewer: Statement<void, PutColumns>;
-  readonly #remove: Statement<void, [number, string]>;
-  readonly #page: Statement<Row<Stored>, [number, string]>;
-  readonly #keyAt: Statement<{ key: string }, [number, number]>;
-  readonly #sweepTo: Statement<void, [number, string]>;
+  readonly #remove: Statement<void, [number, BoundKey]>;
+  readonly #page: Statement<Omit<Row<Stored>, "key"> & { bound: BoundKey }, [number, BoundKey]>;
+  readonly #keyAt: Statement<{ bound: BoundKey }, [number, number]>;
+  readonly #sweepTo: Statement<void, [number, BoundKey]>;
   readonly #sweepAll: Statement<void, [number]>;
   readonly #sideAfter: Statement<{ side: number }, [number]>;
 
@@ -70,7 +88,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
     const columns = `key, ${column}, epoch, sequence, checksum`;
     // One statement per entry is faster than multi-row inserts or having SQLite unpack JSON.
     // Unlike REPLACE, an update leaves the index and the row's position alone.
-    const put = `INSERT INTO ${table} (side, ${columns}) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+    const put = `INSERT INTO ${table} (side, ${columns}) VALUES (?1, ${KEY_IN}, ?3, ?4, ?5, ?6)
        ON CONFLICT DO UPDATE SET ${column} = excluded.${column}, epoch = excluded.epoch,
          sequence = excluded.sequence, checksum = excluded.checksum`;
     this.#put = database.query(put);
@@ -78,13 +96,13 @@ export class EntryTable<Stored extends Content> implements EntryRows {
       `${put} WHERE (excluded.epoch, excluded.sequence) >= (${table}.epoch, ${table}.sequence)`,
     );
     const onSide = `FROM ${table} WHERE side = ?1`;
-    this.#remove = database.query(`DELETE ${onSide} AND key = ?2`);
+    this.#remove = database.query(`DELETE ${onSide} AND key = ${KEY_IN}`);
     this.#page = database.query(
-      `SELECT key, ${column} AS content, epoch, sequence, checksum ${onSide} AND key >= ?2
-       ORDER BY key`,
+      `SELECT ${KEY_OUT}, ${column} AS content, epoch, sequence, checksum ${onSide}
+       AND key >= ${KEY_IN} ORDER BY key`,
     );
-    this.#keyAt = database.query(`SELECT key ${onSide} ORDER BY key LIMIT 1 OFFSET ?2`);
-    this.#sweepTo = database.query(`DELETE ${onSide} AND key <= ?2`);
+    this.#keyAt = database.query(`SELECT ${KEY_OUT} ${onSide} ORDER BY key LIMIT 1 OFFSET ?2`);
+    this.#sweepTo = database.query(`DELETE ${onSide} AND key <= ${KEY_IN}`);
     this.#sweepAll = database.query(`DELETE ${onSide}`);
     this.#sideAfter = database.query(
       `SELECT side FROM ${table} WHERE side > ?1 ORDER BY side LIMIT 1`,
@@ -93,16 +111,16 @@ export class EntryTable<Stored extends Content> implements EntryRows {
 
   put(side: number, key: string, entry: Entry): void {
     const { content, checksum } = this.#format.encode(side, key, entry);
-    this.#put.run(side, key, content, entry.epoch, entry.sequence, checksum);
+    this.#put.run(side, toBound(key), content, entry.epoch, entry.sequence, checksum);
   }
 
   putUnlessNewer(side: number, key: string, entry: Entry): void {
     const { content, checksum } = this.#format.encode(side, key, entry);
-    this.#putUnlessNewer.run(side, key, content, entry.epoch, entry.sequence, checksum);
+    this.#putUnlessNewer.run(side, toBound(key), content, entry.epoch, entry.sequence, checksum);
   }
 
   remove(side: number, key: string): void {
-    this.#remove.run(side, key);
+    this.#remove.run(side, toBound(key));
   }
 
   *entries(side: number): Generator<Entry> {
@@ -118,10 +136,11 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   page(side: number, after: string | null, bytesMax: number): Entry[] {
     const page: Entry[] = [];
     let bytes = 0;
-    for (const row of this.#page.iterate(side, after ?? "")) {
-      const { key } = row;
+    for (const row of this.#page.iterate(side, toBound(after ?? ""))) {
+      const { bound, content, epoch, sequence, checksum } = row;
+      const key = fromBound(bound);
       if (key === after) continue;
-      const entry = this.#format.decode(side, row);
+      const entry = this.#format.decode(side, { key, content, epoch, sequence, checksum });
       if (entry === undefined) throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
       page.push(entry);
       bytes += sizeOf(entry) + ROW_BYTES;
@@ -133,7 +152,7 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   sweep(side: number, entriesMax: number): boolean {
     const last = this.#keyAt.get(side, entriesMax - 1);
     if (last === null) this.#sweepAll.run(side);
-    else this.#sweepTo.run(side, last.key);
+    else this.#sweepTo.run(side, last.bound);
     return last === null;
   }
 

@@ -9,6 +9,7 @@
  * took the place of the body. A log may have records of both kinds; see HAS_BODIES.
  */
 import { crc32 } from "node:zlib";
+import { readKey, writeKey } from "../base/packed-keys.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import type { Entry } from "../entries/entry.ts";
 import { fromSealed, sealedValueOf } from "../entries/legacy/sealed-value.ts";
@@ -110,6 +111,7 @@ export class RecordWriter {
     this.#length = end;
   }
 
+  /** Writes a key, or any other text, which that encoding leaves as UTF-8. */
   #text(text: string | undefined): void {
     if (text === undefined) {
       this.#uint32(NONE);
@@ -117,7 +119,7 @@ export class RecordWriter {
     }
     // A UTF-16 unit takes at most three bytes.
     this.#reserve(4 + 3 * text.length);
-    const written = this.#buffer.write(text, this.#length + 4, "utf8");
+    const written = writeKey(text, this.#buffer as TextBytes, this.#length + 4);
     this.#buffer.writeUInt32LE(written, this.#length);
     this.#length += 4 + written;
   }
@@ -216,7 +218,7 @@ class RecordReader {
     if (length === NONE) return undefined;
     const start = this.#at;
     this.#at += length;
-    return this.#bytes.toString("utf8", start, this.#at);
+    return readKey(this.#bytes as TextBytes, start, this.#at);
   }
 
   double(): number {

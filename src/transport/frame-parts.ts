@@ -9,7 +9,7 @@ import type {
   MemberPosition,
   RolledBackState,
 } from "../api/group-record.ts";
-import { MAX_KEY_BYTES } from "../api/keys.ts";
+import { STORED_KEY_UNITS_MAX } from "../api/keys.ts";
 import type {
   Acknowledgement,
   Building,
@@ -30,19 +30,17 @@ import {
   NAME,
   NUMBER,
   optional,
-  TEXT,
+  PACKED_KEY,
   UINT32,
 } from "../base/codec.ts";
 import { tryParse } from "../base/json-text.ts";
 import { isValidBody } from "../entries/body.ts";
-import { DATABASE_PREFIX_LENGTH } from "../entries/databases.ts";
 import type { Entry } from "../entries/entry.ts";
 import { isMembership, type Membership } from "../entries/membership.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../entries/packed-entry.ts";
 import { QUORUM_KEY, type QuorumState, type QuorumTerms } from "../entries/quorum-entry.ts";
 import { SEALED_ENTRY } from "./legacy/protocol-3.ts";
 
-const LONGEST_KEY_UNITS = MAX_KEY_BYTES + DATABASE_PREFIX_LENGTH;
 const KEY_TOO_LONG = "a key is too long";
 
 /** The minimum encoded size of each type. */
@@ -57,7 +55,7 @@ const ENTRY: Codec<Entry> = {
   write(to, entry) {
     to.epoch(entry.epoch);
     to.count(entry.sequence);
-    to.text(entry.key);
+    to.key(entry.key);
     const start = to.open(bodyLengthMaxOf(entry));
     to.close(writeBodyOf(entry, to.bytes, start));
   },
@@ -65,7 +63,7 @@ const ENTRY: Codec<Entry> = {
     const epoch = from.epoch();
     const sequence = from.count();
     const keyLength = from.uint32();
-    const keyStart = from.skipText(keyLength);
+    const keyStart = from.skipKey(keyLength);
     const bodyLength = from.uint32();
     const bodyStart = from.skip(bodyLength);
     const bodyEnd = bodyStart + bodyLength;
@@ -83,7 +81,7 @@ function validated({ write, read }: Codec<Entry>): Codec<Entry> {
     read(from) {
       const entry = read(from);
       const keyLength = entry instanceof PackedEntry ? entry.keyLength : entry.key.length;
-      if (keyLength > LONGEST_KEY_UNITS && entry.key.length > LONGEST_KEY_UNITS) {
+      if (keyLength > STORED_KEY_UNITS_MAX && entry.key.length > STORED_KEY_UNITS_MAX) {
         throw new FrameError(KEY_TOO_LONG);
       }
       if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
@@ -131,7 +129,7 @@ export const ENTRIES = list(validated(ENTRY), SMALLEST_ENTRY_BYTES);
 export const OLD_ENTRIES = list(validated(SEALED_ENTRY), SMALLEST_ENTRY_BYTES);
 
 /** The empty key is the quorum entry's; see entries/quorum-entry.ts. */
-const KEY = checked(TEXT, (key) => key.length <= LONGEST_KEY_UNITS, KEY_TOO_LONG);
+const KEY = checked(PACKED_KEY, (key) => key.length <= STORED_KEY_UNITS_MAX, KEY_TOO_LONG);
 
 /** A list of keys or other short strings. */
 export const TEXTS = list(KEY, SMALLEST_TEXT_BYTES);

@@ -1,5 +1,6 @@
 /** Reads another node's `GET /dump` as it arrives, because it may hold millions of keys. */
 import type { Sent } from "../api/forward-port.ts";
+import { keyIn } from "../base/binary-keys.ts";
 import { streamFrom } from "../base/http-stream.ts";
 import { endOfCompleteMembers, memberTexts } from "../base/json-text.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -58,7 +59,7 @@ function readDump(body: string): Entry[] {
     const members = memberTexts(text);
     const number = (name: string) => Number(members.get(name));
     return {
-      key,
+      key: members.has("keyBase64") ? keyIn(members) : key,
       value: members.get("value"),
       epoch: number("epoch"),
       sequence: number("version"),

@@ -4,6 +4,7 @@ import { renamedPage } from "../api/database-service.ts";
 import type { KeyForward, LeaderForward, Sent } from "../api/forward-port.ts";
 import { prefixEntry } from "../api/prefixes.ts";
 import type { CurrentConfig, ListPage } from "../api/service.ts";
+import { exactKey, fromKeyCursor, toKeyCursor } from "../base/binary-keys.ts";
 import { inDatabase } from "../base/databases.ts";
 import { readMs } from "../base/duration.ts";
 import { invariant } from "../base/invariant.ts";
@@ -65,7 +66,8 @@ async function list(http: HttpSender, to: string, options: ListOptions): Promise
 
 function listPath(options: ListOptions, database: number): string {
   const { prefix, after, limit, delimiters = [], values } = options;
-  const encoded = (stored: string) => encodeURIComponent(database > 0 ? clientKey(stored) : stored);
+  const encoded = (stored: string) =>
+    encodeURIComponent(toKeyCursor(database > 0 ? clientKey(stored) : stored));
   const parameters = [
     `prefix=${encoded(prefix)}`,
     ...(after === null ? [] : [`after=${encoded(after)}`]),
@@ -85,10 +87,13 @@ function readListPage(body: string, database: number): ListPage {
     const isWhole = bytes === undefined || fields.has("type");
     return isWhole ? entry : { ...entry, value: "", valueBytes: Number(bytes) };
   });
-  const prefixes: string[] = JSON.parse(members.get("prefixes") ?? "[]");
+  const listOf = (name: string): string[] => JSON.parse(members.get(name) ?? "[]");
+  const encoded = listOf("prefixesBase64");
+  const prefixes = listOf("prefixes").map((shown, at) => exactKey(shown, encoded[at]));
+  const next: string | null = JSON.parse(members.get("next") ?? "null");
   const page = {
     items: [...items, ...prefixes.map(prefixEntry)].sort((a, b) => compareKeys(a.key, b.key)),
-    next: JSON.parse(members.get("next") ?? "null"),
+    next: next && fromKeyCursor(next),
     partitions: JSON.parse(members.get("partitions") ?? "[]"),
   };
   return database === 0 ? page : renamedPage(page, (key) => storedKey(database, key));

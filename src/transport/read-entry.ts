@@ -1,6 +1,7 @@
 /** Parses an entry in the HTTP API's format, given the JSON text of each member. */
 
 import type { FoundEntry } from "../api/service.ts";
+import { keyIn } from "../base/binary-keys.ts";
 import type { CollectionType } from "../base/collection-types.ts";
 import { readMs } from "../base/duration.ts";
 import { collectionId, formatMetadata } from "../entries/collections/metadata.ts";
@@ -13,7 +14,7 @@ export function readEntry(members: ReadonlyMap<string, string>): FoundEntry {
   const expiry = ttlMs === undefined ? {} : { ttlMs };
   const node = members.has("node") ? { node: text("node") } : {};
   return {
-    key: text("key"),
+    key: keyIn(members),
     ...(members.has("type") ? collectionIn(members) : valueIn(members)),
     ...readVersion(text("version")),
     ...expiry,

@@ -117,24 +117,25 @@ describe.if(has("redis-server"))("an import from Redis", () => {
   test("lists every kind of unsupported key, and fails without --skip-unsupported", async () => {
     await redis.select(2);
     await redis.mset("b/fine", "1", "b/large", "x".repeat(MAX_VALUE_BYTES + 1), "", "1");
-    await redis.mset(Buffer.from([255]), "1", "b".repeat(1_025), "1");
+    await redis.mset(Buffer.from("b/\xff", "latin1"), "1", "b".repeat(16_385), "1");
     await redis.set("b/far", "1", "EX", 9_000 * 365 * 86_400);
     await redis.hset("b/hash", "field", "x".repeat(MAX_VALUE_BYTES + 1));
-    expect((await run(urlOf(port, "2"), ["--dry-run"])).stderr).toContain("6 keys cannot be");
+    expect((await run(urlOf(port, "2"), ["--dry-run"])).stderr).toContain("4 keys cannot be");
     expect(await stored("b/")).toEqual([]);
     const { code, stderr } = await run(urlOf(port, "2"));
     expect(code).toBe(1);
     expect(stderr).toContain('Skipped 1 key (a member is larger than MAX_VALUE_BYTES): "b/hash"');
-    expect(stderr).toContain("6 keys cannot be imported");
-    expect(await stored("b/")).toEqual([{ key: "b/fine", value: "1" }]);
+    expect(stderr).toContain("4 keys cannot be imported");
+    expect(await stored("b/")).toEqual([
+      { key: "b/fine", value: "1" },
+      expect.objectContaining({ key: "b/\\xff" }),
+    ]);
     const accepted = await run(urlOf(port, "2"), ["--skip-unsupported", "--json"]);
     expect(accepted.code).toBe(0);
     expect(Object.keys(JSON.parse(accepted.stdout).skipped).sort()).toEqual([
       "a member is larger than MAX_VALUE_BYTES",
       "the TTL is longer than 8000 years",
-      "the key is empty",
-      "the key is not UTF-8",
-      "the key is over 1024 bytes long",
+      "the key is over 16384 bytes long",
       "the value is larger than MAX_VALUE_BYTES",
     ]);
   });

@@ -150,9 +150,9 @@ describe("one connection", () => {
     await group.stop();
   });
 
-  test("with more than 16 KiB of headers is refused with 431", async () => {
+  test("with more than 64 KiB of headers is refused with 431", async () => {
     const group = await startGroup({ followers: 0 });
-    const head = `GET / HTTP/1.1\r\nHost: node\r\nX: ${"y".repeat(17_000)}\r\n\r\n`;
+    const head = `GET / HTTP/1.1\r\nHost: node\r\nX: ${"y".repeat(66_000)}\r\n\r\n`;
     const client = await openSlowClients(portOf(group.leader), 1, () => head);
     await waitUntil(() => client.open() === 0, { what: "the connection to close" });
     expect(client.received[0]).toStartWith("HTTP/1.1 431");

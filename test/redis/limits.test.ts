@@ -38,9 +38,6 @@ test("oversized commands are rejected, and the connection stays usable", async (
   expect(await wire.ask(`MGET${" large".repeat(99)}`)).toMatch(/^-ERR .*20 MiB/);
   const queued = await wire.pipelined(["MULTI", ...times(21, () => ["SET", "q", LARGE]), "EXEC"]);
   expect(queued.pop()).toStartWith("-EXECABORT");
-  for (const key of ["", "\xff", "k".repeat(1_025)]) {
-    expect(await wire.ask(["SET", key, "v"])).toStartWith("-ERR The key ");
-  }
   expect(await wire.ask("MGET q large")).toBe(`*2\r\n$-1\r\n${bulk(LARGE)}`);
 });
 

@@ -1,8 +1,8 @@
 /** Checks every entry of a file before the first one is written. */
 
-import { isUtf8 } from "node:buffer";
-import { checkKey, MAX_KEY_BYTES } from "../../api/keys.ts";
+import { checkKey } from "../../api/keys.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "../../api/transaction.ts";
+import { KEY_BYTES_MAX, printableKey, TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { readDuration, readMs } from "../../base/duration.ts";
 import { findUnkeepable, tryParse } from "../../base/json-text.ts";
 import { selectedDatabase } from "../database.ts";
@@ -14,14 +14,14 @@ export function checkEntries(entries: readonly FileEntry[]): void {
   for (const entry of entries) {
     const { key, value, raw, ttl, line } = entry;
     const problem =
-      keyProblem(key) ??
+      (entry.isBinary ? undefined : keyProblem(key)) ??
       (ttl === undefined ? undefined : ttlProblem(ttl)) ??
       (raw ? base64Problem(value) : jsonProblem(value));
     if (problem !== undefined) throw new WrongFile(`${problem}.`, line);
     const place = `${entry.db ?? selectedDatabase()} ${key}`;
     const first = lines.get(place);
     if (first !== undefined) {
-      const what = `the key ${quote(key)} already appears in line ${first}`;
+      const what = `the key ${quote(printableKey(key))} already appears in line ${first}`;
       throw new WrongFile(`${what}; keep only one of them.`, line);
     }
     lines.set(place, line);
@@ -30,7 +30,7 @@ export function checkEntries(entries: readonly FileEntry[]): void {
 
 /** Why a binary-safe key of another store cannot be a kvnode key; undefined if it can. */
 export function keyBytesProblem(key: Buffer): string | undefined {
-  return isUtf8(key) ? keyProblem(key.toString()) : "the key is not UTF-8";
+  return key.length > KEY_BYTES_MAX ? `the key is over ${KEY_BYTES_MAX} bytes long` : undefined;
 }
 
 /** A TTL as nodes accept it: a bare number means seconds. */
@@ -63,8 +63,8 @@ function keyProblem(key: string): string | undefined {
     return undefined;
   } catch {
     if (key === "") return "the key is empty";
-    if (Buffer.byteLength(key) > MAX_KEY_BYTES)
-      return `the key is over ${MAX_KEY_BYTES} bytes long`;
+    if (Buffer.byteLength(key) > TEXT_KEY_BYTES_MAX)
+      return `the key is over ${TEXT_KEY_BYTES_MAX} bytes long`;
     return key.isWellFormed() ? "the key is reserved by kvnode" : "the key is not valid Unicode";
   }
 }

@@ -1,4 +1,7 @@
 /** The records in which etcd and Consul export a key. Their values are bytes in base64. */
+
+import { keyOfBytes } from "../../api/keys.ts";
+import { isBinaryKey } from "../../base/binary-keys.ts";
 import { fromBytes } from "../../base/value-bytes.ts";
 import { decodeBase64, keyBytesProblem } from "./check-entries.ts";
 import {
@@ -97,7 +100,14 @@ export function foreignEntry(
     notes.add('Consul folders become keys that end with "/" and hold an empty string.');
   }
   const expiry = isLeased && options.leaseTtl !== undefined && { ttl: `${options.leaseTtl}ms` };
-  return { key: key.toString(), ...fromBytes(value), ...expiry, line };
+  const name = keyOfBytes(key.toString("latin1"));
+  return {
+    key: name,
+    ...(isBinaryKey(name) && { isBinary: true }),
+    ...fromBytes(value),
+    ...expiry,
+    line,
+  };
 }
 
 function isSet(record: JsonRecord, field: string | undefined): boolean {

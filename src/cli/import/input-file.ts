@@ -37,6 +37,8 @@ export interface FileEntry extends StoredEntry {
   readonly line: number;
   /** Set if the file names its database. */
   readonly db?: number;
+  /** The file gives the key as bytes, so the rules for text keys do not apply. */
+  readonly isBinary?: true;
   /** The key is deleted instead, and `value` is `null`. */
   readonly deleted?: true;
 }

@@ -77,7 +77,8 @@ function etcdDocument(object: JsonObject): JsonDocument | undefined {
 
 function ambiguousDocument(object: JsonObject): JsonDocument | undefined {
   const fields = "members" in object ? ["type", "members", "lastId"] : ["value", "base64"];
-  const isEntry = isCollection(object) || hasOnly(object, ["key", "ttl", "version", ...fields]);
+  const isEntry =
+    isCollection(object) || hasOnly(object, ["key", "keyBase64", "ttl", "version", ...fields]);
   if (isRecord(object) && isEntry) {
     return refused(`this may be one entry or several keys; put [ ] around one entry, ${OR_PLAIN}`);
   }

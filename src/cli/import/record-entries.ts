@@ -1,4 +1,6 @@
 /** Turns JSON records into entries: kvnode's own, those with selected fields, and foreign ones. */
+
+import { KEY_BYTES_MAX, keyFromBase64 } from "../../base/binary-keys.ts";
 import {
   COLLECTION_TYPES,
   type CollectionType,
@@ -23,7 +25,18 @@ import {
 import { fieldOf, type JsonRecord } from "./json-record.ts";
 
 /** `version`, `epoch`, `node` and `warning` are what kvnode's own responses add to an entry. */
-const OWN_FIELDS = ["key", "db", "value", "base64", "ttl", "version", "epoch", "node", "warning"];
+const OWN_FIELDS = [
+  "key",
+  "keyBase64",
+  "db",
+  "value",
+  "base64",
+  "ttl",
+  "version",
+  "epoch",
+  "node",
+  "warning",
+];
 
 /** Collects the entries of one file. Records are recognized one by one, so `jq` may unwrap them. */
 export class RecordEntries {
@@ -94,11 +107,12 @@ export class RecordEntries {
           "others, use --key-column and --value-column.",
       );
     }
-    const key = fieldOf(record, "key");
+    const named = binaryKeyOf(record) ?? { key: fieldOf(record, "key") };
+    const { key } = named;
     if (typeof key !== "string") throw fail('expected a string in the field "key".');
     const db = parseDatabase(fields.get("db")?.trim() ?? "0");
     if (db === undefined) throw fail(`expected 0 to ${LAST_DATABASE} in the field "db".`);
-    const place = { key, ...(fields.has("db") && { db }) };
+    const place = { ...named, key, ...(fields.has("db") && { db }) };
     if (isDelete) return { ...place, value: "null", deleted: true, line };
     if (isCollection) {
       const collection = readContents(record, fail);
@@ -137,7 +151,8 @@ export class RecordEntries {
     for (const field of fields.keys()) {
       if (![keyColumn, valueField, ttlField].includes(field)) this.#ignoredFields.add(field);
     }
-    return { key, value, ...(isRaw && { raw: true }), ...expiry, line };
+    const exact = keyColumn === "key" && binaryKeyOf(record);
+    return { key, ...exact, value, ...(isRaw && { raw: true }), ...expiry, line };
   }
 }
 
@@ -200,4 +215,14 @@ function checkMembers(type: CollectionType, listed: readonly unknown[], fail: Fa
     if (name > highest) highest = name;
   }
   return highest;
+}
+
+/** `keyBase64` takes precedence over `key`, which is then only a printable form. */
+function binaryKeyOf(record: JsonRecord) {
+  const base64 = fieldOf(record, "keyBase64");
+  if (base64 === null) return undefined;
+  const key = typeof base64 === "string" ? keyFromBase64(base64) : undefined;
+  if (key !== undefined) return { key, isBinary: true } as const;
+  const what = `expected the base64 of at most ${KEY_BYTES_MAX} bytes in the field "keyBase64".`;
+  throw new WrongFile(what, record.line);
 }

@@ -1,4 +1,6 @@
 /** What `kvnode import` prints at the end, for a file and for Redis alike. */
+
+import { keyFields } from "../../base/binary-keys.ts";
 import { printEntries } from "../entry-table.ts";
 import { count, printJson, printNote } from "../output.ts";
 import type { StoredEntry } from "../transfer/operations.ts";
@@ -19,7 +21,7 @@ export interface PreviewEntry extends StoredEntry, Pick<FileEntry, "deleted"> {
 
 export function printPreview(first: readonly PreviewEntry[], outcome: Outcome): void {
   const shown = first.slice(0, PREVIEW_ENTRIES).map((entry) => ({
-    key: entry.key,
+    ...keyFields(entry.key),
     ...shownValue(entry),
     ...(entry.ttl && { ttl: entry.ttl }),
     ...(entry.deleted && { deleted: entry.deleted }),

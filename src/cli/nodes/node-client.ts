@@ -137,6 +137,7 @@ export async function refuseController(client: NodeClient, reply: Reply): Promis
 }
 
 export function keyPath(key: string, query: Query = {}): string {
+  if (query.keyEncoding) return pathWith("/kv/", { key, ...query });
   if (key === "") throw new UsageError("The key is empty.");
   if (!key.isWellFormed()) throw new UsageError("The key is not valid Unicode.");
   return pathWith(pathOfKey(key), query);

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { BACKUP_FORMAT, type BackupEnd, type BackupHead } from "../../api/backup.ts";
 import { TTL_MS_MAX } from "../../api/transaction.ts";
+import { keyIn } from "../../base/binary-keys.ts";
 import type { CollectionType } from "../../base/collection-types.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { memberTexts } from "../../base/json-text.ts";
@@ -42,7 +43,7 @@ export const RESET = '{"reset":true}';
 
 export function readBackupEntry(line: string): BackupEntry {
   const members = memberTexts(line);
-  const key = JSON.parse(members.get("key") ?? "") as string;
+  const key = keyIn(members);
   const [base64, ends] = [members.get("base64"), members.get("ends")];
   return {
     db: Number(members.get("db") ?? 0),
@@ -144,7 +145,7 @@ export class BackupCheck {
     }
     // The checksum does not cover the last line, whose counts decide what is restored.
     const { lines, resets } = this.#seen;
-    const { others = 0 } = end;
+    const others = (end.others ?? 0) + (end.binary ?? 0);
     const entries = lines - 1 - (end.members ?? 0);
     const fits =
       end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);

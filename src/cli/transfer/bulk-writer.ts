@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import { partitionIn } from "../../api/placement.ts";
 import type { WorkerStatus } from "../../api/status.ts";
 import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
+import { isBinaryKey, keyToBase64 } from "../../base/binary-keys.ts";
 import { CommandError, EXIT } from "../../base/exit-code.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { NodeOrder } from "../../client/rounds.ts";
@@ -22,6 +23,7 @@ export interface BulkOperation {
   /** By default, the database of --db. */
   readonly db?: number | undefined;
   readonly key: string;
+  /** The key must be the value of its first member. */
   readonly text: string;
   /** How many members of a collection it has. */
   readonly members?: number;
@@ -165,10 +167,13 @@ export class BulkWriter {
 
   async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
     const headers = this.#dryRun ? {} : { "idempotency-key": randomUUID() };
-    const never = [true, false].map((exists) => ({ key: operations[0]?.key, exists }));
+    const isBinary = operations.some(({ key }) => isBinaryKey(key));
+    const sent = isBinary ? operations.map(inBase64) : operations;
+    const never = [true, false].map((exists) => ({ key: sent[0]?.key, exists }));
     const conditions = this.#dryRun ? `"if":${JSON.stringify(never)},` : "";
-    const body = `{${conditions}"do":[${operations.map(({ text }) => text).join(",")}]}`;
-    const request = { method: "POST", path: "/batch", db, body, headers } as const;
+    const body = `{${conditions}"do":[${sent.map(({ text }) => text).join(",")}]}`;
+    const path = isBinary ? "/batch?keyEncoding=base64" : "/batch";
+    const request = { method: "POST", path, db, body, headers } as const;
     const reply = await retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
       pauseMs: RETRY.everyMs,
       endMs: performance.now() + RETRY.forMs,
@@ -198,4 +203,9 @@ export class BulkWriter {
     const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
     throw mayRetry ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
   }
+}
+
+function inBase64({ key, text }: BulkOperation): BulkOperation {
+  const base64 = keyToBase64(key);
+  return { key: base64, text: text.replace(`:${JSON.stringify(key)}`, `:"${base64}"`) };
 }

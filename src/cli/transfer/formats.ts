@@ -1,6 +1,7 @@
 /** The file formats of import and export. What is exported is imported again exactly. */
 import { Option } from "commander";
 import { type Options, stringify } from "csv-stringify/sync";
+import { isBinaryKey, keyFields, printableKey } from "../../base/binary-keys.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { fieldsOf, type StoredEntry } from "./operations.ts";
 
@@ -73,17 +74,25 @@ function* array(entries: readonly StoredEntry[]): Generator<string> {
 function* objectTexts(entry: StoredEntry): Generator<string> {
   const { key, ttl, collection } = entry;
   if (collection === undefined) {
-    yield `{"key":${JSON.stringify(key)},${fieldsOf(entry).replace(/[\r\n]+/g, " ")}}`;
+    const head = JSON.stringify(keyFields(key)).slice(0, -1);
+    yield `${head},${fieldsOf(entry).replace(/[\r\n]+/g, " ")}}`;
     return;
   }
   const { type, lastId, members } = collection;
-  yield `${JSON.stringify({ key, type, lastId, ttl }).slice(0, -1)},"members":[`;
+  yield `${JSON.stringify({ ...keyFields(key), type, lastId, ttl }).slice(0, -1)},"members":[`;
   for (const [index, member] of members.entries()) yield index === 0 ? member : `,${member}`;
   yield "]}";
 }
 
 /** The ttl column appears only if at least one entry has a TTL. */
 function* table(entries: readonly StoredEntry[], delimiter: string): Generator<string> {
+  const binary = entries.find((entry) => isBinaryKey(entry.key));
+  if (binary !== undefined) {
+    throw new UsageError(
+      `CSV and TSV can't hold binary keys such as "${printableKey(binary.key).slice(0, 60)}"; ` +
+        "export as JSON or JSON Lines, or select other keys with --prefix.",
+    );
+  }
   const { key, collection } = entries.find((entry) => entry.collection !== undefined) ?? {};
   if (collection !== undefined) {
     throw new UsageError(

@@ -1,8 +1,10 @@
 /** Reads all entries for an export: from a backup or, for a token with a prefix, page by page. */
 import { isEntryLine, isMemberLine } from "../../api/backup.ts";
 import { pushAll } from "../../base/arrays.ts";
+import { isBinaryKey, keyIn, keyToBase64Url } from "../../base/binary-keys.ts";
 import { hasScores } from "../../base/collection-types.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
+import type { Query } from "../../client/keys.ts";
 import { type CollectionMember, shortName } from "../../entries/collections/member-entry.ts";
 import { memberFromJson, memberToJson } from "../../entries/collections/member-json.ts";
 import { selectedDatabase } from "../database.ts";
@@ -88,7 +90,7 @@ async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions)
   // A follower lists its own replica without a warning, so test for a leader with a linearizable
   // read.
   if (first !== undefined) {
-    const path = keyPath(first.key, { level: "linearizable" });
+    const path = pathOfListed(first.key, { level: "linearizable" });
     const reply = await requestAtLeader(client, { path });
     if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
     if (isLeaderless(reply)) warnStale(client);
@@ -101,10 +103,11 @@ async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions)
 
 /** Undefined if the key was deleted after it was listed. */
 async function readCollection(client: NodeClient, item: string): Promise<StoredEntry | undefined> {
-  const { key, type } = JSON.parse(item) as { key: string; type: Contents["type"] };
+  const key = keyIn(memberTexts(item));
+  const { type } = JSON.parse(item) as { type: Contents["type"] };
   const members: string[] = [];
   for (let after: string | undefined; ; ) {
-    const reply = await requestKeys(client, { path: keyPath(key, { limit: 1000, after }) });
+    const reply = await requestKeys(client, { path: pathOfListed(key, { limit: 1000, after }) });
     if (reply.status === 404) return undefined;
     if (!reply.ok) throw refusal(reply);
     if (reply.body.type === undefined) return entryOf(reply.text);
@@ -116,9 +119,15 @@ async function readCollection(client: NodeClient, item: string): Promise<StoredE
   }
 }
 
+function pathOfListed(key: string, query: Query): string {
+  if (!isBinaryKey(key)) return keyPath(key, query);
+  return keyPath(keyToBase64Url(key), { ...query, keyEncoding: "base64" });
+}
+
 function entryOf(text: string): StoredEntry {
-  const { key, ttl } = JSON.parse(text) as { key: string; ttl?: string };
+  const { ttl } = JSON.parse(text) as { ttl?: string };
   const members = memberTexts(text);
+  const key = keyIn(members);
   const value = members.get("base64") ?? members.get("value") ?? "null";
   return { key, value, ...(members.has("base64") && { raw: true }), ...(ttl && { ttl }) };
 }

@@ -1,4 +1,6 @@
 /** Runs the command of `kvnode watch --exec` for each change, and ends it when the watcher ends. */
+
+import { exactKey } from "../../base/binary-keys.ts";
 import { codeOfSignal, stopSignals } from "../../base/stop-signals.ts";
 import { pause } from "../../client/time.ts";
 import { Guard } from "../guard/guard.ts";
@@ -29,9 +31,9 @@ export class ExecCommand implements AsyncDisposable {
 
   /** Runs the command for one change, and waits until it exits. */
   async run({ event, text }: Change): Promise<void> {
-    const { key = "", version = "" } = JSON.parse(text) as { key?: string; version?: string };
-    // An environment variable cannot hold a NUL byte. Such a key is still on standard input.
-    const name = key.includes("\0") ? undefined : key;
+    const { key = "", keyBase64, version = "" } = JSON.parse(text) as Record<string, string>;
+    // An environment variable cannot hold a NUL byte or a binary key. Standard input has the key.
+    const name = key.includes("\0") || keyBase64 !== undefined ? undefined : key;
     const variables = { KVNODE_EVENT: event, KVNODE_KEY: name, KVNODE_VERSION: version };
     await this.#guard.ready();
     if (this.#exiting !== undefined) return this.#exiting;
@@ -117,7 +119,8 @@ class HeldGap {
   }
 
   hold(change: KeyChange): void {
-    const { key } = JSON.parse(change.text) as { key: string };
+    const named = JSON.parse(change.text) as { key: string; keyBase64?: string };
+    const key = exactKey(named.key, named.keyBase64);
     this.#characters += change.text.length - (this.#byKey.get(key)?.text.length ?? 0);
     this.#byKey.delete(key);
     this.#byKey.set(key, change);

@@ -1,4 +1,6 @@
-/** Releases 0.1 and 0.2 have neither databases nor collections, and would misread their entries. */
+/** Refuses the writes whose entries an earlier release would misread. */
+
+import { hasBinaryKey } from "../../api/keys.ts";
 import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { databaseOf } from "../../entries/databases.ts";
@@ -17,6 +19,15 @@ export function checkOldFeatures(writes: readonly Write[]): void {
 
 function jsonBytesOf({ value = "", type }: Write): number {
   return type === undefined ? value.length : toJson({ value, type }).value.length;
+}
+
+/** Throws `upgrade_first` unless 0.3 can store all of these keys. */
+export function checkOldKeys(keys: readonly string[]): void {
+  if (hasBinaryKey(keys)) throw binaryKeysNeedUpgrade();
+}
+
+export function binaryKeysNeedUpgrade(): KvError {
+  return needsUpgrade("Keys that are empty, binary or longer than 1,024 bytes");
 }
 
 /** `feature` is a plural. */

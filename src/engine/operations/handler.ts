@@ -25,10 +25,10 @@ export type Handlers<Some extends Operation> = {
 
 /** A key that clients may use. */
 export const KEY: Codec<string> = {
-  write: (to, key) => to.text(key),
+  write: (to, key) => to.key(key),
   read(from) {
     try {
-      return checkStoredKey(from.text());
+      return checkStoredKey(from.key());
     } catch (error) {
       throw error instanceof KvError ? new FrameError("a key is invalid") : error;
     }

@@ -3,12 +3,13 @@
  * creates no string. UTF-8 byte order is the key order (key-order.ts).
  */
 import { HASH_FACTOR, HASH_SEED, mixBits } from "../../base/hash.ts";
+import { writeKey } from "../../base/packed-keys.ts";
 import { createTextBytes, utf8Length } from "../../base/utf8.ts";
 import type { Entry } from "../entry.ts";
 import { PackedEntry } from "../packed-entry.ts";
 
-/** The longest key in bytes. A frame allows 1,035 UTF-16 units, which take at most 3,105. */
-export const LONGEST_KEY_BYTES = 4_095;
+/** The longest key in bytes. The keys that a frame allows take less than 50,000. */
+export const LONGEST_KEY_BYTES = 65_535;
 
 /** The length of a key that does not fit in the probe. */
 export const TOO_LONG = -1;
@@ -67,12 +68,11 @@ export class KeyProbe {
 
   #setUnicode(key: string): void {
     const { bytes } = this;
-    const length = utf8Length(key);
-    if (length > LONGEST_KEY_BYTES) {
+    if (utf8Length(key) > LONGEST_KEY_BYTES) {
       this.length = TOO_LONG;
       return;
     }
-    bytes.utf8Write(key, 0, length);
+    const length = writeKey(key, bytes, 0);
     let hash = HASH_SEED;
     for (let at = 0; at < length; at++) {
       hash = Math.imul(hash ^ (bytes[at] as number), HASH_FACTOR);

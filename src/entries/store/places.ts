@@ -31,9 +31,11 @@ const NOWHERE = -1;
 export const ALIGNMENT = 8;
 const ALIGNMENT_BITS = 3;
 
-/** The key's length takes this many bits of the PLACE word. */
+/** Of the key's length, the low bits are in PLACE, and the high bits in SEGMENT. */
 const KEY_BITS = 12;
 const KEY_MASK = (1 << KEY_BITS) - 1;
+const HIGH_KEY_BITS = 4;
+const HIGH_KEY_MASK = (1 << HIGH_KEY_BITS) - 1;
 
 /** A record's location; see the methods with the same names. */
 export interface Place {
@@ -129,7 +131,7 @@ export class Places {
   }
 
   segment(number: number): number {
-    return this.#chunkOf(number)[wordOf(number) + SEGMENT] as number;
+    return (this.#chunkOf(number)[wordOf(number) + SEGMENT] as number) >> HIGH_KEY_BITS;
   }
 
   /** The offset in bytes from the start of the segment. */
@@ -139,15 +141,18 @@ export class Places {
   }
 
   keyLength(number: number): number {
-    return (this.#chunkOf(number)[wordOf(number) + PLACE] as number) & KEY_MASK;
+    const chunk = this.#chunkOf(number);
+    const word = wordOf(number);
+    const high = (chunk[word + SEGMENT] as number) & HIGH_KEY_MASK;
+    return (high << KEY_BITS) | ((chunk[word + PLACE] as number) & KEY_MASK);
   }
 
   put(number: number, place: Place): void {
     const { segment, offset, keyLength } = place;
     const chunk = this.#chunkOf(number);
     const word = wordOf(number);
-    chunk[word + SEGMENT] = segment;
-    chunk[word + PLACE] = ((offset >> ALIGNMENT_BITS) << KEY_BITS) | keyLength;
+    chunk[word + SEGMENT] = (segment << HIGH_KEY_BITS) | (keyLength >> KEY_BITS);
+    chunk[word + PLACE] = ((offset >> ALIGNMENT_BITS) << KEY_BITS) | (keyLength & KEY_MASK);
   }
 
   #unlink(number: number): void {

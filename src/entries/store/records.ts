@@ -7,12 +7,13 @@
  * | 4–7 | its total length |
  * | 8–15 | sequence, a double |
  * | 16–23 | epoch, a double |
- * | 24– | the key as UTF-8, then the body (body.ts) |
+ * | 24– | the key (packed-keys.ts), then the body (body.ts) |
  *
  * Records are aligned to 8 bytes. A newer entry overwrites the old one in place if it has the same
  * padded size. Otherwise it is written elsewhere, and the old bytes become garbage.
  */
 
+import { readKey } from "../../base/packed-keys.ts";
 import {
   type BodyBytes,
   clientVersionAt,
@@ -100,7 +101,7 @@ export class Records {
   }
 
   key(number: number): string {
-    return this.#locate(number).bytes.utf8Slice(this.#offset + HEADER, this.#bodyStart);
+    return readKey(this.#locate(number).bytes, this.#offset + HEADER, this.#bodyStart);
   }
 
   /** Loads the record's first cache lines. The result is meaningless. */

@@ -20,6 +20,7 @@ import {
   whole,
 } from "../../api/schema.ts";
 import { SLOW_KEYS_KEPT, SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
+import { isBinaryKey, keyToBase64, printableKey } from "../../base/binary-keys.ts";
 import { EVENTS_KEPT } from "../../base/recent-events.ts";
 import { answerLike, inQuery, limitInQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
@@ -32,7 +33,12 @@ export function activity({ service, slow, connections, watches, ...sources }: Ht
   const { log } = slow;
   return [
     route("GET /slowlog", SLOWLOG_DOC, () => {
-      const page: SlowLogPage = { node, thresholdMs: log.thresholdMs, requests: log.requests() };
+      const requests = log.requests().map((request) => ({
+        ...request,
+        keys: request.keys.map(printableKey),
+        ...(request.keys.some(isBinaryKey) && { keysBase64: request.keys.map(keyToBase64) }),
+      }));
+      const page: SlowLogPage = { node, thresholdMs: log.thresholdMs, requests };
       return jsonOf(page);
     }),
     route("DELETE /slowlog", RESET_DOC, () => {
@@ -63,6 +69,7 @@ const SLOW_REQUEST = object({
   protocol: choice(["redis", "http", "forwarded"]),
   operation: text("INCR"),
   keys: texts(["visits"], `The first ${SLOW_KEYS_KEPT} keys.`),
+  keysBase64: rare(texts([], "The bytes of all `keys`, if one of them is binary.")),
   keyCount: whole(1),
   db: rare(whole(1, "The database of the first key. Absent for database 0.")),
   client: text("10.0.0.7:51234"),

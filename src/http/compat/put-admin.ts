@@ -4,6 +4,7 @@
  */
 
 import { whole } from "../../api/schema.ts";
+import { printableKey } from "../../base/binary-keys.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
@@ -13,7 +14,7 @@ import { ANY_VALUE, answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { parseObject, readBody } from "../request/body.ts";
 import { checkBody } from "../request/json-body.ts";
-import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
+import { errorFields, jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
 import {
   bodyWith,
@@ -34,7 +35,7 @@ export function putAdmin(parts: HttpParts) {
     const item = await readItemAt("/put/", request, parts);
     const { version, acks } = await writeItem(request, parts, item);
     return jsonText(
-      `{"status":"ok","replicas_confirmed":${acks},"key":${quote(item.key)},` +
+      `{"status":"ok","replicas_confirmed":${acks},${keyField(item.key)},` +
         `"version":"${formatVersion(version)}"}`,
     );
   }
@@ -54,7 +55,7 @@ export function putAdmin(parts: HttpParts) {
 }
 
 function storeMember(entry: ReadEntry): string {
-  return `${quote(entry.key)}:${toJson(entry).value}`;
+  return `${quote(printableKey(entry.key))}:${toJson(entry).value}`;
 }
 
 const putError: ErrorForm = (error) => {

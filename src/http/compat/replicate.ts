@@ -6,6 +6,7 @@
 import { checkKey } from "../../api/keys.ts";
 import { optional, rare, text, texts, whole } from "../../api/schema.ts";
 import type { PartitionedService } from "../../api/service.ts";
+import { printableKey } from "../../base/binary-keys.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
 import { ANY_VALUE, answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
@@ -70,7 +71,11 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
   const route = dialect(parts, "keysPull", toError);
   return [
     route("GET /keys", KEYS_DOC, () =>
-      streamMembers(own.keys(), { head: '{"keys":[', member: quote, tail: "]}" }),
+      streamMembers(own.keys(), {
+        head: '{"keys":[',
+        member: (key) => quote(printableKey(key)),
+        tail: "]}",
+      }),
     ),
     route("POST /replicate/*", REPLICATE_KEY_DOC, async (request) =>
       insert(parts, await readItemAt("/replicate/", request, parts)),

@@ -6,6 +6,7 @@
 
 import { anyObject, flag, optional, text, whole } from "../../api/schema.ts";
 import type { KvService } from "../../api/service.ts";
+import { printableKey } from "../../base/binary-keys.ts";
 import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import type { StatusExtra } from "../admin/status.ts";
@@ -13,7 +14,7 @@ import { writeItem } from "../kv/transactions.ts";
 import { answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { keyOfPath } from "../request/path.ts";
-import { jsonOf, jsonText, quote } from "../response/answers.ts";
+import { jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
 import { plainValueField } from "../response/transaction-text.ts";
 import {
   bodyWith,
@@ -39,7 +40,7 @@ export function setGet(parts: HttpParts) {
     const { key, value } = await readItem(request, parts);
     const { version, acks } = await writeItem(request, parts, { key, value });
     return jsonText(
-      `{"success":true,"key":${quote(key)},"value":${value},"replicas":${acks},` +
+      `{"success":true,${keyField(key)},"value":${value},"replicas":${acks},` +
         `"version":"${formatVersion(version)}","node":${node}}`,
     );
   }
@@ -49,7 +50,7 @@ export function setGet(parts: HttpParts) {
     const entry = await keysFor(request, parts).service.readLocal(key);
     if (entry?.value === undefined) return jsonOf(noSuchKey(key), 404);
     return jsonText(
-      `{"success":true,"found":true,"key":${quote(key)},${plainValueField(entry)},` +
+      `{"success":true,"found":true,${keyField(key)},${plainValueField(entry)},` +
         `"version":"${formatVersion(entry)}","node":${node}}`,
     );
   }
@@ -110,7 +111,7 @@ export function statusData(service: KvService): StatusExtra {
       const data: string[] = [];
       let size = 0;
       for (const item of readableItems(service)) {
-        const member = `${quote(item.key)}:${toJson(item).value}`;
+        const member = `${quote(printableKey(item.key))}:${toJson(item).value}`;
         size += member.length;
         if (size > STATUS_TEXT) break;
         data.push(member);

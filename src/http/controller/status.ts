@@ -1,7 +1,6 @@
 /** What operators ask of a controller. Workers get what they need in heartbeat responses. */
 
 import type { ControllerService } from "../../api/controller-service.ts";
-import { checkKey } from "../../api/keys.ts";
 import {
   choice,
   closed,
@@ -26,14 +25,16 @@ import {
   WORKER_VIEW,
   type WorkerView,
 } from "../../api/status.ts";
+import { keyFields } from "../../base/binary-keys.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { noteAudited } from "../access/audit.ts";
 import { AFTER_IN_QUERY } from "../admin/activity.ts";
 import { IGNORED_DATA } from "../admin/status.ts";
-import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
+import { inQuery, KEY_ENCODING_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerParts } from "../parts.ts";
 import { readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
+import { keyReaderOf } from "../request/key-encoding.ts";
 import { countOf } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
 import { route } from "../route.ts";
@@ -42,7 +43,7 @@ export function cluster(parts: ControllerParts) {
   const { service, atLeader } = parts;
   return [
     route("GET /map", MAP_DOC, (request, query) =>
-      atLeader(request, () => jsonOf(mapOf(service, query.get("key")))),
+      atLeader(request, () => jsonOf(mapOf(service, query.get("key"), request.url))),
     ),
     route("GET /workers", WORKERS_DOC, (request) =>
       atLeader(request, () => jsonOf({ workers: service.workers() })),
@@ -71,8 +72,9 @@ function statusOf(service: ControllerService): ControllerStatus {
   return { ...rest, partitions: shown };
 }
 
-function mapOf(service: ControllerService, key: string | undefined) {
-  if (key !== undefined) return { key: checkKey(key), ...placeOf(service.partitionOf(key)) };
+function mapOf(service: ControllerService, given: string | undefined, url: string) {
+  const key = given === undefined ? undefined : keyReaderOf(url)(given);
+  if (key !== undefined) return { ...keyFields(key), ...placeOf(service.partitionOf(key)) };
   return { mapVersion: service.mapVersion(), partitions: service.partitions().map(placeOf) };
 }
 
@@ -104,7 +106,10 @@ const MAP_DOC: RouteDoc = {
   description:
     "Returns the primary and replicas of the key's partition. Without `key`, returns only " +
     "`mapVersion` and all `partitions`.",
-  parameters: [inQuery("key", text("demo-key", "1 to 1,024 bytes of UTF-8."))],
+  parameters: [
+    inQuery("key", text("demo-key", "1 to 1,024 bytes of UTF-8.")),
+    KEY_ENCODING_IN_QUERY,
+  ],
   answer: {
     description: "The location of the replicas.",
     schema: object(

@@ -1,5 +1,6 @@
 /** Formats entries as the lines that src/api/backup.ts describes. */
 
+import { isBinaryKey, keyToBase64 } from "../../base/binary-keys.ts";
 import { idOfMember, memberOf, shortNameIn } from "../../entries/collections/member-entry.ts";
 import { lastIdField, memberToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
@@ -14,7 +15,10 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
   const { key, value, type, ttlMs } = entry;
   const database = databaseOf(key);
   const db = database > 0 || isCollection(type) ? `"db":${database},` : "";
-  const name = `${db}"key":${quote(clientKey(key))}`;
+  const own = clientKey(key);
+  const name = isBinaryKey(own)
+    ? `"keyBase64":"${keyToBase64(own)}","db":${database}`
+    : `${db}"key":${quote(own)}`;
   if (value === undefined) return `{${name}}`;
   const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(sinceMs + ttlMs)}`;
   if (isCollection(type)) {

@@ -2,8 +2,15 @@
  * `GET /backup` streams a point-in-time backup. `POST /restore` checks that a restore is allowed.
  */
 import { createHash } from "node:crypto";
-import { type BackupEnd, type BackupHead, FORMAT_HEADER, isMemberLine } from "../../api/backup.ts";
+import {
+  type BackupEnd,
+  type BackupHead,
+  FORMAT_HEADER,
+  isBinaryKeyLine,
+  isMemberLine,
+} from "../../api/backup.ts";
 import { HELD, HOLD_CALL, HOLD_MS_MAX } from "../../api/hold.ts";
+import { hasBinaryKey } from "../../api/keys.ts";
 import { choice } from "../../api/schema.ts";
 import type { PartitionedService } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
@@ -110,6 +117,7 @@ class BackupText {
   #slice = new TimeSlice(systemClock);
   #entries = 0;
   #others = 0;
+  #binary = 0;
   #members = 0;
   #resets = 0;
   /** How long the last page took to produce. */
@@ -198,13 +206,17 @@ class BackupText {
     const { key, value } = entry;
     if (isMemberKey(key)) return this.#counted(memberLine(entry, partition));
     // There is nothing to delete, and the line would keep earlier releases from reading the backup.
-    if (databaseOf(key) > 0 && value === undefined && this.#others === 0) return "";
+    const isFirstOfKind = hasBinaryKey([key])
+      ? this.#binary === 0
+      : databaseOf(key) > 0 && this.#others === 0;
+    if (value === undefined && isFirstOfKind) return "";
     return this.#counted(keyLine(entry, partition, this.#sinceMs()));
   }
 
   #counted(line: string): string {
     if (line.startsWith('{"key":')) this.#entries += 1;
     else if (isMemberLine(line)) this.#members += 1;
+    else if (isBinaryKeyLine(line)) this.#binary += 1;
     else this.#others += 1;
     return `${line}\n`;
   }
@@ -214,7 +226,16 @@ class BackupText {
     const sha256 = this.#checksum.digest("hex");
     const others = this.#others > 0 && { others: this.#others };
     const members = this.#members > 0 && { members: this.#members };
-    return { moment, entries: this.#entries, ...others, ...members, resets: this.#resets, sha256 };
+    const binary = this.#binary > 0 && { binary: this.#binary };
+    return {
+      moment,
+      entries: this.#entries,
+      ...others,
+      ...binary,
+      ...members,
+      resets: this.#resets,
+      sha256,
+    };
   }
 
   #sinceMs(): number {

@@ -1,6 +1,7 @@
 /** `GET /digest` and `GET /dump`: a node's contents, as a hash or in full. */
 
 import { exampleOf, object, whole } from "../../api/schema.ts";
+import { keyFields } from "../../base/binary-keys.ts";
 import { systemClock } from "../../base/clock.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 import { runInSlices, TimeSlice } from "../../base/time-slice.ts";
@@ -14,7 +15,7 @@ import { jsonOf, quote } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
-import { STORED_OR_COLLECTION } from "./kv-docs.ts";
+import { KEY_FIELDS, STORED_OR_COLLECTION } from "./kv-docs.ts";
 
 /** A worker covers all of its replicas, or one if `partition` is given. */
 export function contents({ service }: HttpParts) {
@@ -44,9 +45,11 @@ export function contents({ service }: HttpParts) {
 }
 
 function dumped(entry: ReadEntry): string {
-  const { key, sequence, epoch } = entry;
+  const { sequence, epoch } = entry;
+  const { key, keyBase64 } = keyFields(clientKey(entry.key));
+  const exact = keyBase64 === undefined ? "" : `"keyBase64":"${keyBase64}",`;
   const valueText = `${valueField(entry)},"version":${sequence},"epoch":${generationOf(epoch)}`;
-  return `${quote(clientKey(key))}:{${valueText}${ttlField(entry)}}`;
+  return `${quote(key)}:{${exact}${valueText}${ttlField(entry)}}`;
 }
 
 export const PARTITION_IN_QUERY = inQuery(
@@ -66,7 +69,12 @@ const DIGEST_DOC: RouteDoc = {
   ),
 };
 
-const DUMPED = object({ ...STORED_OR_COLLECTION, version: whole(42), epoch: whole(1) });
+const DUMPED = object({
+  keyBase64: KEY_FIELDS.keyBase64,
+  ...STORED_OR_COLLECTION,
+  version: whole(42),
+  epoch: whole(1),
+});
 
 const DUMP_DOC: RouteDoc = {
   tag: "cluster",

@@ -7,6 +7,7 @@ import { clientGone } from "../connections.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { invalidField, invalidRequest, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
+import { boundOf } from "../request/key-encoding.ts";
 import { failWithoutKey } from "../request/path.ts";
 import { databaseIn, flagOf, queryOf, strictQuery } from "../request/query.ts";
 import { errorFields, jsonOf, LINES_HEADERS, toKvError } from "../response/answers.ts";
@@ -44,7 +45,7 @@ export function deletePrefix(parts: HttpParts) {
 function readOptions({ url, headers }: Request) {
   if (queryOf(url, ["prefix", "all"]).size === 0) failWithoutKey();
   const query = strictQuery(url, ["prefix", "all", "progress", "db"]);
-  const prefix = query.get("prefix") ?? "";
+  const prefix = boundOf(query, "prefix");
   if (flagOf(query, "all") !== true && prefix === "") {
     throw invalidField(
       "prefix",

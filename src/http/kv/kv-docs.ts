@@ -21,6 +21,7 @@ import {
   ANY_VALUE,
   DATABASE_IN_QUERY,
   inQuery,
+  KEY_ENCODING_IN_QUERY,
   KEY_IN_PATH,
   limitInQuery,
   type RouteDoc,
@@ -79,6 +80,10 @@ export const KEY = text("greeting");
 export const VERSION = text("1.42", "epoch.sequence");
 export const TTL = orNull(text("30s", "Time to live, with its unit; null for none."));
 export const BASE64 = text("/9j/", { format: "byte" });
+export const KEY_FIELDS = {
+  key: KEY,
+  keyBase64: rare(BASE64, "The bytes of a binary key. `key` is then only a printable form."),
+};
 const ETAG = { etag: "The version as an entity tag." };
 
 export const STORED = {
@@ -119,7 +124,7 @@ const MEMBER = object(
 );
 
 const READ = object({
-  key: KEY,
+  ...KEY_FIELDS,
   ...STORED_OR_COLLECTION,
   version: VERSION,
   node: text("leader"),
@@ -149,11 +154,11 @@ export const PUT_DOC: RouteDoc = {
     "key's primary. If a field appears twice, the last one is used. The body may be " +
     "compressed with gzip, deflate, br or zstd. With `?raw`, the body itself is stored as " +
     "the value, byte for byte. It replaces a collection like any other value.",
-  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, ...PRECONDITION_HEADERS],
+  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, KEY_ENCODING_IN_QUERY, ...PRECONDITION_HEADERS],
   body: PUT_BODY,
   answer: {
     description: "Acknowledged: the leader and at least `required` followers have stored it.",
-    schema: object({ key: KEY, version: VERSION, ...CONFIRMED }) satisfies Schema<Written>,
+    schema: object({ ...KEY_FIELDS, version: VERSION, ...CONFIRMED }) satisfies Schema<Written>,
   },
   errors: [...WRITE_ERRORS, ...SIZE_ERRORS, ...PRECONDITION_ERRORS],
 };
@@ -185,6 +190,7 @@ export const GET_DOC: RouteDoc = {
   parameters: [
     KEY_IN_PATH,
     DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
     ...Object.entries(READ_PARAMETERS).map(([name, schema]) => inQuery(name, schema)),
     limitInQuery("For a collection: the maximum number of members. A page also ends at 1 MiB."),
     IF_MATCH,
@@ -221,12 +227,12 @@ export const DELETE_DOC: RouteDoc = {
   description:
     "Behaves like a write. Deleting an absent key writes nothing; `existed` tells you whether " +
     "the key was present.",
-  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, ...PRECONDITION_HEADERS],
+  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, KEY_ENCODING_IN_QUERY, ...PRECONDITION_HEADERS],
   answer: {
     description:
       "Acknowledged: the key is deleted on the leader and at least `required` followers.",
     schema: object({
-      key: KEY,
+      ...KEY_FIELDS,
       version: orNull(VERSION, "The tombstone's version, if any."),
       existed: flag(true),
       ...CONFIRMED,

@@ -11,6 +11,7 @@ import { acceptsVersion, namesTag } from "../request/preconditions.ts";
 import { databaseIn, type Query, strictQuery } from "../request/query.ts";
 import {
   errorAnswer,
+  keyField,
   NO_STORE,
   quote,
   REVALIDATE,
@@ -28,7 +29,16 @@ import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 import { createKeyWrites } from "./transactions.ts";
 
 const PREFIX = "/kv/";
-const READ_PARAMETERS = ["key", "level", "raw", "atleast", "wait", "db", ...PAGE_PARAMETERS];
+const READ_PARAMETERS = [
+  "key",
+  "keyEncoding",
+  "level",
+  "raw",
+  "atleast",
+  "wait",
+  "db",
+  ...PAGE_PARAMETERS,
+];
 
 /** The search for a URL's path starts here, after the slashes of the scheme. */
 const ORIGIN_MIN = "https://".length;
@@ -213,7 +223,7 @@ function answerRead(
   }
   if (request.url.includes("?") && isRaw(request.url)) return rawAnswer(entry, tag);
   const answer = taggedText(
-    `{"key":${quote(key)},${valueField(entry)},"version":"${version}"${ttlField(entry)},` +
+    `{${keyField(key)},${valueField(entry)},"version":"${version}"${ttlField(entry)},` +
       `"node":${node}}`,
     tag,
   );

@@ -6,7 +6,7 @@
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
 import { createProxy, leaderAt, noLeader } from "../forwarding/proxy.ts";
-import { DATABASE_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
+import { DATABASE_IN_QUERY, KEY_ENCODING_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { keyOfPath } from "../request/path.ts";
 import { rawRoute } from "../route.ts";
@@ -43,6 +43,7 @@ function docOf(summary: string, body?: typeof PUT_BODY): RouteDoc {
     parameters: [
       { name: "key", in: "path", required: true, description: "The key.", example: "greeting" },
       DATABASE_IN_QUERY,
+      KEY_ENCODING_IN_QUERY,
     ],
     ...(body && { body }),
     answer: { description: "The leader's response.", example: {} },

@@ -5,6 +5,15 @@ import { databaseService } from "../../api/database-service.ts";
 import { list, object, optional, whole } from "../../api/schema.ts";
 import type { KeyService, ListPage } from "../../api/service.ts";
 import { replyBytesOf } from "../../api/transaction.ts";
+import {
+  EMPTY_KEY,
+  fromKeyCursor,
+  isBinaryKey,
+  keyFields,
+  keyToBase64,
+  printableKey,
+  toKeyCursor,
+} from "../../base/binary-keys.ts";
 import { systemClock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -19,8 +28,9 @@ import { tokenOf } from "../access/caller.ts";
 import { clientGone } from "../connections.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
+import { boundOf, usesBase64 } from "../request/key-encoding.ts";
 import { flagOf, readDelimiters, readLimit } from "../request/query.ts";
-import { jsonOf, jsonText, quote } from "../response/answers.ts";
+import { jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { route } from "../route.ts";
 import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
@@ -32,9 +42,12 @@ export function listKeys(parts: HttpParts) {
   const replyBytes = replyBytesOf(parts);
   return route("GET /kv", LIST_DOC, async (request, query) => {
     const { service } = rangesFor(request, parts);
+    const isBase64 = usesBase64(query);
+    const bound = (name: "prefix" | "after") =>
+      isBase64 ? boundOf(query, name) : fromKeyCursor(query.get(name) ?? "");
     const options = {
-      prefix: query.get("prefix") ?? "",
-      after: query.get("after") ?? null,
+      prefix: bound("prefix"),
+      after: bound("after") || null,
       limit: readLimit(query),
       delimiters: readDelimiters(request.url),
       values: flagOf(query, "values"),
@@ -42,20 +55,26 @@ export function listKeys(parts: HttpParts) {
     const page = await listPastEmptyPages(service, options);
     // A response stays in memory until its client has read it, so concurrent ones share a budget.
     const share = replyBytes / (2 * (parts.connections?.underWay() || 1));
-    return answerPage(page, options, Math.min(PAGE_TEXT.max, Math.max(PAGE_TEXT.min, share)));
+    const textMax = Math.min(PAGE_TEXT.max, Math.max(PAGE_TEXT.min, share));
+    return answerPage(page, options, textMax, isBase64 ? keyToBase64 : toKeyCursor);
   });
 }
 
 export function usage(parts: HttpParts) {
   return route("GET /usage", USAGE_DOC, async (request, query) => {
     const options = {
-      prefix: query.get("prefix") ?? "",
+      prefix: boundOf(query, "prefix"),
       delimiters: readDelimiters(request.url) ?? ["/"],
       limit: readLimit(query),
       signal: clientGone(request),
     };
     parts.connections?.disableTimeout(request);
-    return jsonOf(await rangesFor(request, parts).service.usage(options));
+    const counted = await rangesFor(request, parts).service.usage(options);
+    const prefixes = counted.prefixes.map((sum) => {
+      const { key: prefix, keyBase64: prefixBase64 } = keyFields(sum.prefix);
+      return { ...sum, prefix, prefixBase64 };
+    });
+    return jsonOf({ ...counted, prefixes });
   });
 }
 
@@ -78,13 +97,14 @@ function answerPage(
   page: ListPage,
   { delimiters, values }: ListOptions,
   textMax: number,
+  cursorOf: (key: string) => string,
 ): Response {
   const items: string[] = [];
   const prefixes: string[] = [];
   let size = 0;
   let next = page.next;
   for (const entry of page.items) {
-    const text = entry.isPrefix ? quote(entry.key) : itemText(entry, values !== false);
+    const text = entry.isPrefix ? entry.key : itemText(entry, values !== false);
     (entry.isPrefix ? prefixes : items).push(text);
     size += text.length;
     if (size > textMax && entry !== page.items.at(-1)) {
@@ -92,15 +112,21 @@ function answerPage(
       break;
     }
   }
-  const groups = delimiters === undefined ? "" : `,"prefixes":[${prefixes.join(",")}]`;
+  const groups = delimiters === undefined ? "" : `,${prefixFields(prefixes)}`;
   const whose = page.partitions && `,"partitions":${JSON.stringify(page.partitions)}`;
-  const nextText = next === null ? "null" : quote(next);
+  // The empty key sorts last.
+  const nextText = next === null || next === EMPTY_KEY ? "null" : quote(cursorOf(next));
   return jsonText(`{"items":[${items.join(",")}]${groups},"next":${nextText}${whose ?? ""}}`);
+}
+
+function prefixFields(prefixes: readonly string[]): string {
+  const prefixesBase64 = prefixes.some(isBinaryKey) ? prefixes.map(keyToBase64) : undefined;
+  return JSON.stringify({ prefixes: prefixes.map(printableKey), prefixesBase64 }).slice(1, -1);
 }
 
 function itemText(entry: ReadEntry, withValue: boolean): string {
   const about = `"version":"${formatVersion(entry)}"${ttlField(entry)}`;
-  return `{"key":${quote(entry.key)},${contentFields(entry, withValue)},${about}}`;
+  return `{${keyField(entry.key)},${contentFields(entry, withValue)},${about}}`;
 }
 
 function contentFields(entry: ReadEntry, withValue: boolean): string {

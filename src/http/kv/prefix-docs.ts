@@ -15,11 +15,12 @@ import {
 import {
   DATABASE_IN_QUERY,
   inQuery,
+  KEY_ENCODING_IN_QUERY,
   limitInQuery,
   type ParameterDoc,
   type RouteDoc,
 } from "../openapi/openapi.ts";
-import { KEY, STORED_OR_COLLECTION, VERSION, WRITE_ERRORS } from "./kv-docs.ts";
+import { KEY_FIELDS, STORED_OR_COLLECTION, VERSION, WRITE_ERRORS } from "./kv-docs.ts";
 
 const PREFIX_IN_QUERY = inQuery("prefix", text("user:", "Only keys with this prefix."));
 
@@ -40,7 +41,7 @@ const READ_ERRORS = [
 const DELETE_ERRORS = ["upgrade_first", ...WRITE_ERRORS] as const;
 
 const LISTED = object({
-  key: KEY,
+  ...KEY_FIELDS,
   ...STORED_OR_COLLECTION,
   version: VERSION,
   bytes: rare(whole(7, "With `values=false`: the size of the value, or of all members.")),
@@ -55,6 +56,7 @@ export const LIST_DOC: RouteDoc = {
   parameters: [
     PREFIX_IN_QUERY,
     DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
     inQuery("after", text("user:7", "Only keys after this one.")),
     limitInQuery("The maximum number of keys and common prefixes in the page."),
     delimiter("The page lists each common prefix instead of its keys."),
@@ -66,6 +68,7 @@ export const LIST_DOC: RouteDoc = {
     schema: object({
       items: list(LISTED),
       prefixes: rare(texts([], "With `delimiter`: the common prefixes, in code point order.")),
+      prefixesBase64: rare(texts([], "The bytes of all `prefixes`, if one of them is binary.")),
       next: KEY_OR_NULL,
     }),
   },
@@ -75,7 +78,14 @@ export const LIST_DOC: RouteDoc = {
 const SUMS = {
   keys: whole(3),
   bytes: whole(63, "The size of the keys, values and members in one replica, without overhead."),
-  prefixes: list(object({ prefix: text("user/"), keys: whole(2), bytes: whole(48) })),
+  prefixes: list(
+    object({
+      prefix: text("user/"),
+      prefixBase64: rare(text("/y8=", "The bytes of a binary prefix.")),
+      keys: whole(2),
+      bytes: whole(48),
+    }),
+  ),
 };
 
 export const USAGE_DOC: RouteDoc = {
@@ -87,6 +97,7 @@ export const USAGE_DOC: RouteDoc = {
   parameters: [
     PREFIX_IN_QUERY,
     DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
     delimiter("The default is `/`. An empty one returns only the totals."),
     limitInQuery("The maximum number of common prefixes to return."),
   ],
@@ -115,6 +126,7 @@ export const DELETE_PREFIX_DOC: RouteDoc = {
   parameters: [
     inQuery("prefix", text("session:", "Deletes the keys with this prefix.")),
     DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
     inQuery("all", flag(false, "Must be true if the prefix is empty.")),
     inQuery("progress", flag(false, PROGRESS)),
   ],

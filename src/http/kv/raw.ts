@@ -20,7 +20,7 @@ export function isRaw(url: string): boolean {
 }
 
 export async function rawPutOf(request: Request, parts: HttpParts): Promise<Operation> {
-  const query = strictQuery(request.url, ["key", "raw", "ttl", "db"]);
+  const query = strictQuery(request.url, ["key", "keyEncoding", "raw", "ttl", "db"]);
   const key = keyOfPath(request.url, "/kv/");
   const ttl = query.get("ttl");
   const value = (await readRawBody(request, parts)).toString("latin1");

@@ -17,13 +17,20 @@ import {
   whole,
 } from "../../api/schema.ts";
 import { COLLECTION_TYPES } from "../../base/collection-types.ts";
-import { ANY_VALUE, DATABASE_IN_QUERY, KEY_IN_PATH, type RouteDoc } from "../openapi/openapi.ts";
+import {
+  ANY_VALUE,
+  DATABASE_IN_QUERY,
+  KEY_ENCODING_IN_QUERY,
+  KEY_IN_PATH,
+  type RouteDoc,
+} from "../openapi/openapi.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import {
   BASE64,
   CONFIRMED,
   IDEMPOTENCY_KEY,
   KEY,
+  KEY_FIELDS,
   PRECONDITION_ERRORS,
   PRECONDITION_HEADERS,
   SIZE_ERRORS,
@@ -42,11 +49,11 @@ export const PATCH_DOC: RouteDoc = {
     "`add` takes a whole number, and treats an absent key as 0. It keeps the key's TTL " +
     "unless you also send `ttl`. `ttl` alone renews the TTL (null removes it) and keeps the " +
     "value and version.",
-  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, ...PRECONDITION_HEADERS],
+  parameters: [KEY_IN_PATH, DATABASE_IN_QUERY, KEY_ENCODING_IN_QUERY, ...PRECONDITION_HEADERS],
   body: { schema: closed({ add: rare(whole(1)), ttl: optional(TTL) }) },
   answer: {
     description: "The key after the change.",
-    schema: object({ key: KEY, ...STORED, version: VERSION, ...CONFIRMED }),
+    schema: object({ ...KEY_FIELDS, ...STORED, version: VERSION, ...CONFIRMED }),
   },
   errors: ["not_found", ...ERRORS],
 };
@@ -120,7 +127,7 @@ export const BATCH_DOC: RouteDoc = {
     "which adds `members` to a collection of this `type`. The limits are " +
     "1,000 operations. In a partitioned cluster all keys must be in one " +
     "partition; give them the same tag in braces.",
-  parameters: [DATABASE_IN_QUERY, IDEMPOTENCY_KEY],
+  parameters: [DATABASE_IN_QUERY, KEY_ENCODING_IN_QUERY, IDEMPOTENCY_KEY],
   body: {
     schema: closed({
       if: optional(list(CONDITION, { maxItems: OPERATIONS_MAX })),
@@ -152,7 +159,7 @@ export const SETTLE_DOC: RouteDoc = {
     "final: if the request arrives later, it is refused. `unknown` means that the " +
     "idempotency key may have expired; sending `age` (how long ago you sent the request) " +
     "makes this less likely.",
-  parameters: [DATABASE_IN_QUERY],
+  parameters: [DATABASE_IN_QUERY, KEY_ENCODING_IN_QUERY],
   body: { schema: IN_DOUBT },
   answer: {
     description: "The final outcome of the request.",

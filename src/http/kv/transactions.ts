@@ -1,6 +1,5 @@
 /** `PUT`, `DELETE` and `PATCH /kv/{key}`, `POST /batch` and `POST /settle`. */
 
-import { checkKey } from "../../api/keys.ts";
 import type { Operation } from "../../api/operations.ts";
 import type { Writes } from "../../api/service.ts";
 import {
@@ -23,11 +22,12 @@ import {
   valueOfBody,
 } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
+import { keyReaderOf } from "../request/key-encoding.ts";
 import { keyOfPath } from "../request/path.ts";
 import { conditionsOf, hasPreconditions, onceOf, requestIdOf } from "../request/preconditions.ts";
 import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
-import { quote, SMALL_RESPONSE_BYTES, writtenText } from "../response/answers.ts";
+import { keyField, quote, SMALL_RESPONSE_BYTES, writtenText } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
 import { resultText, ttlField, valueField, versionText } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
@@ -35,7 +35,7 @@ import { isRaw, rawPutOf } from "./raw.ts";
 import { BATCH_DOC, IN_DOUBT, PATCH_DOC, SETTLE_DOC } from "./transaction-docs.ts";
 
 const PREFIX = "/kv/";
-const PARAMETERS = ["key", "db"];
+const PARAMETERS = ["key", "keyEncoding", "db"];
 
 /** A batch's response with more than this in values is streamed, as encoding it takes long. */
 const STREAMED_UNITS = 8 * 1024 * 1024;
@@ -79,14 +79,14 @@ export function transactions(parts: HttpParts) {
     const [result] = answer.results;
     if (result === undefined) throw new Error("one operation has one result");
     return writtenText(
-      `{"key":${quote(key)},${valueField(result)},"version":${versionText(result.version)}` +
+      `{${keyField(key)},${valueField(result)},"version":${versionText(result.version)}` +
         `${ttlField(result)},${confirmed(answer)}}`,
     );
   }
 
   async function batch(request: Request): Promise<Response> {
     const body = await readBody(request, batchLimits(parts));
-    const asked = readBatch(body, parts.maxValueBytes);
+    const asked = readBatch(body, parts.maxValueBytes, keyReaderOf(request.url));
     const reads = asked.operations.some((operation) => operation.do === "get");
     const writes = reads
       ? withRoomForResults(request, parts, body.length)
@@ -105,7 +105,7 @@ export function transactions(parts: HttpParts) {
     const { idempotencyKey, key, age } = parseBody(await readBody(request, parts), IN_DOUBT);
     const inDoubt = {
       ...requestIdOf(request, idempotencyKey),
-      key: checkKey(key),
+      key: keyReaderOf(request.url)(key),
       ...(age === undefined ? {} : { ageMs: ttlOf(age, "age") }),
     };
     const { service } = keysFor(request, parts, databaseIn(request.url));
@@ -175,7 +175,7 @@ export function createKeyWrites(parts: HttpParts) {
         : putOf(keyOf(url), await readBody(request, limits));
     const answer = await executeOne(request, parts, operation, databaseIn(url));
     const version = versionText(answer.version);
-    return writtenText(`{"key":${quote(operation.key)},"version":${version},${confirmed(answer)}}`);
+    return writtenText(`{${keyField(operation.key)},"version":${version},${confirmed(answer)}}`);
   }
 
   function putOf(key: string, body: string): Operation {
@@ -196,7 +196,7 @@ export function createKeyWrites(parts: HttpParts) {
     const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;
     const version = versionText(answer.version ?? earlier);
     return writtenText(
-      `{"key":${quote(key)},"version":${version},"existed":${existed},${confirmed(answer)}}`,
+      `{${keyField(key)},"version":${version},"existed":${existed},${confirmed(answer)}}`,
     );
   }
 

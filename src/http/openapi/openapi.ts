@@ -69,6 +69,17 @@ export const KEY_IN_PATH: ParameterDoc = {
   example: "greeting",
 };
 
+export const KEY_ENCODING_IN_QUERY: ParameterDoc = {
+  name: "keyEncoding",
+  in: "query",
+  description:
+    "With `base64`, the request's keys and prefix, and a listing's `after` and `next`, are in " +
+    "base64. A key can then be any 0 to 16,384 bytes.",
+  // A viewer would send an example with every request.
+  example: undefined,
+  schema: { type: "string", enum: ["base64"] },
+};
+
 export const DATABASE_IN_QUERY = inQuery(
   "db",
   about(

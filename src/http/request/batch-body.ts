@@ -18,6 +18,7 @@ import { memberFromJson } from "../../entries/collections/member-json.ts";
 import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
 import { storedJson } from "../../entries/value.ts";
 import { type BodyLimits, checkValue, invalidField, onlyFields, parseFields } from "./body.ts";
+import type { KeyReader } from "./key-encoding.ts";
 import { VERSION_FORM } from "./preconditions.ts";
 import { ttlOfJson } from "./ttl.ts";
 
@@ -48,12 +49,18 @@ const OPERATIONS = {
 type Name = keyof typeof OPERATIONS;
 
 /** Throws `invalid_request` with the location of the error if the batch is invalid. */
-export function readBatch(text: string, maxValueBytes: number): Omit<Transaction, "once"> {
+export function readBatch(
+  text: string,
+  maxValueBytes: number,
+  keyFrom: KeyReader = checkKey,
+): Omit<Transaction, "once"> {
   const fields = parseFields(text);
   onlyFields(fields, ["if", "do"]);
-  const conditions = listOf(fields, "if").map((item, at) => readCondition(item, `if[${at}]`));
+  const conditions = listOf(fields, "if").map((item, at) =>
+    readCondition(item, `if[${at}]`, keyFrom),
+  );
   const operations = listOf(fields, "do").map((item, at) =>
-    readOperation(item, `do[${at}]`, maxValueBytes),
+    readOperation(item, `do[${at}]`, maxValueBytes, keyFrom),
   );
   if (operations.length === 0) {
     throw invalidField("do", 'The batch is empty; list at least one operation in "do".');
@@ -80,7 +87,7 @@ function listOf(fields: Fields, name: string): Fields[] {
   );
 }
 
-function readCondition(fields: Fields, place: string): Condition {
+function readCondition(fields: Fields, place: string, keyFrom: KeyReader): Condition {
   onlyFields(fields, ["key", "version", "versionIn", "versionNotIn", "exists", "value"]);
   if (fields.size < 2) {
     throw invalidField(place, `${place} needs a key and one of version, exists and value.`);
@@ -96,7 +103,7 @@ function readCondition(fields: Fields, place: string): Condition {
   }
   // The order of the fields is part of a request's fingerprint; see `conditionsOf`.
   return {
-    key: keyOf(fields, "key", place),
+    key: keyFrom(keyOf(fields, "key", place)),
     ...(exists === undefined ? {} : { exists: exists === "true" }),
     ...(version === undefined ? {} : { version: version.slice(1, -1) }),
     ...readVersions(fields, "versionIn", place),
@@ -114,7 +121,12 @@ function readVersions(fields: Fields, name: "versionIn" | "versionNotIn", place:
   throw invalidAt(place, `${name} must be a list of versions, such as ["1.42", "1.43"].`);
 }
 
-function readOperation(fields: Fields, place: string, maxValueBytes: number): Operation {
+function readOperation(
+  fields: Fields,
+  place: string,
+  maxValueBytes: number,
+  keyFrom: KeyReader,
+): Operation {
   const names = (Object.keys(OPERATIONS) as Name[]).filter((name) => fields.has(name));
   const [name] = names;
   if (name === undefined || names.length > 1) {
@@ -124,7 +136,7 @@ function readOperation(fields: Fields, place: string, maxValueBytes: number): Op
     );
   }
   onlyFields(fields, [name, ...OPERATIONS[name]]);
-  const key = keyOf(fields, name, place);
+  const key = keyFrom(keyOf(fields, name, place));
   const ttl = fields.get("ttl");
   const ttlMs = ttl === undefined ? undefined : ttlOfJson(ttl);
   const expiry = ttlMs === undefined ? {} : { ttlMs };
@@ -176,7 +188,7 @@ function keyOf(fields: Fields, name: string, place: string): string {
   if (typeof key !== "string") {
     throw invalidAt(place, "the key must be a string.");
   }
-  return checkKey(key);
+  return key;
 }
 
 /** `place` is where the problem is in the body, such as `do[3]`. */

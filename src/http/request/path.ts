@@ -1,6 +1,8 @@
 /** Reads a request's path, and converts between keys and paths. */
 import { checkKey } from "../../api/keys.ts";
+import { isBinaryKey, keyToBase64Url } from "../../base/binary-keys.ts";
 import { invalidField } from "./body.ts";
+import { keyReaderOf } from "./key-encoding.ts";
 import { decodeEscapes, queryOf } from "./query.ts";
 
 export type Fetch = (request: Request) => Response | Promise<Response>;
@@ -22,18 +24,20 @@ export function keyOfPath(url: string, prefix: string): string {
   const queryStart = url.indexOf("?", pathStart);
   const keyStart = pathStart + prefix.length;
   const raw = queryStart === -1 ? url.slice(keyStart) : url.slice(keyStart, queryStart);
-  if (raw === "") return checkKey(queryOf(url, ["key"]).get("key") ?? "");
+  const read = queryStart === -1 ? checkKey : keyReaderOf(url);
+  if (raw === "") return read(queryOf(url, ["key"]).get("key") ?? "");
   if (queryStart !== -1 && queryOf(url, ["key"]).has("key")) {
     throw invalidField(
       "key",
       "The key appears in both the path and the query; specify it only once.",
     );
   }
-  return checkKey(raw.includes("%") ? decodeEscapes(raw, "key") : raw);
+  return read(raw.includes("%") ? decodeEscapes(raw, "key") : raw);
 }
 
 /** Returns the path and query for a key under `prefix`. Handles `.` and `..`. */
 export function pathOfKey(prefix: string, key: string): string {
+  if (isBinaryKey(key)) return `${prefix}?key=${keyToBase64Url(key)}&keyEncoding=base64`;
   const isDotSegment = key === "." || key === "..";
   return isDotSegment ? `${prefix}?key=${key}` : prefix + encodeURIComponent(key);
 }

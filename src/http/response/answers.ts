@@ -3,6 +3,7 @@
  * response to a failed write always includes its outcome.
  */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
+import { keyFields, TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { KvError, withOutcome } from "../../base/errors.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
@@ -29,6 +30,12 @@ const NEEDS_NO_ESCAPE = /^[ !#-[\]-~]*$/;
 /** Encodes a JSON string. Faster than JSON.stringify for typical keys. */
 export function quote(text: string): string {
   return NEEDS_NO_ESCAPE.test(text) ? `"${text}"` : JSON.stringify(text);
+}
+
+/** `keyFields` as members of a JSON object. */
+export function keyField(key: string): string {
+  const isPlain = key.length <= TEXT_KEY_BYTES_MAX && NEEDS_NO_ESCAPE.test(key);
+  return isPlain ? `"key":"${key}"` : JSON.stringify(keyFields(key)).slice(1, -1);
 }
 
 /** A response up to this size usually fits in the socket's buffer, and is not counted. */
@@ -116,7 +123,9 @@ export function errorFields(error: KvError): Record<string, unknown> {
 }
 
 export function errorAnswer(error: KvError): Response {
-  const answer = jsonOf(errorFields(error), error.status);
+  const { key } = error.details;
+  const named = typeof key === "string" && keyFields(key);
+  const answer = jsonOf({ ...errorFields(error), ...named }, error.status);
   const allow = error.details.allow;
   // Otherwise the client would reuse this connection and find it closed.
   if (error.code === "stopping") answer.headers.set("connection", "close");

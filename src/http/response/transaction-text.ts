@@ -5,7 +5,7 @@ import { formatDuration } from "../../base/duration.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { isCollection, toJson, type Value } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
-import { quote } from "./answers.ts";
+import { keyField } from "./answers.ts";
 
 /** Returns the field `value`, `base64` for bytes that are not text, or `type` and `size`. */
 export function valueField(stored: Value): string {
@@ -41,5 +41,5 @@ export function resultText(result: Result): string {
   const valueText = value === undefined ? "" : `${valueField(result)},`;
   const was = existed === undefined ? "" : `,"existed":${existed}`;
   const about = `${versionText(version)}${ttlField(result)}${was}`;
-  return `{"key":${quote(key)},${valueText}"version":${about}}`;
+  return `{${keyField(key)},${valueText}"version":${about}}`;
 }

@@ -67,6 +67,8 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
   }
 
   function open(port: number, tls: ServerTls | undefined, reusePort: boolean): Server<Data> {
+    // A URL can hold two keys of 16 KiB in base64. `Bun.serve` has no option of its own for this.
+    Reflect.set(process.getBuiltinModule("node:http"), "maxHeaderSize", 64 * 1024);
     try {
       return Bun.serve<Data>({
         hostname: host,

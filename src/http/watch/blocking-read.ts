@@ -3,6 +3,7 @@
  * until a version that the client does not have is committed.
  */
 import type { FoundEntry } from "../../api/service.ts";
+import { printableKey } from "../../base/binary-keys.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import type { KeyParts } from "../parts.ts";
 import { invalidField } from "../request/body.ts";
@@ -62,7 +63,7 @@ async function readChanged(
   const options = { prefix: key, exact: true, after: undefined, requireLeader: true };
   const watching = service.watch(options);
   connections?.disableTimeout(request);
-  const unlist = watches.add(request, "read", key);
+  const unlist = watches.add(request, "read", printableKey(key));
   let found: FoundEntry | undefined;
   /** The key's committed entry as of the last time the watch was caught up. */
   let committed: { readonly entry: FoundEntry | undefined } | undefined;

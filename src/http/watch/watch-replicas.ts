@@ -74,8 +74,10 @@ function eventText(event: ReplicaEvent, isBackup: boolean): string {
   const items = entries.map((entry) => {
     const { ttlMs, type } = entry;
     const ttlText = ttlMs === undefined ? "" : `,"ttl":"${Math.ceil(ttlMs)}ms"`;
-    if (!isBackup || !isCollection(type)) return changeText(entry, ttlText);
-    return changeText({ ...entry, type: "bytes" }, `${ttlText},"metadataOf":"${type}"`);
+    // Workers exchange stored keys, whose escapes JSON preserves.
+    const keyText = `"key":${JSON.stringify(entry.key)}`;
+    if (!isBackup || !isCollection(type)) return changeText(entry, ttlText, keyText);
+    return changeText({ ...entry, type: "bytes" }, `${ttlText},"metadataOf":"${type}"`, keyText);
   });
   return `${JSON.stringify(about).slice(0, -1)},"items":[${items.join(",")}]}\n`;
 }

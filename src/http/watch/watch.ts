@@ -2,11 +2,18 @@
 
 import { text } from "../../api/schema.ts";
 import type { WatchEvent } from "../../api/watch.ts";
+import { printableKey } from "../../base/binary-keys.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
+import {
+  DATABASE_IN_QUERY,
+  inQuery,
+  KEY_ENCODING_IN_QUERY,
+  type RouteDoc,
+} from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
-import { NO_STORE, quote } from "../response/answers.ts";
+import { boundOf } from "../request/key-encoding.ts";
+import { keyField, NO_STORE } from "../response/answers.ts";
 import { ResponseMemory } from "../response/response-memory.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { route } from "../route.ts";
@@ -31,7 +38,7 @@ export function watch(parts: HttpParts) {
     // An EventSource reconnects with its original URL, and sends its position in this header.
     const after = request.headers.get("last-event-id") ?? query.get("after");
     const { service, connections } = rangesFor(request, parts);
-    const prefix = query.get("prefix") ?? "";
+    const prefix = boundOf(query, "prefix");
     const watching = service.watch({ prefix, after, requireLeader: true });
     if (request.method === "HEAD") {
       watching.close();
@@ -39,7 +46,7 @@ export function watch(parts: HttpParts) {
     }
     connections?.disableTimeout(request);
     const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
-    const ended = parts.watches.add(request, "stream", prefix);
+    const ended = parts.watches.add(request, "stream", printableKey(prefix));
     const events = streamOf(watching, { request, memory, bytesOf, keepAlive: KEEP_ALIVE, ended });
     return new Response(events, { headers: HEADERS });
   });
@@ -80,11 +87,15 @@ function changesOf(entries: readonly ReadEntry[]): readonly [name: string, data:
  * Formats a change on one line, as event data requires; JSON text may contain line breaks. Clients
  * get TTLs in seconds, and other workers in milliseconds.
  */
-export function changeText(entry: ReadEntry, ttlText = ttlField(entry)): string {
-  const { key, value } = entry;
+export function changeText(
+  entry: ReadEntry,
+  ttlText = ttlField(entry),
+  keyText = keyField(entry.key),
+): string {
+  const { value } = entry;
   const valueText = value === undefined ? "" : `${valueField(entry)},`.replace(/[\r\n]+/g, " ");
   const about = `"version":"${formatVersion(entry)}"${ttlText}`;
-  return `{"key":${quote(key)},${valueText}${about}}`;
+  return `{${keyText},${valueText}${about}}`;
 }
 
 const WATCH_DOC: RouteDoc = {
@@ -102,6 +113,7 @@ const WATCH_DOC: RouteDoc = {
   parameters: [
     inQuery("prefix", text("user:", "Only keys with this prefix.")),
     DATABASE_IN_QUERY,
+    KEY_ENCODING_IN_QUERY,
     inQuery("after", text("now", "The ID of the last event received.")),
   ],
   answer: {

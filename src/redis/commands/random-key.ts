@@ -6,14 +6,14 @@
  * A branch weighs as much as its keys, up to a page, so a lone key beside a million is rarely
  * picked. The number of seeks depends on the alphabet and the depth, not on the size of a branch.
  */
-import { PAST_ALL_KEYS } from "../../api/keys.ts";
 import { pushAll } from "../../base/arrays.ts";
+import { FIRST_ESCAPE, PAST_ALL_KEYS } from "../../base/binary-keys.ts";
 import { systemClock } from "../../base/clock.ts";
 import { type Random, randomBelow, systemRandom } from "../../base/random.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { bulk, nil, type Reply } from "../reply.ts";
+import { keyBulk, nil, type Reply } from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
 import { atNode } from "./shapes.ts";
 
@@ -49,7 +49,7 @@ async function randomKey(_: Args, client: Client, rewind?: Rewind): Promise<Repl
   const keys = [...gone];
   if (listed !== undefined) keys.push(listed);
   const key = keys[randomBelow(systemRandom, keys.length)];
-  return key === undefined ? nil(protocol) : bulk(key);
+  return key === undefined ? nil(protocol) : keyBulk(key);
 }
 
 /** Lists up to `limit` keys in order. A shorter result means that there are no more. */
@@ -103,10 +103,15 @@ async function pickBeyond(seek: Seek, prefix: string, listed: readonly string[],
     key?.codePointAt(prefix.length),
   );
   const keyPast = async (code: number) => {
-    // No key contains a surrogate, and a request can't.
+    // Surrogates are not characters.
     const character = String.fromCodePoint(code >= 0xd800 && code < 0xe000 ? 0xd7ff : code);
     return (await seek(prefix, prefix + character + PAST_ALL_KEYS, 1))[0];
   };
+  // The bytes that are not UTF-8 sort after all characters.
+  if ((await keyPast(CODE_POINT_MAX)) !== undefined && randomBelow(random, 2) === 0) {
+    const byte = String.fromCharCode(FIRST_ESCAPE + randomBelow(random, 0x80));
+    return (await seek(prefix, prefix + byte, 1))[0];
+  }
   const highest = await lowestWhere(last, CODE_POINT_MAX, async (code) => !(await keyPast(code)));
   const code = first + randomBelow(random, highest - first + 1);
   return code > last ? keyPast(code - 1) : undefined;

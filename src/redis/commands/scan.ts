@@ -5,14 +5,24 @@ import { TimeSlice } from "../../base/time-slice.ts";
 import { toInteger } from "../arguments.ts";
 import { type Client, type Commands, LEFTOVER_MS } from "../client.ts";
 import { syntaxError } from "../errors.ts";
-import { compileGlob, prefixOfGlob } from "../glob.ts";
+import { compileKeyGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
-import { bulk, integer, joined, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
+import {
+  bulk,
+  integer,
+  joined,
+  joinedInSlices,
+  keyBulk,
+  type Reply,
+  ReplyError,
+} from "../reply.ts";
 import type { Rewind } from "../rewind.ts";
 import { atNode, typeNameOf } from "./shapes.ts";
 
 /** A page takes well under one time slice. */
 const PAGE_MAX = 250;
+/** A longer pattern can take milliseconds for one long key. */
+const SHORT_PATTERN = 128;
 
 interface Range {
   readonly pattern: string;
@@ -93,7 +103,7 @@ class KeyArray {
   add(page: readonly string[]): void {
     if (page.length === 0) return;
     this.#length += page.length;
-    this.#parts.push(joined(page.map(bulk)));
+    this.#parts.push(joined(page.map(keyBulk)));
   }
 
   reply(before = ""): Promise<Reply> {
@@ -112,8 +122,8 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   // However many scans are pipelined or run on other connections, only one runs in each turn.
   await slice.next();
   const prefix = prefixOfGlob(pattern);
-  const glob = compileGlob(pattern);
-  const matches = (key: string) => pattern === "*" || glob(Buffer.from(key).toString("latin1"));
+  const matches = compileKeyGlob(pattern);
+  const step = pattern.length > SHORT_PATTERN ? 1 : PAGE_MAX;
   const undo = rewind?.pagesAfter(client.database, range.after);
   let { after } = range;
   for (let left = range.limit; ; ) {
@@ -134,8 +144,8 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
     after = page.next;
     left -= page.items.length;
     const all = undo?.(listed, after) ?? listed;
-    for (let from = 0; from === 0 || from < all.length; from += PAGE_MAX) {
-      take(all.slice(from, from + PAGE_MAX).filter(matches));
+    for (let from = 0; from === 0 || from < all.length; from += step) {
+      take(all.slice(from, from + step).filter(matches));
       if (slice.over) await slice.next();
     }
     if (after === null || left <= 0) return after;

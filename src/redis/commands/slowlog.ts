@@ -3,7 +3,7 @@ import type { SlowRequest } from "../../api/answers.ts";
 import { toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { array, bulk, integer, OK, type Reply, ReplyError } from "../reply.ts";
+import { array, bulk, integer, keyBulk, OK, type Reply, ReplyError } from "../reply.ts";
 import { atNode } from "./shapes.ts";
 
 const DEFAULT_COUNT = 10;
@@ -36,7 +36,7 @@ function entryOf(request: SlowRequest): Reply {
     integer(id),
     integer(Math.floor(Date.parse(at) / 1_000)),
     integer(Math.round(totalMs * 1_000)),
-    array([...operation.split(" "), ...keys, ...more].map(bulk)),
+    array([...operation.split(" "), ...keys, ...more].map(keyBulk)),
     bulk(client),
     bulk(clientName),
   ]);

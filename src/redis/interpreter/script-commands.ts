@@ -12,9 +12,9 @@ import { scanOptionsOf, toCursor } from "../commands/scan.ts";
 import { ping } from "../commands/session.ts";
 import { typeNameOf } from "../commands/shapes.ts";
 import { Cursors } from "../cursors.ts";
-import { compileGlob, prefixOfGlob } from "../glob.ts";
+import { compileKeyGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
-import { array, bulk, echoed, integer, OK, type Reply, ReplyError } from "../reply.ts";
+import { array, bulk, echoed, integer, keyBulk, OK, type Reply, ReplyError } from "../reply.ts";
 
 export interface InScript extends Session {
   database: number;
@@ -31,7 +31,7 @@ export const SCRIPT_COMMANDS = new Map<string, (args: Args, script: InScript) =>
   ["TIME", time],
   ["SELECT", select],
   ["PUBLISH", publish],
-  ["KEYS", ([, pattern = ""], script) => array(walk(script, { pattern }).keys.map(bulk))],
+  ["KEYS", ([, pattern = ""], script) => array(walk(script, { pattern }).keys.map(keyBulk))],
   ["DBSIZE", (_, script) => integer(walk(script, { pattern: "*" }).keys.length)],
   ["SCAN", scan],
 ]);
@@ -59,7 +59,7 @@ function scan(args: Args, script: InScript): Reply {
     typeNameOf(script.view.outline(storedKey(script.database, key)) ?? {});
   const found = type === undefined ? keys : keys.filter((key) => typeOf(key) === type);
   const onward = next === null ? 0 : cursors.after(next, prefix);
-  return array([bulk(String(onward)), array(found.map(bulk))]);
+  return array([bulk(String(onward)), array(found.map(keyBulk))]);
 }
 
 interface Range {
@@ -79,8 +79,8 @@ function walk(script: InScript, { pattern, after = null, limit = Infinity }: Ran
   const [wanted, allowed] = [prefixOfGlob(pattern), token?.prefix ?? ""];
   const prefix = allowed.startsWith(wanted) ? allowed : wanted;
   if (token && !prefix.startsWith(allowed)) throw beyondPrefix(token);
-  const glob = compileGlob(pattern);
-  const matches = (key: string) => glob(toByteString(clientKey(key)));
+  const glob = compileKeyGlob(pattern);
+  const matches = (key: string) => glob(clientKey(key));
   const keys: string[] = [];
   let left = limit;
   const range = { prefix: storedPrefix(database, prefix), after };

@@ -2,8 +2,8 @@
  * A node's subscriptions. Every message goes to every node, which delivers it to its own
  * subscribers. Names and messages have one character per byte.
  */
-import { MAX_KEY_BYTES } from "../../api/keys.ts";
 import type { Peers } from "../../api/peers.ts";
+import { TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { checkScope } from "../../security/scope.ts";
@@ -64,7 +64,7 @@ export class Channels {
     this.census = new Census(peers, this.local);
     peers.serve("publish", ([channel, message]) => {
       const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;
-      if (isValid && channel.length <= MAX_KEY_BYTES) this.#deliver(channel, message);
+      if (isValid && channel.length <= TEXT_KEY_BYTES_MAX) this.#deliver(channel, message);
       return undefined;
     });
   }
@@ -80,10 +80,10 @@ export class Channels {
     }
     const prefix = prefixOf(token);
     for (const name of names) {
-      if (name.length > MAX_KEY_BYTES) {
+      if (name.length > TEXT_KEY_BYTES_MAX) {
         throw refusal(
           "too_large",
-          `A channel or pattern has at most ${MAX_KEY_BYTES} bytes, not ${name.length}; ` +
+          `A channel or pattern has at most ${TEXT_KEY_BYTES_MAX} bytes, not ${name.length}; ` +
             "shorten it.",
         );
       }

@@ -1,5 +1,6 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
 
+import { keyFields } from "../../base/binary-keys.ts";
 import {
   idOfMember,
   isMemberKey,
@@ -58,7 +59,7 @@ function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolea
 export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Generator<string> {
   const database = databaseOf(entry.key);
   const db = database === 0 ? "" : `,"db":${database}`;
-  const key = `"key":${JSON.stringify(clientKey(entry.key))}${db}`;
+  const key = JSON.stringify(keyFields(clientKey(entry.key))).slice(1, -1) + db;
   const ttlMs = Math.ceil((entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - clockMs);
   const ttl = Number.isFinite(ttlMs) ? `,"ttl":"${ttlMs}ms"` : "";
   if (entry.value === undefined || ttlMs <= 0) yield `{${key},"deleted":true}\n`;

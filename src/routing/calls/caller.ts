@@ -3,6 +3,7 @@
  * is separate from the replication link, so that large answers never delay a heartbeat.
  */
 import type { ForwardedWait, KeyForward, Sent } from "../../api/forward-port.ts";
+import { hasBinaryKey } from "../../api/keys.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
 import type { Receipt } from "../../api/slot.ts";
@@ -12,8 +13,10 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../../api/transaction.ts";
+import { keysIn } from "../../api/transaction.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
+import { binaryKeysNeedUpgrade } from "../../engine/legacy/old-features.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
@@ -46,6 +49,7 @@ export class Caller implements KeyForward {
   }
 
   execute(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>> {
+    if (this.#isUpgrading && hasBinaryKey(keysIn(transaction))) return refusedKey();
     return this.#call(to, EXECUTE, transaction);
   }
 
@@ -61,10 +65,12 @@ export class Caller implements KeyForward {
   }
 
   settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>> {
+    if (this.#isUpgrading && hasBinaryKey([request.key])) return refusedKey();
     return this.#call(to, SETTLE, request);
   }
 
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>> {
+    if (this.#isUpgrading && hasBinaryKey([key])) return refusedKey();
     return this.#call(to, READ, { key, level });
   }
 
@@ -72,6 +78,10 @@ export class Caller implements KeyForward {
   close(): void {
     this.#closed = true;
     for (const link of this.#links.values()) link.retire();
+  }
+
+  get #isUpgrading(): boolean {
+    return this.#options.node.builds.featureLevel < 2;
   }
 
   #call<Q, A>(to: string, method: Method<Q, A>, request: Q): Promise<Sent<A>> {
@@ -112,4 +122,9 @@ export class Caller implements KeyForward {
     this.#links.set(address, link);
     return link;
   }
+}
+
+/** An earlier release would close the link, and so fail the calls of other clients. */
+async function refusedKey(): Promise<Sent<never>> {
+  return { kind: "error", error: binaryKeysNeedUpgrade() };
 }

@@ -110,13 +110,13 @@ export const READ: Method<Read, FoundEntry | undefined> = {
   answer: optional<FoundEntry>({
     write(to, entry) {
       const { key, value, type, ttlMs } = entry;
-      to.text(key);
+      to.key(key);
       VERSION.write(to, entry);
       OPTIONAL_VALUE.write(to, value === undefined ? undefined : { value, type });
       OPTIONAL_TTL.write(to, ttlMs);
     },
     read(from) {
-      const key = from.text();
+      const key = from.key();
       const { epoch, sequence } = VERSION.read(from);
       const { value, type } = OPTIONAL_VALUE.read(from) ?? {};
       return { key, value, type, epoch, sequence, ttlMs: OPTIONAL_TTL.read(from) };

@@ -233,3 +233,10 @@ test("waiters are refused when the leadership ends, and before the upgrade", asy
   leader.featureLevel = 0;
   expect(() => leader.block("BLPOP jobs 0")).toThrow("need this release on every node");
 });
+
+test("a list with a binary key needs feature level 2", async () => {
+  const leader = new Leader();
+  leader.featureLevel = 1;
+  await expect(leader.ask("RPUSH \xff a")).rejects.toMatchObject({ code: "upgrade_first" });
+  expect(await leader.run(`RPUSH ${"k".repeat(1_024)} a`)).toBe(":1\r\n");
+});

@@ -56,10 +56,10 @@ test("each database has its own counts, and its keys expire like any other", () 
 });
 
 test("a client can't use a stored name, and the limits apply to the name that it uses", () => {
-  const longest = storedKey(15, "k".repeat(1_024));
-  expect(clientKey(checkStoredKey(longest))).toHaveLength(1_024);
+  const longest = storedKey(15, "k".repeat(16_384));
+  expect(clientKey(checkStoredKey(longest))).toHaveLength(16_384);
   expect(() => checkKey(storedKey(1, "a"))).toThrow("reserves");
-  for (const invalid of [`${longest}k`, storedKey(1, ""), storedKey(1, RECORD), RECORD]) {
+  for (const invalid of [longest + longest, storedKey(1, ""), storedKey(1, RECORD), RECORD]) {
     expect(() => checkStoredKey(invalid)).toThrow();
   }
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { fromKeyCursor, toKeyCursor } from "../../../src/base/binary-keys.ts";
 import { randomId } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import { pickKey, type Seek } from "../../../src/redis/commands/random-key.ts";
@@ -7,7 +8,7 @@ import { createSeededRandom } from "../../support/seeded-random.ts";
 
 function seekIn(sorted: readonly string[]): Seek {
   return async (prefix, after, limit) => {
-    expect((after ?? "").isWellFormed()).toBe(true);
+    expect(fromKeyCursor(toKeyCursor(after ?? ""))).toBe(after ?? "");
     const isBefore = (key: string) =>
       compareKeys(key, prefix) < 0 || (after !== null && compareKeys(key, after) <= 0);
     let from = 0;

@@ -40,7 +40,7 @@ test("a page with few deleted keys is full, however slow the machine is", () => 
 
 test("large values end a page early", () => {
   const values = Array<string>(20).fill("x".repeat(1024 * 1024));
-  expect(pagesOf(values, 1_000, 0).map(({ keys }) => keys.length)).toEqual([9, 9, 2]);
+  expect(pagesOf(values, 1_000, 0).map(({ keys }) => keys.length)).toEqual([8, 8, 4]);
 });
 
 test("a walk shows tombstones, and the client keys on both sides of the internal ones", () => {

@@ -167,7 +167,7 @@ describe("invalid frames", () => {
   );
 
   test("such as an entry whose key is too long are refused", () => {
-    const key = storedKey(1, "k".repeat(1_025));
+    const key = storedKey(1, "k".repeat(17_000));
     const entries = [{ key, value: "1", epoch: 1, sequence: 1 }];
     const message = { type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries } as const;
     expect(() => decodeFrame(encode(message))).toThrow(FrameError);

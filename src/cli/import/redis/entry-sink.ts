@@ -1,5 +1,6 @@
 /** Writes a stream of entries whose sizes are not known in advance. */
 
+import { keyOfBytes } from "../../../api/keys.ts";
 import { hasIds } from "../../../base/collection-types.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
 import {
@@ -91,7 +92,7 @@ export async function copyString(
 ): Promise<Copied> {
   const ttl = ttlUntil(expiresAtMs);
   if (ttl === null) return "gone";
-  const entry = { key: key.toString(), ...stored, ...(ttl && { ttl }) };
+  const entry = { key: keyOfBytes(key.toString("latin1")), ...stored, ...(ttl && { ttl }) };
   return (await sink?.add(entry)) === false ? "too-large" : entry;
 }
 
@@ -108,7 +109,7 @@ export async function copyCollection(
   sink: EntrySink | undefined,
 ): Promise<Copied> {
   const { type, lastId, expiresAtMs } = scanned;
-  const key = scanned.key.toString();
+  const key = keyOfBytes(scanned.key.toString("latin1"));
   let [isFirst, size] = [true, 0];
   let ttl: string | undefined;
   const giveUp = async <Reason>(reason: Reason) => {

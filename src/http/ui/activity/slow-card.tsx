@@ -1,6 +1,7 @@
 /** A node's slow log, with a bar for each request that shows where its time went. */
 import { useState } from "preact/hooks";
 import type { SlowLogPage, SlowRequest } from "../../../api/answers.ts";
+import { exactKey } from "../../../base/binary-keys.ts";
 import { clockTime, count, duration } from "../../../base/words.ts";
 import { ask } from "../net/browser.ts";
 import { failureNote, type Note } from "../net/requests.ts";
@@ -90,8 +91,15 @@ function Row({ request }: { readonly request: SlowRequest }) {
       <td>
         <div class="slow-request">
           <code>{operation}</code>
-          {keys.slice(0, KEYS_SHOWN).map((key) => (
-            <a key={key} href={hrefOf("keys", { db: request.db?.toString(), key })} title={key}>
+          {keys.slice(0, KEYS_SHOWN).map((key, index) => (
+            <a
+              key={key}
+              href={hrefOf("keys", {
+                db: request.db?.toString(),
+                key: exactKey(key, request.keysBase64?.[index]),
+              })}
+              title={key}
+            >
               {key}
             </a>
           ))}

@@ -5,6 +5,7 @@ import { Card, Table } from "../parts/layout.tsx";
 import { VersionHint } from "../parts/version.tsx";
 import { useLive } from "../shell/contexts.ts";
 import { type ChangeRow, type ChangesState, ROWS_MAX } from "./changes.ts";
+import { labelOfKey } from "./paths.ts";
 import { type Place, usePlace } from "./place.ts";
 import { useNow, useRedraw } from "./use-redraw.ts";
 import { timeLeft } from "./values.ts";
@@ -79,8 +80,8 @@ function linesOf({ at, changes, count }: ChangeRow, hrefOfKey: Place["hrefOfKey"
           <td class="quiet">{index === 0 && time}</td>
           <th scope="row">
             {/* The tree is the way to a key by keyboard. These links move too quickly. */}
-            <a href={hrefOfKey(key)} title={key} tabIndex={-1}>
-              {key}
+            <a href={hrefOfKey(key)} title={labelOfKey(key)} tabIndex={-1}>
+              {labelOfKey(key)}
             </a>
           </th>
           <td>

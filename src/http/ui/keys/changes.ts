@@ -1,4 +1,6 @@
 /** Follows `/watch`: it reports which keys change, and keeps the newest changes for a list. */
+
+import { keyIn } from "../../../base/binary-keys.ts";
 import { readMs } from "../../../base/duration.ts";
 import { elementTexts, memberTexts } from "../../../base/json-text.ts";
 import type { Listen, StreamEvent } from "../net/requests.ts";
@@ -141,7 +143,7 @@ export class Changes {
     const changes: Change[] = [];
     for (const text of texts) {
       const members = memberTexts(text);
-      this.#tell(JSON.parse(members.get("key") ?? '""'));
+      this.#tell(keyIn(members));
       if (changes.length < KEYS_OF_BATCH_MAX) changes.push(changeOf(members));
       this.#second.cost += 1 + Math.floor(text.length / UNITS_PER_COST);
     }
@@ -179,5 +181,5 @@ function changeOf(members: ReadonlyMap<string, string>): Change {
   const field = (name: string) => JSON.parse(members.get(name) ?? '""') as string;
   const value = valueIn(members);
   const preview = value && previewOf(value);
-  return { key: field("key"), preview, version: field("version"), ttlMs: readMs(field("ttl")) };
+  return { key: keyIn(members), preview, version: field("version"), ttlMs: readMs(field("ttl")) };
 }

@@ -8,6 +8,7 @@ import { Button, Form } from "../parts/controls.tsx";
 import { Version } from "../parts/version.tsx";
 import { useDenial, useSession } from "../shell/contexts.ts";
 import type { Entry } from "./entry.ts";
+import { keyQuery } from "./paths.ts";
 import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
 import { countdown, sizeOf, typeNameOf } from "./values.ts";
@@ -48,7 +49,7 @@ export function Facts(props: FactsProps) {
 function usePartitionOf(key: string): number | undefined {
   const hasMap = useSession().reads === "/via/any";
   const mayAsk = useDenial("status") === undefined;
-  const path = hasMap && mayAsk ? `/map?key=${encodeURIComponent(key)}` : undefined;
+  const path = hasMap && mayAsk ? `/map?${keyQuery("key", key)}` : undefined;
   return usePoll<{ partition: number }>(path, Number.POSITIVE_INFINITY).data?.partition;
 }
 

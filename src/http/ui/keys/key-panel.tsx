@@ -10,6 +10,7 @@ import { Editor } from "./editor.tsx";
 import type { Entry } from "./entry.ts";
 import { Facts } from "./facts.tsx";
 import { MembersView } from "./members-view.tsx";
+import { labelOfKey } from "./paths.ts";
 import { created, emptyDraft, useDraft, usePlace } from "./place.ts";
 import { ReadSource } from "./read-source.tsx";
 import { typedOf } from "./typed.ts";
@@ -47,7 +48,7 @@ export function KeyPanel({ name }: { readonly name: string }) {
     </>
   );
   return (
-    <Panel label="Key" title={<span class="keys-title">{name}</span>} actions={actions}>
+    <Panel label="Key" title={<span class="keys-title">{labelOfKey(name)}</span>} actions={actions}>
       {entry && <Facts name={name} entry={entry} onSetTtl={setTtl} />}
       {draft ? (
         <Editor

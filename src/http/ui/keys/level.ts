@@ -3,6 +3,7 @@
  * not say whether a prefix has become empty, and the cost of a listing follows only its rows.
  */
 import type { KeyInfo, Usage as LevelUsage } from "../../../api/answers.ts";
+import { exactKey } from "../../../base/binary-keys.ts";
 import { type Ask, failureNote, type Note, type Reply } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
@@ -33,6 +34,7 @@ export interface LevelParts {
 interface Page {
   readonly items: readonly KeyInfo[];
   readonly prefixes: readonly string[];
+  readonly prefixesBase64?: readonly string[];
   readonly next: string | null;
 }
 
@@ -132,7 +134,12 @@ export class Level {
     if (signal.aborted) return;
     this.usageFailure = reply.ok ? undefined : failureNote(reply);
     if (!reply.ok) return void onChange();
-    this.usage = reply.body as unknown as LevelUsage;
+    const usage = reply.body as unknown as LevelUsage;
+    const prefixes = usage.prefixes.map((one) => ({
+      ...one,
+      prefix: exactKey(one.prefix, one.prefixBase64),
+    }));
+    this.usage = { ...usage, prefixes };
     const sizes = new Map<string, Usage>(this.usage.prefixes.map((one) => [one.prefix, one]));
     // The response has only the largest prefixes. The others are small, so they count quickly.
     const children = sizes.size < LIMIT_MAX ? [] : (this.children ?? []);
@@ -152,11 +159,20 @@ export class Level {
   }
 }
 
-function childrenOf({ items, prefixes }: Page): Child[] {
-  const children: Child[] = prefixes.map((path) => ({ kind: "prefix", path }));
-  for (const { key, bytes, ttl, type, size = 0 } of items) {
+function childrenOf({ items, prefixes, prefixesBase64 }: Page): Child[] {
+  const children: Child[] = prefixes.map((shown, at) => ({
+    kind: "prefix",
+    path: exactKey(shown, prefixesBase64?.[at]),
+  }));
+  for (const { key, keyBase64, bytes, ttl, type, size = 0 } of items) {
     const more = type && { collection: { type: "collection", kind: type, size } as const };
-    children.push({ kind: "key", path: key, bytes, expiresAt: expiryOf(ttl), ...more });
+    children.push({
+      kind: "key",
+      path: exactKey(key, keyBase64),
+      bytes,
+      expiresAt: expiryOf(ttl),
+      ...more,
+    });
   }
   return children.sort((a, b) => (a.path < b.path ? -1 : 1));
 }

@@ -1,4 +1,12 @@
 /** The URLs of keys and prefixes, and where a key is in the tree. */
+import {
+  bytesOfKey,
+  EMPTY_KEY,
+  isBinaryKey,
+  keyFromBytes,
+  keyToBase64Url,
+  printableKey,
+} from "../../../base/binary-keys.ts";
 
 /** A prefix in the tree ends with one of these. */
 const DELIMITERS = ["/", ":"];
@@ -6,12 +14,24 @@ const DELIMITERS = ["/", ":"];
 /** The path of a key under `base`, which is empty for the page's own node. */
 export function pathOfKey(base: string, key: string, query = ""): string {
   // Browsers resolve dot segments before they send a path, even if the dots are escaped.
-  if (key === "." || key === "..") return `${base}/kv/?key=${key}${query && `&${query}`}`;
+  if (key === "." || key === ".." || isBinaryKey(key)) {
+    return `${base}/kv/?${keyQuery("key", key)}${query && `&${query}`}`;
+  }
   return `${base}/kv/${encodeURIComponent(key)}${query && `?${query}`}`;
 }
 
 export function prefixQuery(prefix: string): string {
-  return `prefix=${encodeURIComponent(prefix)}`;
+  return keyQuery("prefix", prefix);
+}
+
+export function keyQuery(name: "key" | "prefix", key: string): string {
+  if (isBinaryKey(key)) return `${name}=${keyToBase64Url(key)}&keyEncoding=base64`;
+  return `${name}=${encodeURIComponent(key)}`;
+}
+
+/** How a key or prefix, or a part of one, is shown. */
+export function labelOfKey(key: string): string {
+  return key === EMPTY_KEY ? "(empty key)" : printableKey(key);
 }
 
 /** The query that selects one level of the tree. */
@@ -22,7 +42,8 @@ export function levelQuery(prefix: string): string {
 
 export function problemOfKey(key: string): string | undefined {
   if (key === "") return "Enter a key.";
-  if (!key.isWellFormed()) return "The key is not valid Unicode.";
+  if (!key.isWellFormed() && keyFromBytes(bytesOfKey(key)) !== key)
+    return "The key is not valid Unicode.";
   return undefined;
 }
 

@@ -9,7 +9,7 @@ import { Card } from "../parts/layout.tsx";
 import { Answer } from "../parts/note.tsx";
 import { useDenial } from "../shell/contexts.ts";
 import type { Usage } from "./level.ts";
-import { prefixQuery } from "./paths.ts";
+import { labelOfKey, prefixQuery } from "./paths.ts";
 import { usePlace } from "./place.ts";
 import { Tree } from "./tree.tsx";
 import { shorten } from "./values.ts";
@@ -42,7 +42,7 @@ export function TreeCard({ selected }: { readonly selected: string | undefined }
         <p class="keys-empty">
           {prefix === ""
             ? `There are no keys ${database === 0 ? "" : `in database ${database} `}yet. ${ADD}`
-            : `No key starts with “${shorten(prefix, 60)}”. Shorten the search, or add a key.`}
+            : `No key starts with ${quoted(prefix)}. Shorten the search, or add a key.`}
         </p>
       )}
       <Answer note={failure ?? note} />
@@ -61,7 +61,7 @@ function useDeletePrefix() {
   const [note, setNote] = useState<Note>();
 
   async function remove(prefix: string): Promise<Note | undefined> {
-    const named = `“${shorten(prefix, 60)}”`;
+    const named = quoted(prefix);
     const query = prefixQuery(prefix);
     const signal = () => AbortSignal.timeout(TIMEOUT_MS);
     setNote({ tone: "busy", title: "Counting the keys …", sentence: "" });
@@ -108,8 +108,8 @@ export function UsagePanel() {
       <ol>
         {largest.map(({ prefix, keys, bytes }) => (
           <li key={prefix}>
-            <a class="keys-name" href={hrefWith({ prefix })} title={prefix}>
-              {prefix}
+            <a class="keys-name" href={hrefWith({ prefix })} title={labelOfKey(prefix)}>
+              {labelOfKey(prefix)}
             </a>
             <span class="keys-share">
               <span style={{ width: `${(100 * bytes) / (usage?.bytes || 1)}%` }} />
@@ -126,4 +126,8 @@ export function UsagePanel() {
       </p>
     </Card>
   );
+}
+
+function quoted(prefix: string): string {
+  return `“${shorten(labelOfKey(prefix), 60)}”`;
 }

@@ -7,6 +7,7 @@ import { describeCollection } from "../../../base/collection-types.ts";
 import { count, size } from "../../../base/words.ts";
 import { navigate } from "../shell/contexts.ts";
 import type { Row } from "./key-tree.ts";
+import { labelOfKey } from "./paths.ts";
 import { usePlace } from "./place.ts";
 import { useNow } from "./use-redraw.ts";
 import { timeLeft } from "./values.ts";
@@ -163,8 +164,8 @@ function contentOf(row: Row, now: number, onDelete: TreeProps["onDelete"]) {
 
 function Name({ name, path }: { readonly name: string; readonly path: string }) {
   return (
-    <span class="keys-name" title={path}>
-      {name}
+    <span class="keys-name" title={labelOfKey(path)}>
+      {labelOfKey(name)}
     </span>
   );
 }

@@ -4,7 +4,7 @@ import { type ApiRequest, failureNote, type Note, type Reply } from "../net/requ
 import { useConfirm } from "../parts/confirm.tsx";
 import { useSession } from "../shell/contexts.ts";
 import { confirmedText, type Read, readKey } from "./entry.ts";
-import { pathOfKey } from "./paths.ts";
+import { labelOfKey, pathOfKey } from "./paths.ts";
 import { created, usePlace } from "./place.ts";
 import { Refresher } from "./refresher.ts";
 import { shorten } from "./values.ts";
@@ -40,7 +40,7 @@ export function useKey(key: string) {
   }
 
   async function remove(): Promise<void> {
-    const title = `Delete ${shorten(key, 60)}?`;
+    const title = `Delete ${shorten(labelOfKey(key), 60)}?`;
     const text = "The key and its value will be removed from every replica.";
     if (await confirm({ title, text, yes: "Delete" })) await send("Deleted.", { method: "DELETE" });
   }

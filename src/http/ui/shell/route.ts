@@ -1,4 +1,5 @@
 /** The console's URLs, such as `#/keys?prefix=user/`. The server never sees the fragment. */
+import { fromKeyCursor, toKeyCursor } from "../../../base/binary-keys.ts";
 
 export const VIEWS = ["overview", "keys", "activity", "lab"] as const;
 
@@ -10,7 +11,8 @@ export type RouteParameters = Readonly<Record<string, string | undefined>>;
 export function routeOf(fragment: string, home: ViewName) {
   const [, name, query] = /^#\/(\w+)(?:\?(.*))?$/.exec(fragment) ?? [];
   const view = VIEWS.find((one) => one === name) ?? home;
-  const parameters: RouteParameters = Object.fromEntries(new URLSearchParams(query));
+  const pairs = [...new URLSearchParams(query)].map(([name, text]) => [name, fromKeyCursor(text)]);
+  const parameters: RouteParameters = Object.fromEntries(pairs);
   return { view, parameters };
 }
 
@@ -18,7 +20,8 @@ export function routeOf(fragment: string, home: ViewName) {
 export function hrefOf(view: ViewName, parameters: RouteParameters = {}): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(parameters)) {
-    if (value !== undefined) query.set(name, value);
+    // A URL would lose the escapes of a binary key.
+    if (value !== undefined) query.set(name, toKeyCursor(value));
   }
   const text = String(query).replaceAll("%2F", "/").replaceAll("%3A", ":");
   return text === "" ? `#/${view}` : `#/${view}?${text}`;

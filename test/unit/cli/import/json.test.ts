@@ -99,12 +99,12 @@ describe("an etcd export", () => {
   });
 
   test("skips a key only with --skip-unsupported, and reports it", async () => {
-    const content = range([HOST, LEASED, kv("\xff", {})]);
-    expect(await refusal("a.json", content, { leaseTtl: 1 })).toContain("the key is not UTF-8");
+    const content = range([HOST, LEASED, kv("k".repeat(16_385), {})]);
+    expect(await refusal("a.json", content, { leaseTtl: 1 })).toContain("the key is over 16384");
     expect(await read("a.json", content, { skipUnsupported: true })).toHaveLength(1);
     expect((await notes("a.json", content, { skipUnsupported: true })).slice(1)).toEqual([
       'Skipped 1 key (the key has a lease): "lock"',
-      'Skipped 1 key (the key is not UTF-8): "\\xff"',
+      `Skipped 1 key (the key is over 16384 bytes long): "${"k".repeat(60)}…"`,
     ]);
   });
 });

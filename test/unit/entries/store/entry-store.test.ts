@@ -103,13 +103,13 @@ describe("a packed store", () => {
     for (const each of ["a", long, `${long}b`, "€".repeat(1_365), "c"]) {
       pair.put(each, "1");
     }
-    for (const first of ["b".repeat(1_401), "b".repeat(9_000), `${"€".repeat(1_365)}€`, "a€"]) {
+    for (const first of ["b".repeat(1_401), "b".repeat(90_000), `${"€".repeat(1_365)}€`, "a€"]) {
       const behind = [...pair.model.values()].filter((each) => compareKeys(each.key, first) >= 0);
       expect([...pair.store.from(first)]).toEqual(behind.sort(byKey));
     }
-    expect(pair.store.find("b".repeat(9_000))).toBe(NO_RECORD);
-    expect(pair.store.find("€".repeat(1_366))).toBe(NO_RECORD);
-    const entry = { key: "€".repeat(1_366), value: "1", epoch: 1, sequence: 1 };
+    expect(pair.store.find("b".repeat(90_000))).toBe(NO_RECORD);
+    expect(pair.store.find("€".repeat(21_846))).toBe(NO_RECORD);
+    const entry = { key: "€".repeat(21_846), value: "1", epoch: 1, sequence: 1 };
     expect(() => pair.store.put(entry, pair.store.find(entry.key))).toThrow("too long");
   });
 

@@ -28,6 +28,13 @@ function callMany(world: CallWorld, length: number, value?: string) {
 }
 
 describe("a call", () => {
+  test("with a binary key is not sent below feature level 2", async () => {
+    const { world } = await connected();
+    const sent = await world.outcome(world.caller.execute(TO, put("k".repeat(1_025))));
+    expect(sent).toMatchObject({ error: { code: "upgrade_first" } });
+    expect(world.received).toEqual([]);
+  });
+
   test("shares one message in each direction with the other calls of its turn", async () => {
     const { world } = await connected();
     expect(await world.outcome(callMany(world, 100))).toEqual(Array(100).fill("answer"));
