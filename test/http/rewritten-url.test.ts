@@ -162,7 +162,7 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["an unknown encoding", "compress", packed, "Content-Encoding"],
     ["a mismatched encoding", "br", packed, "Content-Encoding"],
     ["half a gzip", "gzip", packed.subarray(0, 20), "Content-Encoding"],
-    ["a gzip that expands too far", "gzip", large, "larger than"],
+    ["a gzip that expands too far", "gzip", large, "exceeds the limit"],
     ["Latin-1 in a gzip", "gzip", gzipSync(Buffer.from([0xe9])), "UTF-8"],
     ["UTF-16", "identity", Buffer.from('{"value":1}', "utf16le"), "UTF-16"],
     ["a form", "identity", "value=1&more=2", "form"],

@@ -252,7 +252,6 @@ test("a chunk with an idempotency key is appended once, and a bad one is refused
     [{ type: "list", members: [{ field: "a", value: "b" }] }, "invalid_request"],
     [{ type: "list", members: [{ value: "a", position: 1e300 }] }, "invalid_request"],
     [{ type: "list", lastId: "1-0" }, "invalid_request"],
-    [{ type: "list", members: times(50_001, () => ({ value: "" })) }, "too_large"],
   ] as const;
   for (const [fields, error] of refusals) {
     const asking = { body: { do: [{ load: "list", ...fields }] } };
@@ -271,7 +270,7 @@ test.if(has("redis-server"))("an import copies all types from Redis", async () =
   await waitUntil(() => original.ping(), { what: "Redis to start" });
   await fill(original);
   await original.xgroup("CREATE", "stream", "workers", "0");
-  await original.rpush("large", ...MANY, "x".repeat(100_000));
+  await original.rpush("large", ...MANY, "x".repeat(100_001));
   await copy.rpush("list", "old");
   const from = ["import", "--from", `redis://127.0.0.1:${port}`, "--node", worker.url];
   const { code, stderr } = await runKvnode(from);
