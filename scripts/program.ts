@@ -22,6 +22,12 @@ const withoutInjectedBugs: BunPlugin = {
   },
 };
 
+/** It is embedded as text, so that the executable and the package keep a single entry point. */
+async function bundleThread(path: string): Promise<string | undefined> {
+  const { outputs } = await Bun.build({ entrypoints: [path], target: "bun" });
+  return outputs[0]?.text();
+}
+
 /** Identifiers are not minified, so that stack traces stay readable. */
 export const PROGRAM = {
   entrypoints: ["src/main.ts"],
@@ -29,6 +35,7 @@ export const PROGRAM = {
   define: {
     INJECTED_BUG: "undefined",
     KVNODE_PAGE_SCRIPTS: JSON.stringify(await bundlePageScripts()),
+    KVNODE_PROGRESS_THREAD: JSON.stringify(await bundleThread("src/serving/progress/thread.ts")),
     KVNODE_LUA_WASM: JSON.stringify(Buffer.from(luaModule()).toString("base64")),
   },
   minify: { whitespace: true, syntax: true, identifiers: false },

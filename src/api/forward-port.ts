@@ -23,6 +23,8 @@ import type { ReplicasWatch, ReplicasWatchOptions } from "./watch.ts";
 
 /** The path for links and handshakes between nodes. */
 export const PEER_PATH = "/peer";
+/** On a request to PEER_PATH, names a node that is making progress with a long command. */
+export const PROGRESS_HEADER = "x-kvnode-progress";
 
 /** Extra time to wait for the leader's response, whose error is more precise than a timeout. */
 export const FORWARD_MARGIN_MS = 500;

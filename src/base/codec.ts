@@ -1,6 +1,7 @@
 /** Encodes values in a frame. Each codec writes and reads one type of value. */
 
 import { isPackedKey, readKey, writeKey } from "./packed-keys.ts";
+import { madeProgress } from "./progress.ts";
 import { type TextBytes } from "./utf8.ts";
 
 export interface Codec<T> {
@@ -119,6 +120,7 @@ export function optional<T>(codec: Codec<T>): Codec<T | undefined> {
     write(to, value) {
       to.flag(value !== undefined);
       if (value !== undefined) {
+        madeProgress();
         codec.write(to, value);
       }
     },
@@ -146,6 +148,7 @@ export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]>
     write(to, values) {
       to.uint32(values.length);
       for (const value of values) {
+        madeProgress();
         codec.write(to, value);
       }
     },
@@ -156,6 +159,7 @@ export function list<T>(codec: Codec<T>, bytesEach: number): Codec<readonly T[]>
         throw new FrameError("truncated");
       }
       for (let left = length; left > 0; left--) {
+        madeProgress();
         values.push(codec.read(from));
       }
       return values;

@@ -9,6 +9,8 @@
 
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
+import { systemClock } from "./clock.ts";
+import { sharedClockOf, type TimeoutClock } from "./long-work.ts";
 import { hostnameOf } from "./loopback.ts";
 import { type Random, systemRandom } from "./random.ts";
 import { tlsFailureOf } from "./tls-failure.ts";
@@ -163,8 +165,11 @@ export class DialBackoff {
   }
 
   /** Resolves to undefined if no connection is made in time. Call it only while `free` is true. */
-  dial(timeoutMs: number): Promise<Socket | undefined> {
-    return this.#attempt(dial(this.#address, AbortSignal.timeout(timeoutMs)));
+  dial(
+    timeoutMs: number,
+    clock: TimeoutClock = sharedClockOf(systemClock),
+  ): Promise<Socket | undefined> {
+    return this.#attempt(dial, timeoutMs, clock);
   }
 
   /**
@@ -173,7 +178,7 @@ export class DialBackoff {
    */
   locate(timeoutMs: number): Promise<string | undefined> {
     if (this.#located === undefined && this.free) {
-      const located = this.#attempt(locate(this.#address, AbortSignal.timeout(timeoutMs)));
+      const located = this.#attempt(locate, timeoutMs, sharedClockOf(systemClock));
       this.#located = located.finally(() => {
         this.#located = undefined;
       });
@@ -181,11 +186,17 @@ export class DialBackoff {
     return this.#located ?? Promise.resolve(undefined);
   }
 
-  async #attempt<T>(connecting: Promise<T>): Promise<T | undefined> {
+  async #attempt<T>(
+    open: (address: string, signal: AbortSignal) => Promise<T>,
+    timeoutMs: number,
+    clock: TimeoutClock,
+  ): Promise<T | undefined> {
+    const timeout = new AbortController();
+    const cancelTimer = clock.after(timeoutMs, () => timeout.abort());
     const failures = this.#failures;
     this.#inFlight += 1;
     try {
-      const connected = await connecting;
+      const connected = await open(this.#address, timeout.signal);
       this.#failures = 0;
       this.refusal = undefined;
       return connected;
@@ -197,6 +208,7 @@ export class DialBackoff {
       this.#pauseEndsMs = performance.now() + pauseMs * (0.5 + this.#random.next() / 2);
       return undefined;
     } finally {
+      cancelTimer();
       this.#inFlight -= 1;
     }
   }

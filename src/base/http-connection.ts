@@ -7,6 +7,8 @@
  * `unsent` or `lost`.
  */
 import type { Socket } from "node:net";
+import { systemClock } from "./clock.ts";
+import { sharedClockOf, type TimeoutClock } from "./long-work.ts";
 
 export type Exchange =
   | {
@@ -82,7 +84,7 @@ interface Head {
 
 interface InFlight {
   readonly finish: (exchange: Exchange) => void;
-  readonly timer: ReturnType<typeof setTimeout>;
+  readonly cancelTimer: () => void;
 }
 
 export class HttpConnection {
@@ -118,14 +120,18 @@ export class HttpConnection {
   }
 
   /** Sends an encoded request. The connection must be `usable`. */
-  exchange(request: Uint8Array, timeoutMs: number): Promise<Exchange> {
+  exchange(
+    request: Uint8Array,
+    timeoutMs: number,
+    clock: TimeoutClock = sharedClockOf(systemClock),
+  ): Promise<Exchange> {
     if (!this.#socket.writable) {
       this.close();
       return Promise.resolve({ kind: "unsent" });
     }
     const { promise, resolve: finish } = Promise.withResolvers<Exchange>();
-    const timer = setTimeout(() => this.close(), timeoutMs);
-    this.#inFlight = { finish, timer };
+    const cancelTimer = clock.after(timeoutMs, () => this.close());
+    this.#inFlight = { finish, cancelTimer };
     writeRequest(this.#socket, request);
     return promise;
   }
@@ -223,7 +229,7 @@ export class HttpConnection {
     const inFlight = this.#inFlight;
     if (inFlight !== undefined) {
       this.#inFlight = undefined;
-      clearTimeout(inFlight.timer);
+      inFlight.cancelTimer();
       inFlight.finish(exchange);
     }
   }

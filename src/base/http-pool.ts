@@ -1,6 +1,9 @@
 /** A pool of keep-alive connections to other nodes' HTTP ports. */
+
+import { systemClock } from "./clock.ts";
 import { DialBackoff, type DialError } from "./dial.ts";
 import { type Exchange, HttpConnection } from "./http-connection.ts";
+import { sharedClockOf, type TimeoutClock } from "./long-work.ts";
 
 /** The most concurrent requests to one node. Further requests are queued. */
 const CONNECTIONS_MAX = 128;
@@ -31,8 +34,10 @@ class Peer {
 export class HttpPool {
   readonly #peers = new Map<string, Peer>();
   readonly #timer = setInterval(() => this.#closeIdle(), IDLE_CHECK_INTERVAL_MS);
+  readonly #clock: TimeoutClock;
 
-  constructor() {
+  constructor(clock: TimeoutClock = sharedClockOf(systemClock)) {
+    this.#clock = clock;
     this.#timer.unref();
   }
 
@@ -43,7 +48,7 @@ export class HttpPool {
     if (connection === undefined) {
       return { kind: "unsent" };
     }
-    const exchange = await connection.exchange(request, timeoutMs);
+    const exchange = await connection.exchange(request, timeoutMs, this.#clock);
     this.#release(peer, connection);
     return exchange;
   }
@@ -88,12 +93,12 @@ export class HttpPool {
     if (backoff.fails && !backoff.free) {
       return undefined;
     }
-    const turn = peer.mayOpen ? "open one" : await nextTurn(peer, timeoutMs);
+    const turn = peer.mayOpen ? "open one" : await nextTurn(peer, timeoutMs, this.#clock);
     if (turn !== "open one") {
       return turn;
     }
     peer.open += 1;
-    const socket = await backoff.dial(Math.min(CONNECT_TIMEOUT_MS, timeoutMs));
+    const socket = await backoff.dial(Math.min(CONNECT_TIMEOUT_MS, timeoutMs), this.#clock);
     if (socket === undefined) {
       peer.open -= 1;
       // The node is unreachable, so fail the queued requests immediately.
@@ -141,16 +146,20 @@ export class HttpPool {
   }
 }
 
-function nextTurn(peer: Peer, timeoutMs: number): Promise<Parameters<Turn>[0]> {
+function nextTurn(
+  peer: Peer,
+  timeoutMs: number,
+  clock: TimeoutClock,
+): Promise<Parameters<Turn>[0]> {
   return new Promise((resolve) => {
     const turn: Turn = (connection) => {
-      clearTimeout(timer);
+      cancelTimer();
       resolve(connection);
     };
-    const timer = setTimeout(() => {
+    const cancelTimer = clock.after(timeoutMs, () => {
       peer.waiting.delete(turn);
       resolve(undefined);
-    }, timeoutMs);
+    });
     peer.waiting.add(turn);
   });
 }

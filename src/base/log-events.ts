@@ -11,6 +11,7 @@ const OF_ALL = [
   "node.stopping",
   "node.stopped",
   "node.stalled",
+  "progress.failed",
   "settings.ignored",
   "address.misleading",
   "settings.differ",

@@ -1,27 +1,39 @@
 /**
- * A counter that long synchronous work advances. It is in shared memory, so another thread can tell
- * an event loop that is working from one that is stuck.
+ * Long synchronous work reports its steps here, which distinguishes an event loop that is working
+ * from one that is stuck. See serving/progress/DESIGN.md.
  */
 
-/** One element, which wraps around. Only a change of it has a meaning. */
-export const PROGRESS = new Int32Array(new SharedArrayBuffer(4));
+/** The observer reads a clock, which costs as much as some tens of calls of `madeProgress`. */
+const STEPS_PER_CALL = 64;
+/** Copying or storing this much counts as one step. */
+export const STEP_BYTES = 4_096;
 
-const STEPS_PER_CALL = 4_096;
+const CALLS_PER_LISTENER_CALL = 64;
 
-let steps = 0;
+let calls = 0;
 let listener = () => {};
+let stepsLeft = STEPS_PER_CALL;
+let observer: (() => void) | undefined;
+
+/**
+ * Call this in work that may block the event loop for long, and that is certain to end. A step is
+ * about one entry, and should take less than 100 µs.
+ */
+export function madeProgress(steps = 1): void {
+  stepsLeft -= steps;
+  if (stepsLeft > 0) return;
+  stepsLeft = STEPS_PER_CALL;
+  observer?.();
+  calls = (calls + 1) % CALLS_PER_LISTENER_CALL;
+  if (calls === 0) listener();
+}
 
 /** For what can't wait until the end of a long turn. It is called every few thousand steps. */
 export function onProgress(call: () => void): void {
   listener = call;
 }
 
-/**
- * Call this at each step of work that may block the event loop for long, and that is certain to
- * end. It costs about a nanosecond.
- */
-export function madeProgress(): void {
-  steps = (steps + 1) | 0;
-  PROGRESS[0] = steps;
-  if ((steps & (STEPS_PER_CALL - 1)) === 0) listener();
+/** The observer is called in the middle of the work, so it must not touch the node's data. */
+export function observeProgress(next: (() => void) | undefined): void {
+  observer = next;
 }

@@ -14,6 +14,8 @@ type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
 const UNCHARGED_JOBS_MAX = 256;
 /** After a job this long, those that may be slow too pause for half as long as it took. */
 const SLOW_MS = 100;
+/** Enough for heartbeats and cheap requests, however long the job was. */
+const PAUSE_MS_MAX = 250;
 /** The time after which an account's use counts half, and its slow job is forgotten. */
 const HALF_LIFE_MS = 1_000;
 /** Clients may generate any number of scripts. */
@@ -141,11 +143,12 @@ export class Scheduler {
     if (spentMs < SLOW_MS || this.isPaused) return;
     // A heartbeat and its acknowledgment need several turns, which must not all be this long.
     this.#pausedAtMs = nowMs;
-    this.#clock.after(spentMs / 2, () => {
+    const jobMs = Math.min(spentMs, 2 * PAUSE_MS_MAX);
+    this.#clock.after(jobMs / 2, () => {
       // The job's commit comes after it, and may have blocked the node for the whole pause.
-      const lateMs = this.#clock.nowMs() - nowMs - spentMs / 2;
+      const lateMs = this.#clock.nowMs() - nowMs - jobMs / 2;
       if (lateMs <= SLICE_MS) this.#resume();
-      else this.#clock.after(Math.min(2 * spentMs, (spentMs + lateMs) / 2), this.#resume);
+      else this.#clock.after(Math.min(2 * jobMs, (jobMs + lateMs) / 2), this.#resume);
     });
   }
 

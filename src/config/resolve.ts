@@ -207,23 +207,12 @@ function resolveReplicas(parsed: Parsed, noticedMs: number | undefined): Resolve
   }
   const delay = resolveDelay(given);
   const memory = resolveMemory(parsed);
-  checkScriptTimeout(given);
   const waitsLonger = noticedMs !== undefined && parsed.REPLICATION_TIMEOUT === undefined;
   const requestTimeoutMs = waitsLonger ? noticedMs + ELECTION_MS : undefined;
   return {
     settings: { maxDelayMs: delay.maxMs, requestTimeoutMs, ...memory.settings },
     notes: { MAX_DELAY: delay.note, ...memory.notes },
   };
-}
-
-/** A leader sends no heartbeat while a script runs. The default fits any FAILOVER_TIMEOUT. */
-function checkScriptTimeout({ scriptTimeoutMs: ms, failoverMs }: SettingsOf<"leader">): void {
-  if (failoverMs === undefined || ms <= failoverMs / 2) return;
-  const problem = `SCRIPT_TIMEOUT="${formatDuration(ms)}" is not allowed`;
-  throw new SettingError(
-    `${problem}: a slow script would cause an election; use at most ` +
-      `${formatDuration(failoverMs / 2)}, which is half of FAILOVER_TIMEOUT.`,
-  );
 }
 
 /** A minimum alone means a constant delay. A maximum alone means a delay from 0 up to it. */

@@ -39,8 +39,8 @@ import {
 } from "./row.ts";
 import { NotAllowed, parseName, parsePort, parseSize } from "./setting.ts";
 
-/** Half of the silence after which nodes close a link. */
-const SCRIPT_MS_MAX = 1_500;
+/** Well below the time for which nodes keep a silent link to a peer that reports progress. */
+const SCRIPT_MS_MAX = 60_000;
 
 const BY_FIRST_WORKER = "set by the first worker";
 
@@ -430,7 +430,7 @@ export const SETTINGS = {
     default: 500,
     meaning:
       "How long a Lua script may run before it is stopped and its writes are discarded. It can " +
-      "be at most half of FAILOVER_TIMEOUT, and at most 1500ms. A bare number is milliseconds.",
+      "be at most 60s. A bare number is milliseconds.",
     roles: REPLICA_ROLES,
   }),
   SCRIPT_MEMORY: setting(size(4 * MIB, 1_024 * MIB), {

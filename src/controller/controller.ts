@@ -16,6 +16,7 @@ import { StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
+import { LongWork } from "../base/long-work.ts";
 import type { Random } from "../base/random.ts";
 import { isoTime } from "../base/words.ts";
 import { firstEpoch } from "../entries/epoch.ts";
@@ -42,7 +43,7 @@ import {
 } from "./records.ts";
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
-import { tick } from "./tick.ts";
+import { excuseLongWork, tick } from "./tick.ts";
 import { reachableLevel } from "./upgrade.ts";
 
 /** A former member that is down for longer than this is forgotten, and comes back empty. */
@@ -295,6 +296,8 @@ export class Controller implements ControllerPort {
 
   #check(): void {
     if (this.#state !== undefined) {
+      const work = LongWork.of(this.#parts.clock);
+      excuseLongWork(this.#state, (worker) => work.reportedAtMs(worker));
       tick(this.#state, this.nowMs);
       this.#rounds.soon();
     }

@@ -42,6 +42,14 @@ export function tick(state: ClusterState, nowMs: number): void {
   state.budgetFreed ||= state.learning.size > 0;
 }
 
+/** A worker sends no heartbeats during a long command, but reports that it is making progress. */
+export function excuseLongWork(state: ClusterState, reportedAtMs: (id: string) => number): void {
+  for (const worker of state.workers) {
+    if (worker.liveness === "down") continue;
+    worker.lastHeartbeatMs = Math.max(worker.lastHeartbeatMs, reportedAtMs(worker.record.id));
+  }
+}
+
 function extendTimeouts(state: ClusterState, missedMs: number): void {
   for (const worker of state.workers) {
     worker.lastHeartbeatMs = Math.min(state.nowMs, worker.lastHeartbeatMs + missedMs);

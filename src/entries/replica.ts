@@ -9,6 +9,7 @@
  * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
  */
 
+import { madeProgress } from "../base/progress.ts";
 import type { BodyBytes } from "./body.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
 import type { DatabaseStats } from "./database-counts.ts";
@@ -144,6 +145,7 @@ export class Replica {
     let left = count;
     let last = NO_RECORD;
     for (const number of this.#tombstones.above(0)) {
+      madeProgress();
       if (left <= 0) {
         break;
       }
@@ -266,6 +268,7 @@ export class Replica {
   }
 
   #merge(entry: Entry): boolean {
+    madeProgress();
     const current = this.#store.findFor(entry);
     if (current !== NO_RECORD) {
       const epoch = this.#records.epoch(current);
@@ -347,6 +350,7 @@ export class Replica {
     let spent = 0;
     let last = 0;
     for (const number of this.#byVersion.above(sequence)) {
+      madeProgress();
       const at = this.#records.sequence(number);
       const isFull = spent >= budget && (page.length >= quota.entries || spent >= quota.budget);
       if ((isFull && at !== last) || at > upTo) {
@@ -378,6 +382,7 @@ export class Replica {
     const dropped: string[] = [];
     let last = 0;
     for (const number of this.#tombstones.above(0)) {
+      madeProgress();
       if (dropped.length === limit || this.#records.sequence(number) > upTo) {
         break;
       }
@@ -387,6 +392,7 @@ export class Replica {
       this.#remember(unpacked(tombstone));
     }
     for (const key of dropped) {
+      madeProgress();
       this.forget(key);
     }
     if (raisesHorizon) {
@@ -458,6 +464,7 @@ export class Replica {
   }
 
   #put(entry: Entry, current: number): void {
+    madeProgress();
     if (this.#recent !== undefined && entry.epoch > 0) {
       const replaced = current === NO_RECORD ? undefined : this.#records.entry(current);
       this.#recent.put(unpacked(entry), replaced);

@@ -11,6 +11,7 @@ export interface DialEvents {
   /** Called once. The link then uses the newest protocol that the peer speaks. */
   greeted(peer: HelloMessage, helloBytes: number): void;
   message(message: LinkTraffic): void;
+  transferring?(): void;
   /** `refusal` is set if the peer has turned the link down, and says why. */
   closed(reason: string, refusal: string | undefined): void;
 }
@@ -49,6 +50,7 @@ export function dial(
         link.close(`unexpected ${message.type}`);
       }
     },
+    transferring: () => events.transferring?.(),
     refused: (reason) => refusals?.note(address, reason),
     closed: (reason) => events.closed(reason, refusal),
   });

@@ -26,6 +26,8 @@ export interface LinkEvents {
 
 export interface ConnectEvents extends LinkEvents {
   opened(link: Link): void;
+  /** Called repeatedly while a very large message is being sent or received. */
+  transferring?(): void;
   /** Precedes `closed` if a server is there, but an operator has to correct a mismatch. */
   refused?(reason: string): void;
 }

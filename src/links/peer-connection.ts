@@ -12,6 +12,7 @@ import { minOf } from "../base/arrays.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { LargestItem } from "../base/largest-item.ts";
 import type { Logger } from "../base/log.ts";
+import { LongWork } from "../base/long-work.ts";
 import type { Random } from "../base/random.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
 import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
@@ -77,6 +78,7 @@ export class PeerConnection {
   readonly largest = new LargestItem();
   readonly #options: ConnectionParts;
   readonly #events: PeerEvents;
+  readonly #work: LongWork;
   #link: Link | undefined;
   /** Whether the peer has sent its `hello` on this link. */
   #greeted = false;
@@ -102,6 +104,7 @@ export class PeerConnection {
     this.address = address;
     this.#events = events;
     this.#options = options;
+    this.#work = LongWork.of(options.clock);
   }
 
   /** The fastest recent ping round trip in ms; undefined before the first. */
@@ -175,7 +178,8 @@ export class PeerConnection {
     if (this.connected && this.peer !== undefined && this.#rejectsOutdated(this.peer)) {
       return;
     }
-    if (this.#link !== undefined && this.#nowMs() - this.#lastHeardMs > silenceMs) {
+    const aliveAtMs = this.#work.aliveAtMs(this.peer?.instance, this.#lastHeardMs);
+    if (this.#link !== undefined && this.#nowMs() - aliveAtMs > silenceMs) {
       const isNarrow = this.#greeted && !this.connected;
       if (isNarrow) this.#options.refusals?.note(this.address, TOO_NARROW);
       this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);
@@ -197,6 +201,10 @@ export class PeerConnection {
     this.#link = dial(this.address, this.#options, {
       greeted: (peer, helloBytes) => this.#onHello(peer, helloBytes),
       message: (message) => this.#onMessage(message),
+      transferring: () => {
+        this.#lastHeardMs = this.#nowMs();
+        this.#work.transferredAtMs = this.#options.clock.nowMs();
+      },
       closed: (reason) => this.#closed(reason),
     });
   }
@@ -231,7 +239,7 @@ export class PeerConnection {
       this.send(this.#pings === 0 ? FIRST_PROBE : LATER_PROBE);
     }
     this.#pings += 1;
-    this.#pingedAtMs = probes ? undefined : this.#nowMs();
+    this.#pingedAtMs = probes ? undefined : this.#options.clock.nowMs();
     this.send({ type: "ping", disk: this.#options.disk?.status });
     this.#pingedBytes = this.sentBytes;
   }
@@ -267,7 +275,7 @@ export class PeerConnection {
     }
     this.#received(receivedBytes);
     if (this.#pingedAtMs !== undefined) {
-      const roundTripMs = this.#nowMs() - this.#pingedAtMs;
+      const roundTripMs = this.#options.clock.nowMs() - this.#pingedAtMs;
       this.#roundTripsMs = [...this.#roundTripsMs, roundTripMs].slice(-ROUND_TRIPS_KEPT);
     }
     if (!this.connected) {
@@ -304,6 +312,6 @@ export class PeerConnection {
   }
 
   #nowMs(): number {
-    return this.#options.clock.nowMs();
+    return this.#work.ownClock.nowMs();
   }
 }

@@ -6,6 +6,7 @@
 import type { DiskStatus } from "../api/disk.ts";
 import type { AnswerMessage, DialerMessage, HelloMessage } from "../api/messages.ts";
 import type { Cancel } from "../base/clock.ts";
+import { LongWork } from "../base/long-work.ts";
 import type { LinkPool, PooledConnection, Subscriber } from "./link-pool.ts";
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS, SILENCE_MAX_MS } from "./peer-connection.ts";
 
@@ -179,10 +180,11 @@ export class PeerLink implements Subscriber {
     if (unanswered === undefined || connection === undefined) {
       return;
     }
-    const nowMs = this.#options.pool.parts.clock.nowMs();
+    const work = LongWork.of(this.#options.pool.parts.clock);
+    const nowMs = work.ownClock.nowMs();
     if (connection.confirmedBytes >= unanswered.sentBytes) {
       unanswered.receivedMs ??= nowMs;
-      if (nowMs - unanswered.receivedMs > SILENCE_MAX_MS) {
+      if (nowMs - work.aliveAtMs(this.peer?.instance, unanswered.receivedMs) > SILENCE_MAX_MS) {
         this.#options.pool.check(this.address);
         this.#suspend(BACKOFF_FIRST_MS);
       }

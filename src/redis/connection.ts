@@ -110,7 +110,7 @@ export class Connection {
 
   /** Called when the socket can accept more data. */
   drained(): void {
-    this.client.room.readAtMs = performance.now();
+    this.client.room.read();
     this.#throttle.drained();
     // The runtime also reports this right after the client has stopped sending.
     if (this.#outbox.blocked) this.#dueAtMs = undefined;

@@ -3,6 +3,9 @@
  * earlier ones are answered, so a burst of them is slow instead of being refused.
  */
 
+import { systemClock } from "../base/clock.ts";
+import { sharedClockOf } from "../base/long-work.ts";
+
 /** Reservations end when none is released for this long, so a stalled client blocks nobody. */
 const STUCK_MS = 2_000;
 /** The share of MAX_MEMORY for the input of all clients that do not read their replies yet. */
@@ -26,7 +29,7 @@ export class InputMemory {
   /** The size that each one needs, in order of arrival. */
   readonly #waiting = new Map<Receiver, number>();
   #reservedBytes = 0;
-  #timer: Timer | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(budgetBytes: number) {
     this.#budgetBytes = budgetBytes;
@@ -58,15 +61,16 @@ export class InputMemory {
       this.#reservedBytes += bytes;
       receiver.reservedBytes = bytes;
       receiver.granted();
-      clearTimeout(this.#timer);
-      this.#timer = undefined;
+      this.#cancelTimer?.();
+      this.#cancelTimer = undefined;
     }
-    if (this.#waiting.size > 0) this.#timer ??= setTimeout(this.#revoke, STUCK_MS).unref();
+    if (this.#waiting.size === 0) return;
+    this.#cancelTimer ??= sharedClockOf(systemClock).after(STUCK_MS, this.#revoke);
   }
 
   /** What they have received still counts toward PENDING_BYTES. */
   readonly #revoke = (): void => {
-    this.#timer = undefined;
+    this.#cancelTimer = undefined;
     for (const receiver of this.#holders) this.#end(receiver);
     this.#grant();
   };

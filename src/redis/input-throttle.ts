@@ -3,6 +3,8 @@
  * whole pipeline before they read any reply, so those may buffer more, up to a shared budget.
  */
 import type { Socket } from "bun";
+import { systemClock } from "../base/clock.ts";
+import { ownClockOf } from "../base/long-work.ts";
 import type { Client } from "./client.ts";
 import { backlogBudgetOf, type Receiver } from "./input-memory.ts";
 import { Overflow } from "./overflow.ts";
@@ -29,7 +31,7 @@ export class InputThrottle implements Receiver {
   /** This connection's share of the server's count of the same name. */
   #backlogBytes = 0;
   /** Runs while neither side makes progress. */
-  #deadlock: Timer | undefined;
+  #cancelDeadlock: (() => void) | undefined;
 
   /** `resume` is called when `overflow` is set, and when the connection must close after it. */
   constructor(socket: Socket<unknown>, client: Client, resume: () => void) {
@@ -102,7 +104,9 @@ export class InputThrottle implements Receiver {
 
   /** Called when the client has taken a part of its replies. */
   drained(): void {
-    this.#deadlock?.refresh();
+    if (this.#cancelDeadlock === undefined) return;
+    this.#watchForDeadlock(false);
+    this.#watchForDeadlock(true);
   }
 
   end(): void {
@@ -115,16 +119,16 @@ export class InputThrottle implements Receiver {
 
   /** A deadlock starts the refusals. Once all of them are sent, the connection is closed. */
   #watchForDeadlock(isStuck: boolean): void {
-    if (isStuck === (this.#deadlock !== undefined)) return;
-    clearTimeout(this.#deadlock);
+    if (isStuck === (this.#cancelDeadlock !== undefined)) return;
+    this.#cancelDeadlock?.();
     const end = () => {
-      this.#deadlock = undefined;
+      this.#cancelDeadlock = undefined;
       this.#client.quits ||= this.overflow !== undefined;
       this.overflow ??= new Overflow();
       this.#resume();
     };
     const delayMs = this.overflow ? LINGER_MS : DEADLOCK_MS;
-    this.#deadlock = isStuck ? setTimeout(end, delayMs).unref() : undefined;
+    this.#cancelDeadlock = isStuck ? ownClockOf(systemClock).after(delayMs, end) : undefined;
   }
 
   #hold(heldBytes: number, backlogBytes: number): void {

@@ -5,6 +5,8 @@
  * An argument is a Latin-1 string with one character per byte, because slicing a string is much
  * cheaper than creating a buffer view.
  */
+
+import { madeProgress } from "../base/progress.ts";
 import { ReplyError } from "./reply.ts";
 
 export type Args = readonly string[];
@@ -131,6 +133,7 @@ export class Parser {
       this.#argsLeft = Math.max(0, count);
     }
     for (; this.#argsLeft > 0; this.#argsLeft--) {
+      madeProgress();
       if (this.#argBytes === NONE && !this.#readLength()) return undefined;
       if (!this.#readArg()) return undefined;
     }

@@ -5,7 +5,9 @@
  */
 
 import { replyBytesOf, TOUCHED_BYTES_MAX } from "../api/transaction.ts";
+import { systemClock } from "../base/clock.ts";
 import { type KvError, refusal } from "../base/errors.ts";
+import { ownClockOf } from "../base/long-work.ts";
 import { type Account, claimOf, type Wait } from "../base/scheduler.ts";
 import type { RedisParts } from "./parts.ts";
 
@@ -20,6 +22,8 @@ const CHARGED_MS_MAX = 50;
 const STUCK_MS = 2_000;
 /** While commands are refused, a client that holds a reservation must read this often. */
 const UNREAD_MS_MAX = 10_000;
+/** No client can read its replies during a long command. */
+const OWN_CLOCK = ownClockOf(systemClock);
 
 /** The reservations of all connections. */
 export class ReplyMemory {
@@ -31,7 +35,7 @@ export class ReplyMemory {
   readonly #holders = new Map<ReplyRoom, number>();
   readonly #waiting = new Map<ReplyRoom, Wait & PromiseWithResolvers<void>>();
   #reservedBytes = 0;
-  #timer: Timer | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(parts: RedisParts, clients: { readonly size: number }) {
     this.#clients = clients;
@@ -75,15 +79,16 @@ export class ReplyMemory {
       this.#waiting.delete(room);
       this.#holders.set(room, this.reservationBytes);
       this.#reservedBytes += this.reservationBytes;
-      clearTimeout(this.#timer);
-      this.#timer = undefined;
+      this.#cancelTimer?.();
+      this.#cancelTimer = undefined;
       resolve();
     }
-    if (this.#waiting.size > 0) this.#timer ??= setTimeout(() => this.#giveUp(), STUCK_MS).unref();
+    if (this.#waiting.size > 0)
+      this.#cancelTimer ??= OWN_CLOCK.after(STUCK_MS, () => this.#giveUp());
   }
 
   #giveUp(): void {
-    this.#timer = undefined;
+    this.#cancelTimer = undefined;
     // A command that is still running ends by itself. Only unread replies can be there for good.
     if (this.#holders.keys().some((room) => room.isReserved)) {
       this.#grant();
@@ -91,7 +96,7 @@ export class ReplyMemory {
     }
     for (const { reject } of this.#waiting.values()) reject(noRoom());
     this.#waiting.clear();
-    const unreadSinceMs = performance.now() - UNREAD_MS_MAX;
+    const unreadSinceMs = OWN_CLOCK.nowMs() - UNREAD_MS_MAX;
     for (const room of this.#holders.keys()) if (room.readAtMs < unreadSinceMs) room.disconnect();
   }
 }
@@ -146,10 +151,15 @@ export class ReplyRoom {
     if (!this.isReserved) return;
     this.isReserved = false;
     this.#isSending = true;
-    this.readAtMs = performance.now();
+    this.readAtMs = OWN_CLOCK.nowMs();
     // If the command was forwarded, its size is all that this node knows of its cost.
-    this.account.add(Math.min(CHARGED_MS_MAX, bytes / BYTES_PER_MS), this.readAtMs);
+    this.account.add(Math.min(CHARGED_MS_MAX, bytes / BYTES_PER_MS), performance.now());
     this.#memory.shrink(this, bytes);
+  }
+
+  /** Called when the client has taken a part of its replies. */
+  read(): void {
+    this.readAtMs = OWN_CLOCK.nowMs();
   }
 
   /** Called when no reply is unsent. */

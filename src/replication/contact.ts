@@ -3,6 +3,7 @@
  * store from a node that no longer receives writes, so the node has to end the watch.
  */
 import { KvError } from "../base/errors.ts";
+import { ownClockOf } from "../base/long-work.ts";
 import type { GroupView } from "./election/hosts.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 
@@ -24,12 +25,12 @@ export class Contact {
       return false;
     }
     const { clock, failoverMs = 0 } = this.#state.options;
-    return clock.nowMs() - this.#lostAtMs >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
+    return ownClockOf(clock).nowMs() - this.#lostAtMs >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
   }
 
   check(): void {
     const { clock } = this.#state.options;
-    this.#lostAtMs = this.#isCurrent() ? undefined : (this.#lostAtMs ?? clock.nowMs());
+    this.#lostAtMs = this.#isCurrent() ? undefined : (this.#lostAtMs ?? ownClockOf(clock).nowMs());
   }
 
   #isCurrent(): boolean {

@@ -466,6 +466,10 @@ export class Group implements Participant {
     return this.#roles.awaits(link);
   }
 
+  peerWorks(link: Link): void {
+    this.#roles.peerWorks(link);
+  }
+
   peerCrashed(address: string): void {
     this.#roles.peerCrashed(address);
   }

@@ -6,6 +6,7 @@
 
 import type { DiskStatus } from "../api/disk.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "../api/messages.ts";
+import { LongWork } from "../base/long-work.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
 import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
@@ -51,16 +52,18 @@ export interface InboundLinksOptions extends Required<Omit<ConnectionParts, "net
 
 export class InboundLinks {
   readonly #options: InboundLinksOptions;
+  readonly #work: LongWork;
   readonly #inbound = new Set<InboundLink>();
   /** The instances that were last rejected as too old, so that each is logged only once. */
   #outdated: readonly string[] = [];
 
   constructor(options: InboundLinksOptions) {
     this.#options = options;
+    this.#work = LongWork.of(options.clock);
   }
 
   accept(link: Link): LinkEvents {
-    const lastHeardMs = this.#options.clock.nowMs();
+    const lastHeardMs = this.#work.ownClock.nowMs();
     const inbound: InboundLink = { link, hello: undefined, lastHeardMs };
     this.#inbound.add(inbound);
     return {
@@ -73,13 +76,15 @@ export class InboundLinks {
 
   /** Called periodically to close links that have been silent for too long, or are outdated. */
   tick(): void {
-    const { clock, silenceMs } = this.#options;
-    const latestMs = clock.nowMs() - silenceMs;
+    const { groups, silenceMs } = this.#options;
+    const latestMs = this.#work.ownClock.nowMs() - silenceMs;
     for (const { link, hello, lastHeardMs } of this.#inbound) {
-      if (lastHeardMs < latestMs) {
+      if (this.#work.aliveAtMs(hello?.instance, lastHeardMs) < latestMs) {
         link.close(`silent for more than ${silenceMs} ms`);
       } else if (hello !== undefined && this.#rejectsOutdated(link, hello)) {
         link.close("the peer runs an older kvnode");
+      } else if (hello !== undefined && this.#work.isWorking(hello.instance)) {
+        for (const group of groups.values()) group.peerWorks(link);
       }
     }
   }
@@ -101,7 +106,7 @@ export class InboundLinks {
   }
 
   #message(inbound: InboundLink, message: PeerMessage): void {
-    inbound.lastHeardMs = this.#options.clock.nowMs();
+    inbound.lastHeardMs = this.#work.ownClock.nowMs();
     const { link, hello } = inbound;
     if (message.type === "hello" && hello !== undefined) {
       link.close("received a second hello on the same link");
@@ -194,9 +199,10 @@ export class InboundLinks {
   #closed(inbound: InboundLink, reason: string): void {
     this.#inbound.delete(inbound);
     const { link, hello, lastHeardMs } = inbound;
+    const aliveAtMs = this.#work.aliveAtMs(hello?.instance, lastHeardMs);
     let led = false;
     for (const group of this.#options.groups.values()) {
-      led = group.linkClosed(link, lastHeardMs) || led;
+      led = group.linkClosed(link, aliveAtMs) || led;
     }
     if (led && hello !== undefined) {
       this.#options.leaderLost(hello, reason);

@@ -11,6 +11,7 @@ import type { ForwardPort, Sent } from "../api/forward-port.ts";
 import { partitionIn } from "../api/placement.ts";
 import { type Clock, delay } from "../base/clock.ts";
 import { KvError, refusal } from "../base/errors.ts";
+import { sharedClockOf } from "../base/long-work.ts";
 import { withoutHttps } from "../base/loopback.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -63,7 +64,7 @@ export async function pull(
     if (slice.over) await slice.next();
   }
   const newer = awaited.length;
-  const deadlineMs = clock.nowMs() + timeoutMs;
+  const deadlineMs = sharedClockOf(clock).nowMs() + timeoutMs;
   for (;;) {
     const left: Wanted[] = [];
     for (const one of awaited) {
@@ -71,7 +72,7 @@ export async function pull(
       if (slice.over) await slice.next();
     }
     awaited = left;
-    if (left.length === 0 || clock.nowMs() >= deadlineMs || node.stopping) {
+    if (left.length === 0 || sharedClockOf(clock).nowMs() >= deadlineMs || node.stopping) {
       return newer - left.length;
     }
     await delay(clock, POLL_INTERVAL_MS);

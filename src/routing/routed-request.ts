@@ -12,6 +12,7 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { SlotAttempt, SlotUse } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
+import { sharedClockOf } from "../base/long-work.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { readLost, writeLost } from "./refusals.ts";
@@ -86,7 +87,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     this.#partition = partition;
     this.#call = call;
     this.#request = request;
-    this.#deadlineMs = clock.nowMs() + requestTimeoutOf(node.settings);
+    this.#deadlineMs = sharedClockOf(clock).nowMs() + requestTimeoutOf(node.settings);
   }
 
   /** Resolves to the leader's response, or rejects with a KvError, at the latest on timeout. */
@@ -165,9 +166,10 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     };
     const flight = { to, index: 0, abandon: end };
     // The call's own timeout could take a late attempt far beyond the deadline.
-    const leftMs = this.#deadlineMs + FORWARD_MARGIN_MS - this.#sentAtMs;
+    const timeouts = sharedClockOf(clock);
+    const leftMs = this.#deadlineMs + FORWARD_MARGIN_MS - timeouts.at(this.#sentAtMs);
     const endsEarly = this.#retries > 0 && node.settings.requestTimeoutMs !== undefined;
-    const cancelTimer = endsEarly ? clock.after(leftMs, end) : undefined;
+    const cancelTimer = endsEarly ? timeouts.after(leftMs, end) : undefined;
     inFlight.add(flight);
     void sending.then(end);
   }
@@ -226,7 +228,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   #retry(last: KvError): void {
     const { clock, topology } = this.#router.parts;
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
-    if (clock.nowMs() + pauseMs > this.#deadlineMs) {
+    if (sharedClockOf(clock).nowMs() + pauseMs > this.#deadlineMs) {
       // A refusal says nothing about a lost attempt, and a library would send the write again.
       this.#reject(INJECTED_BUG === "refused-in-doubt" ? last : (this.#doubt?.error ?? last));
       return;

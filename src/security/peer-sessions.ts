@@ -29,7 +29,7 @@ interface Session {
 export interface PeerSessionsOptions {
   readonly secrets: readonly string[];
   readonly overTls: boolean;
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, "nowMs">;
   isOwnAddress(address: string): Promise<boolean>;
 }
 

@@ -22,6 +22,11 @@ export interface SecureDiallerOptions {
   readonly logger: Logger;
 }
 
+/** What another thread needs to dial as this node. */
+export interface DialCredentials extends Pick<SecureDiallerOptions, "requiresTls" | "secrets"> {
+  readonly material: TlsMaterial;
+}
+
 export class SecureDialler implements Dialer {
   readonly #options: SecureDiallerOptions;
   /** The last reason for rejecting each address, so that it is logged only once. */

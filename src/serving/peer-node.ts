@@ -30,6 +30,7 @@ import { PacedCalls } from "../routing/calls/paced-calls.ts";
 import type { Directory } from "../routing/peers/directory.ts";
 import { Mesh } from "../routing/peers/mesh.ts";
 import { filesIn } from "../storage/draft-file.ts";
+import type { LinkFaults } from "../transport/link-faults.ts";
 import {
   createPeerSockets,
   createWebSocketNetwork,
@@ -40,6 +41,8 @@ import { injectFaults } from "./faults.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
 import { type ServeInput, serveProcess } from "./process.ts";
+import { ProgressReports } from "./progress/progress-reports.ts";
+import type { Recipient } from "./progress/thread.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 
 /** How long a stopping node waits for requests in progress. */
@@ -52,6 +55,8 @@ const SYSTEM = { clock: systemClock, random: systemRandom, residentBytes: proces
 export interface Served {
   readonly node: Node;
   readonly directory: Directory;
+  /** The addresses of a worker's controllers. */
+  readonly controllers?: readonly string[];
   /** The service for forwarded requests, which never forwards them again. */
   readonly here: KvService;
   readonly service: KvService;
@@ -143,12 +148,26 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       served.start();
       closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
       owner?.started({ service: anyKey, port, redisPort: redis?.port });
+      const recipients = () => recipientsOf(served as Served, faults);
+      const reports = owner ? undefined : new ProgressReports({ ...security, logger, recipients });
+      if (reports !== undefined) closeLast(reports);
       return {
+        tick: reports?.tick,
         fetch: (request) => fetchInTurn(app, request, garbage),
         end: () => Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]),
       };
     },
   });
+}
+
+/** Those who would take this node's silence for a failure, if they understand progress reports. */
+function recipientsOf(served: Served, faults: LinkFaults | undefined): Recipient[] {
+  const { node, directory, controllers = [] } = served;
+  if (node.featureLevel < 2 || directory.identity() === undefined) return [];
+  return [
+    ...directory.addresses().map((address) => ({ address, knownAs: node.hello.instance })),
+    ...controllers.map((address) => ({ address, knownAs: node.settings.nodeId })),
+  ].filter(({ address }) => !faults?.isCut(address));
 }
 
 /** A request first waits for a leader, and then for its response. */

@@ -50,6 +50,8 @@ export interface Application {
   fetch(request: Request): Response | Promise<Response>;
   /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
   end(): unknown;
+  /** Called every 20 ms while the event loop turns. */
+  readonly tick?: (() => void) | undefined;
 }
 
 export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
@@ -102,7 +104,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     });
     answer = (request) => application.fetch(request);
     started.resolve();
-    stalls.start();
+    stalls.start(application.tick);
     logger.info("node.started", { version, url: server.newest.url.href, ...described });
     security.warn();
     logger.info("node.stopping", { signal: await stopSignal });

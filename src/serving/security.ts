@@ -2,6 +2,7 @@
 import { systemClock as clock } from "../base/clock.ts";
 import { useDialer } from "../base/dial.ts";
 import type { Logger } from "../base/log.ts";
+import { sharedClockOf } from "../base/long-work.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import { securityWarnings } from "../config/security.ts";
 import type { CommonSettings } from "../config/settings.ts";
@@ -9,7 +10,7 @@ import type { Access } from "../security/access.ts";
 import { AuthFailures } from "../security/auth-failures.ts";
 import { Certificates } from "../security/certificates.ts";
 import { isOwnAddress, PeerSessions } from "../security/peer-sessions.ts";
-import { SecureDialler } from "../security/secure-dialler.ts";
+import { type DialCredentials, SecureDialler } from "../security/secure-dialler.ts";
 import { Tokens } from "../security/tokens.ts";
 
 /** The share of MAX_CONNECTIONS that delayed authentication failures may occupy. */
@@ -19,6 +20,7 @@ export interface Security extends Disposable {
   readonly certificates: Certificates;
   /** Undefined if authentication is disabled. */
   readonly access: Access | undefined;
+  credentials(): DialCredentials;
   /** Logs a warning for each security gap in the settings. */
   warn(): void;
 }
@@ -43,7 +45,8 @@ export function startSecurity(
     authFailures: new AuthFailures({ clock, logger, waitingMax }),
     peers: new PeerSessions({
       secrets,
-      clock,
+      // Either end may start a long command in the middle of a handshake.
+      clock: sharedClockOf(clock),
       overTls: certificates.server !== undefined,
       isOwnAddress: (target) => isOwnAddress(withListeningPort(configured, port()), target),
     }),
@@ -51,6 +54,7 @@ export function startSecurity(
   return {
     certificates,
     access,
+    credentials: () => ({ material: material(), requiresTls, secrets }),
     warn() {
       for (const reason of securityWarnings(configured)) logger.warn("access.open", { reason });
     },

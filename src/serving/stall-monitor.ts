@@ -35,10 +35,14 @@ export class StallMonitor {
     this.#parts = parts;
   }
 
-  start(): void {
+  /** `onTick` shares the timer, which saves an idle process as many wake-ups. */
+  start(onTick?: () => void): void {
     const { clock } = this.#parts;
     this.#tickedMs = clock.nowMs();
-    this.#stop = clock.every(TICK_EVERY_MS, () => this.#tick());
+    this.#stop = clock.every(TICK_EVERY_MS, () => {
+      this.#tick();
+      onTick?.();
+    });
   }
 
   [Symbol.dispose](): void {

@@ -48,6 +48,7 @@ export function serveWorker(
       return {
         node: worker.node,
         directory: worker.directory,
+        controllers,
         here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,

@@ -6,11 +6,14 @@
 
 import { dlopen } from "bun:ffi";
 import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
+import { madeProgress, STEP_BYTES } from "../base/progress.ts";
 
 /** Whether fsync alone is not enough on this system. */
 export const FLUSHES_DRIVE = process.platform === "darwin";
 
 const F_FULLFSYNC = 51;
+/** A large write is split, so that a disk that is busy with it does not look stuck. */
+const PIECE_BYTES = 4 * 1024 * 1024;
 
 const system = FLUSHES_DRIVE
   ? dlopen("libSystem.B.dylib", { fcntl: { args: ["i32", "i32"], returns: "i32" } }).symbols
@@ -49,7 +52,9 @@ export const own = {
     let written = 0;
     // A nearly full disk does a partial write, and reports the error on the next call.
     while (written < bytes.length) {
-      written += writeSync(handle, bytes, written, bytes.length - written, position + written);
+      const length = Math.min(PIECE_BYTES, bytes.length - written);
+      written += writeSync(handle, bytes, written, length, position + written);
+      madeProgress(Math.floor(length / STEP_BYTES));
     }
   },
 };

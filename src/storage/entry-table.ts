@@ -1,6 +1,7 @@
 /** The statements on a table of entries. */
 import type { Database, Statement } from "bun:sqlite";
 import { packKey, readKey } from "../base/packed-keys.ts";
+import { madeProgress } from "../base/progress.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import type { Entry } from "../entries/entry.ts";
 import { sizeOf } from "../entries/packed-entry.ts";
@@ -110,16 +111,19 @@ export class EntryTable<Stored extends Content> implements EntryRows {
   }
 
   put(side: number, key: string, entry: Entry): void {
+    madeProgress();
     const { content, checksum } = this.#format.encode(side, key, entry);
     this.#put.run(side, toBound(key), content, entry.epoch, entry.sequence, checksum);
   }
 
   putUnlessNewer(side: number, key: string, entry: Entry): void {
+    madeProgress();
     const { content, checksum } = this.#format.encode(side, key, entry);
     this.#putUnlessNewer.run(side, toBound(key), content, entry.epoch, entry.sequence, checksum);
   }
 
   remove(side: number, key: string): void {
+    madeProgress();
     this.#remove.run(side, toBound(key));
   }
 

@@ -10,6 +10,7 @@
  */
 import { crc32 } from "node:zlib";
 import { readKey, writeKey } from "../base/packed-keys.ts";
+import { madeProgress } from "../base/progress.ts";
 import type { TextBytes } from "../base/utf8.ts";
 import type { Entry } from "../entries/entry.ts";
 import { fromSealed, sealedValueOf } from "../entries/legacy/sealed-value.ts";
@@ -83,6 +84,7 @@ export class RecordWriter {
     for (const key of forgotten) this.#text(key);
     this.#uint32(entries.length);
     for (const entry of entries) {
+      madeProgress();
       this.#key(entry);
       if (sealed) this.#text(sealedValueOf(entry));
       else this.#body(entry);

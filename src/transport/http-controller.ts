@@ -1,11 +1,13 @@
 /** A worker's client for the controller, with one HTTP request per heartbeat. */
 
 import type { Heartbeat, HeartbeatAnswer, ListedController } from "../api/heartbeat.ts";
+import { systemClock } from "../base/clock.ts";
 import { DialError, whyClosed } from "../base/dial.ts";
 import { errorIn } from "../base/errors.ts";
 import { requestTo } from "../base/http-connection.ts";
 import { HttpPool } from "../base/http-pool.ts";
 import { tryParse } from "../base/json-text.ts";
+import { ownClockOf } from "../base/long-work.ts";
 
 export interface HttpControllerOptions {
   /** The controller's URL, without a trailing slash. */
@@ -22,7 +24,7 @@ export function createHttpController({
   address,
   timeoutMs,
 }: HttpControllerOptions): ListedController {
-  const pool = new HttpPool();
+  const pool = new HttpPool(ownClockOf(systemClock));
 
   return {
     address,

@@ -1,8 +1,10 @@
 /** Watches another worker's replicas over a single line-delimited stream (`POST /watch`). */
 
 import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "../api/watch.ts";
+import { systemClock } from "../base/clock.ts";
 import { streamFrom } from "../base/http-stream.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
+import { sharedClockOf } from "../base/long-work.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { HttpSender } from "./http-sender.ts";
@@ -98,10 +100,10 @@ export async function within<T>(
   promise: Promise<T>,
   connection: AbortController,
 ): Promise<T> {
-  const timer = setTimeout(() => connection.abort(), limitMs);
+  const cancelTimer = sharedClockOf(systemClock).after(limitMs, () => connection.abort());
   try {
     return await promise;
   } finally {
-    clearTimeout(timer);
+    cancelTimer();
   }
 }

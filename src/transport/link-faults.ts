@@ -49,6 +49,10 @@ export class LinkFaults {
     }
   }
 
+  isCut(address: string): boolean {
+    return this.#routeTo(address).closed;
+  }
+
   /** Resolves when a connection to this address can be opened. Never resolves after an abort. */
   canDial(address: string, signal: AbortSignal): Promise<void> {
     const { closed, dialing } = this.#routeTo(address);

@@ -10,6 +10,7 @@ import type { Socket as TcpSocket } from "node:net";
 import { PEER_PATH } from "../api/forward-port.ts";
 import { LOADING } from "../api/protocol.ts";
 import { headerIn, requestTo, writeRequest } from "../base/http-connection.ts";
+import { LARGE_FRAME_BYTES, PieceWriter } from "./piece-writer.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 
 const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -26,6 +27,8 @@ export interface WebSocketEvents {
   opened(): void;
   /** Precedes `closed` if the server will never accept the upgrade. */
   readonly refused?: ((reason: string) => void) | undefined;
+  /** Called repeatedly while a very large message is being sent or received. */
+  transferring?(): void;
   message(bytes: Buffer): void;
   /**
    * May be called more than once. The reason is undefined if the connection closed before any
@@ -38,6 +41,7 @@ export class WebSocketClient implements Socket {
   readyState: number = WebSocket.CONNECTING;
   readonly #socket: TcpSocket;
   readonly #events: WebSocketEvents;
+  readonly #writer: PieceWriter;
   readonly #key = randomBytes(16).toString("base64");
   /** The received parts of the next frame, and how many bytes are needed before parsing again. */
   #pieces: Buffer[] = [];
@@ -51,6 +55,7 @@ export class WebSocketClient implements Socket {
   constructor(socket: TcpSocket, address: string, events: WebSocketEvents) {
     this.#socket = socket;
     this.#events = events;
+    this.#writer = new PieceWriter(socket, () => events.transferring?.());
     socket.on("data", (bytes: Buffer) => this.#take(bytes));
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
@@ -90,12 +95,13 @@ export class WebSocketClient implements Socket {
 
   #write(opcode: number, payload: Uint8Array): void {
     if (this.readyState !== WebSocket.OPEN) return;
-    this.#socket.write(framed(opcode, payload));
+    this.#writer.write(framed(opcode, payload));
   }
 
   #take(piece: Buffer): void {
     let bytes = piece;
     if (this.#piecesBytes > 0) {
+      if (this.#wantedBytes > LARGE_FRAME_BYTES) this.#events.transferring?.();
       this.#pieces.push(piece);
       this.#piecesBytes += piece.length;
       if (this.#piecesBytes < this.#wantedBytes) return;

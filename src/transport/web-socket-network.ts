@@ -8,6 +8,7 @@ import type { PeerMessage } from "../api/messages.ts";
 import { OLD_PROTOCOL, type Protocol, REFUSED } from "../api/protocol.ts";
 import { FrameError } from "../base/codec.ts";
 import { DialError, dialDirectly, whyClosed } from "../base/dial.ts";
+import { EXCUSED_MS_MAX } from "../base/long-work.ts";
 import { seenFrom } from "../base/loopback.ts";
 import type { AcceptLink, Link, LinkEvents, Network } from "../links/network.ts";
 import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
@@ -208,6 +209,7 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
         const socket = new WebSocketClient(connection, address, {
           opened: () => events.opened(link),
           refused: events.refused,
+          transferring: () => events.transferring?.(),
           message: (bytes) => link.received(bytes),
           closed(reason) {
             if (reason === undefined) void whyClosed(address, connection).then(fail);
@@ -276,7 +278,7 @@ export function createPeerSockets(
   const handlers = {
     maxPayloadLength: FRAME_BYTES_MAX,
     // The node detects silence itself, well before this timeout.
-    idleTimeout: 60,
+    idleTimeout: EXCUSED_MS_MAX / 1_000 + 60,
     // Above this limit frames would be dropped silently, and acknowledgements are sent only once.
     backpressureLimit: FRAME_BYTES_MAX,
     closeOnBackpressureLimit: true,

@@ -3,6 +3,7 @@
  * and on the watchers of its own keys, but not on the watchers of other keys.
  */
 import type { WatchEvent } from "../api/watch.ts";
+import { madeProgress } from "../base/progress.ts";
 import type { Entry } from "../entries/entry.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";
@@ -52,6 +53,7 @@ export class Watches {
     // Most writes have no watcher, so allocate nothing for them.
     let wanted: Map<string, Entry[]> | undefined;
     for (const entry of write) {
+      madeProgress();
       const { key } = entry;
       for (const length of this.#lengths.keys()) {
         const prefix = length === ANY_LENGTH ? EVERY_DATABASE : key.slice(0, length);

@@ -11,6 +11,7 @@ import type { ListPage } from "../api/service.ts";
 import type { PartitionGeneration } from "../api/status.ts";
 import { type Clock, delay } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
+import { sharedClockOf } from "../base/long-work.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { ReadEntry } from "../entries/reading.ts";
@@ -59,14 +60,14 @@ export async function listEverywhere(
   page: ListOptions,
 ): Promise<ListPage> {
   const { clock, timeoutMs } = options;
-  const deadlineMs = clock.nowMs() + timeoutMs;
+  const deadlineMs = sharedClockOf(clock).nowMs() + timeoutMs;
   for (;;) {
     const pages = await fetchPages(options, page);
     const missing = partitionsWithout(pages, options.partitions);
     if (missing.length === 0) {
       return merge(pages, page.limit, options);
     }
-    if (clock.nowMs() + PAUSE_MS > deadlineMs) {
+    if (sharedClockOf(clock).nowMs() + PAUSE_MS > deadlineMs) {
       throw noPrimariesError(missing);
     }
     await delay(clock, PAUSE_MS);

@@ -2,6 +2,7 @@
 
 import type { UsagePage, UsageStep } from "../api/prefixes.ts";
 import { delay } from "../base/clock.ts";
+import { sharedClockOf } from "../base/long-work.ts";
 import type { Node } from "../replication/node.ts";
 import { usagePage } from "../routing/prefixes/usage-page.ts";
 import { type ListingOptions, noPrimariesError, PAUSE_MS } from "./listing.ts";
@@ -23,7 +24,7 @@ export function usageOfLed({ groups, clock }: Node, step: UsageStep): UsagePage 
  */
 export async function readUsage(reader: UsageReader, step: UsageStep): Promise<UsagePage[]> {
   const { clock, timeoutMs, primaryOf } = reader;
-  const deadlineMs = clock.nowMs() + timeoutMs;
+  const deadlineMs = sharedClockOf(clock).nowMs() + timeoutMs;
   const missing = new Set(step.partitions);
   const pages: UsagePage[] = [];
   for (;;) {
@@ -36,7 +37,7 @@ export async function readUsage(reader: UsageReader, step: UsageStep): Promise<U
       for (const partition of page.partitions) missing.delete(partition);
     }
     if (missing.size === 0) return pages;
-    if (clock.nowMs() + PAUSE_MS > deadlineMs) throw noPrimariesError([...missing]);
+    if (sharedClockOf(clock).nowMs() + PAUSE_MS > deadlineMs) throw noPrimariesError([...missing]);
     await delay(clock, PAUSE_MS);
   }
 }

@@ -5,6 +5,7 @@
 import type { ControllerService } from "../../api/controller-service.ts";
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { ControllerName } from "../../api/status.ts";
+import { systemClock } from "../../base/clock.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { requestTo } from "../../base/http-connection.ts";
 import { HttpPool } from "../../base/http-pool.ts";
@@ -13,7 +14,7 @@ import { jsonText } from "../response/answers.ts";
 
 export function createAtLeader(service: ControllerService, timeoutMs: number): AtLeader {
   if (service.election() === undefined) return (_, here) => here();
-  const pool = new HttpPool();
+  const pool = new HttpPool(systemClock);
   return async (request, here, body) => {
     const { leads, leader = null } = service.election() ?? {};
     if (leads || leader === null) return service.whenStored(here);

@@ -1,8 +1,10 @@
 /** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
 import { FORMAT_HEADER } from "../../api/backup.ts";
+import { systemClock } from "../../base/clock.ts";
 import { DialBackoff, tlsFor } from "../../base/dial.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { relay } from "../../base/http-relay.ts";
+import { sharedClockOf } from "../../base/long-work.ts";
 import { holding, NO_STORE } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;
@@ -66,11 +68,11 @@ export function createProxy(
     const connection = new AbortController();
     const abort = () => connection.abort();
     if (bodyMsMax === null) request.signal.addEventListener("abort", abort);
-    const timer = setTimeout(abort, forwardTimeoutMs + MARGIN_MS);
+    const cancelTimer = sharedClockOf(systemClock).after(forwardTimeoutMs + MARGIN_MS, abort);
     const { signal } = connection;
     const sent = { method, headers, body: method === "GET" ? null : request.body, signal };
     const answer = await relay(`${location}/${path}`, sent, tlsFor(target.address));
-    clearTimeout(timer);
+    cancelTimer();
     if (answer === "lost" && method !== "GET") throw lost(target);
     if (typeof answer === "string") throw notReached(target, method);
     const limit = bodyMsMax === null ? undefined : setTimeout(abort, bodyMsMax).unref();

@@ -5,6 +5,7 @@
 import { replyBytesOf } from "../../api/transaction.ts";
 import { type Clock, systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
+import { ownClockOf } from "../../base/long-work.ts";
 import { errorAnswer, heldBytesOf, READS, STREAMED } from "./answers.ts";
 
 export const ROOM_WAIT_MS_MAX = 5_000;
@@ -114,7 +115,7 @@ export class ResponseMemory {
 
   #wait(request: Request, bytes: number): Promise<boolean> {
     this.#hold(request, 0);
-    const untilMs = this.#clock.nowMs() + ROOM_WAIT_MS_MAX;
+    const untilMs = ownClockOf(this.#clock).nowMs() + ROOM_WAIT_MS_MAX;
     return new Promise((resolve) => {
       this.#waiters.add({ request, bytes, untilMs, resolve });
       this.#serve();
@@ -135,7 +136,7 @@ export class ResponseMemory {
       const isGone = waiter.request.signal.aborted;
       const hasRoom = !isGone && this.#bytes < this.#budgetBytes;
       if (hasRoom) this.#hold(waiter.request, waiter.bytes);
-      else if (!isGone && this.#clock.nowMs() < waiter.untilMs) break;
+      else if (!isGone && ownClockOf(this.#clock).nowMs() < waiter.untilMs) break;
       else if (!isGone) this.#hurryHolders();
       this.#waiters.delete(waiter);
       this.#knownBytes.delete(waiter.request.url);

@@ -1,14 +1,17 @@
 /** The node's main port, which serves both HTTP clients and links from other nodes. */
 
 import type { BunRequest, Server, WebSocketHandler } from "bun";
-import { PEER_PATH } from "../../api/forward-port.ts";
+import { PEER_PATH, PROGRESS_HEADER } from "../../api/forward-port.ts";
+import { systemClock } from "../../base/clock.ts";
 import { Listeners, PortError } from "../../base/listeners.ts";
+import { LongWork } from "../../base/long-work.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";
 import { gatePeer } from "../access/guard.ts";
 import type { Connections } from "../connections.ts";
 import { refuseRewrittenUrl, routesBySegments } from "../request/rewritten-url.ts";
+import { NO_STORE } from "../response/answers.ts";
 
 /** Handles the requests that are upgraded to links between nodes. */
 export interface PeerSockets<Data> {
@@ -39,6 +42,7 @@ const IDLE_SECONDS_MAX = 255;
 const IDLE_MARGIN_MS = 10_000;
 /** The app checks the size itself and returns 413 as JSON. Bun's own 413 has no body. */
 const REQUEST_BYTES_MAX = Number.MAX_SAFE_INTEGER;
+const PEER_NAME_MAX = 256;
 
 /** Upgrades nothing. A browser that asks for a link still gets the usual error. */
 const NO_SOCKETS = { handlers: { message() {} }, upgrade: () => false };
@@ -56,7 +60,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
       const answered =
         (wantsLink ? refuseBrowserLink(request) : undefined) ??
         (access && gatePeer(request, access, connections)) ??
-        (wantsLink ? connections.refuseLink() : undefined);
+        (wantsLink ? connections.refuseLink() : takeProgressReport(request));
       if (answered !== undefined) return answered;
       if (wantsLink && peers.upgrade(received, server)) return undefined;
     }
@@ -96,6 +100,14 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
     servers.replace((shared) => open(servers.port, tls, shared), drainMs);
   });
   return servers;
+}
+
+/** Returns undefined if the request is not a report; see serving/progress/DESIGN.md. */
+function takeProgressReport({ headers }: Request): Response | undefined {
+  const peer = headers.get(PROGRESS_HEADER);
+  if (peer === null || peer.length > PEER_NAME_MAX) return undefined;
+  LongWork.of(systemClock).reported(peer);
+  return new Response(null, { status: 204, headers: { "cache-control": NO_STORE } });
 }
 
 /** Makes the client reconnect for its next request, so that it gets the new certificate. */

@@ -124,8 +124,8 @@ export class Machine {
 
   /** Throws if the script's time is up. */
   checkDeadline(): void {
-    // A script always ends, so running one counts as progress.
-    madeProgress();
+    // A script always ends, so running one counts as progress. These calls may be far apart.
+    madeProgress(16);
     const nowMs = performance.now();
     const overMs = nowMs - this.#deadlineMs;
     if (overMs < this.#extendedMs) return;

@@ -21,6 +21,7 @@ import type {
 import { withKeptData } from "../../api/replica-state.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
+import { LongWork, ownClockOf } from "../../base/long-work.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
@@ -188,7 +189,7 @@ export class Candidate {
 
   /** Called periodically to handle timeouts and resend requests. */
   tick(): void {
-    const phaseMs = this.#nowMs - this.#phaseStartedMs;
+    const phaseMs = this.#nowMs - this.#activeAtMs();
     const { stepMs, sourceMs } = this.#timeouts;
     if (this.manual && this.#nowMs - this.#startedMs > MANUAL_MS_MAX) {
       this.#options.onOutcome({ step: "fail", reason: this.#waitsFor });
@@ -207,6 +208,21 @@ export class Candidate {
     } else if (this.#phase === "voting") {
       this.#count();
     }
+  }
+
+  /** The start of the phase, or the last progress of a voter that it waits for. */
+  #activeAtMs(): number {
+    const work = LongWork.of(this.#state.options.clock);
+    const startedMs = this.#phaseStartedMs;
+    const awaited = this.links.peers.filter(({ slot }) =>
+      this.#phase === "fetching"
+        ? slot === this.#victory?.stateMerge.next?.slot
+        : this.#voteCount?.answerOf(slot) === undefined,
+    );
+    return awaited.reduce(
+      (atMs, { peer }) => Math.max(atMs, work.aliveAtMs(peer?.instance, startedMs)),
+      startedMs,
+    );
   }
 
   /** Takes note of a reply's membership. Returns true if that has ended this campaign. */
@@ -500,7 +516,7 @@ export class Candidate {
   }
 
   get #nowMs(): number {
-    return this.#state.options.clock.nowMs();
+    return ownClockOf(this.#state.options.clock).nowMs();
   }
 
   #waitBecause(reason: KvError): void {

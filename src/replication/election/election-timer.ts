@@ -4,6 +4,7 @@
  * election does not depend on it.
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
+import { ownClockOf, type TimeoutClock } from "../../base/long-work.ts";
 import type { Random } from "../../base/random.ts";
 
 /**
@@ -21,7 +22,7 @@ const RECONNECT_MS = 100;
 
 export class ElectionTimer {
   readonly #timeoutMs: number;
-  readonly #clock: Clock;
+  readonly #clock: TimeoutClock;
   readonly #random: Random;
   #dueAtMs = 0;
   #cancel: Cancel = () => {};
@@ -29,7 +30,7 @@ export class ElectionTimer {
 
   constructor(timeoutMs: number, parts: { readonly clock: Clock; readonly random: Random }) {
     this.#timeoutMs = timeoutMs;
-    this.#clock = parts.clock;
+    this.#clock = ownClockOf(parts.clock);
     this.#random = parts.random;
     this.reset();
   }

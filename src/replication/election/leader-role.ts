@@ -3,6 +3,7 @@
 import type { Assignment } from "../../api/assignment.ts";
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { ownClockOf } from "../../base/long-work.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { hasNeverVoted } from "../../entries/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
@@ -133,7 +134,7 @@ export class LeaderRole {
     }
     const works = leader.reachesQuorum && storageFailure === undefined;
     this.#manual &&= !works;
-    const nowMs = options.clock.nowMs();
+    const nowMs = ownClockOf(options.clock).nowMs();
     this.#shortSinceMs = works || this.#manual ? undefined : (this.#shortSinceMs ?? nowMs);
     if (nowMs - (this.#shortSinceMs ?? nowMs) >= options.failoverMs) {
       options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });

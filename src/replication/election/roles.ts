@@ -193,6 +193,11 @@ export class Roles {
     return this.#electionTimer !== undefined && this.#awaited?.link === link;
   }
 
+  /** A candidate that has this node's vote may need long to store the batch that it inherits. */
+  peerWorks(link: Link): void {
+    if (this.awaits(link)) this.#electionTimer?.reset();
+  }
+
   /** Called when a node's link has closed and its port refuses connections. */
   peerCrashed(address: string): void {
     if (this.#awaited?.address === address) {

@@ -9,6 +9,7 @@ import type { Engine } from "../../api/engine.ts";
 import type { Downtime, Proposer, Waiter } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
+import { LongWork, sharedClockOf } from "../../base/long-work.ts";
 import type { Entry, Write } from "../../entries/entry.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -43,6 +44,8 @@ export class Clients implements Proposer {
   readonly quorumChange: QuorumChange;
   readonly handover: Handover;
   readonly #parts: SendingParts;
+  /** The clock of all deadlines. */
+  readonly #timeouts: LongWork["sharedClock"];
   /** How many batches are waiting for their outcome. */
   #writes = 0;
   #cancelSweep: Cancel | undefined;
@@ -50,6 +53,7 @@ export class Clients implements Proposer {
   constructor(parts: SendingParts) {
     this.#parts = parts;
     const { leader, clock, leadership } = parts;
+    this.#timeouts = sharedClockOf(clock);
     this.replica = leadership.replica;
     this.epoch = leader.epoch;
     this.partition = leader.assigned ? parts.group : undefined;
@@ -81,7 +85,7 @@ export class Clients implements Proposer {
   propose(writes: readonly Write[], waiter: Waiter | undefined): number {
     const { leader, clock, sender } = this.#parts;
     const nowMs = clock.nowMs();
-    const entries = leader.accept(writes, nowMs, waiter);
+    const entries = leader.accept(writes, this.#timeouts.at(nowMs), waiter);
     if (waiter !== undefined) {
       this.#writes += 1;
       sender.trace(entries[0] as Entry, nowMs);
@@ -144,7 +148,7 @@ export class Clients implements Proposer {
 
   deadlineMs(): number {
     this.#scheduleSweep();
-    return this.#parts.clock.nowMs() + this.#parts.replicationTimeoutMs;
+    return this.#timeouts.nowMs() + this.#parts.replicationTimeoutMs;
   }
 
   after(delayMs: number, run: () => void): Cancel {
@@ -217,8 +221,8 @@ export class Clients implements Proposer {
 
   #sweep(): void {
     this.#cancelSweep = undefined;
-    const { clock, leader, replicationTimeoutMs } = this.#parts;
-    const nowMs = clock.nowMs();
+    const { leader, replicationTimeoutMs } = this.#parts;
+    const nowMs = this.#timeouts.nowMs();
     this.markIndeterminate("timed out", leader.expired(nowMs - replicationTimeoutMs));
     this.reads.expire(nowMs);
     this.engine.expire(nowMs);

@@ -4,6 +4,7 @@
  */
 import type { DiskStatus } from "../../api/disk.ts";
 import type { Clock } from "../../base/clock.ts";
+import { ownClockOf, sharedClockOf } from "../../base/long-work.ts";
 
 /** How long a leader waits for its pending writes to commit. */
 export const HANDOVER_MS = 750;
@@ -33,16 +34,16 @@ export class Handover {
   /** Whether the leader must reject writes right now. */
   get underWay(): boolean {
     const never = this.#resumesAtMs === Number.NEGATIVE_INFINITY;
-    return !never && this.#clock.nowMs() < this.#resumesAtMs;
+    return !never && ownClockOf(this.#clock).nowMs() < this.#resumesAtMs;
   }
 
   /** Calls back when all accepted writes are committed, or when the time is up. */
   begin(drained: () => void, disk?: DiskStatus): void {
     const allowanceMs = slowDiskAllowanceMs(disk);
-    this.#resumesAtMs = this.#clock.nowMs() + RESUME_AFTER_MS + allowanceMs;
+    this.#resumesAtMs = ownClockOf(this.#clock).nowMs() + RESUME_AFTER_MS + allowanceMs;
     this.#waiting.push(drained);
     if (this.#busy()) {
-      this.#clock.after(HANDOVER_MS + allowanceMs, () => this.#notify());
+      sharedClockOf(this.#clock).after(HANDOVER_MS + allowanceMs, () => this.#notify());
     } else {
       this.#notify();
     }

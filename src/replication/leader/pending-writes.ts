@@ -205,7 +205,7 @@ export class PendingWrites<Waiter> {
     let sequence = Math.max(this.#releasedUpTo, this.commitWatermark);
     for (; sequence < this.#writes.newest; sequence++) {
       const write = this.#writes.get(sequence + 1);
-      if (write !== undefined && write.acceptedAtMs > acceptedAtMs) {
+      if (write?.waiter !== undefined && write.acceptedAtMs > acceptedAtMs) {
         break;
       }
       if (write !== undefined) {

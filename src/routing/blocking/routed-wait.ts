@@ -6,6 +6,7 @@ import type { SentWait } from "../../api/forward-port.ts";
 import type { SlotUse } from "../../api/slot.ts";
 import { WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../api/wait.ts";
 import { KvError } from "../../base/errors.ts";
+import { sharedClockOf } from "../../base/long-work.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../../replication/options.ts";
 import { PAUSED } from "../refusals.ts";
@@ -37,6 +38,8 @@ export class RoutedWait implements Waiting {
   #doubtSinceMs: number | undefined;
   /** When to stop asking what became of such an attempt, once the timeout has passed. */
   #giveUpAtMs: number | undefined;
+  /** How much time timeouts had left out when the last attempt was sent. */
+  #skippedMs = 0;
   #canceled = false;
   #ended = false;
 
@@ -69,6 +72,7 @@ export class RoutedWait implements Waiting {
     }
     this.#tried = true;
     const sentAtMs = this.#nowMs();
+    this.#skippedMs = this.#timeouts.skippedMs(sentAtMs);
     const since = this.#doubtSinceMs;
     const wait = {
       ...this.#wait,
@@ -150,7 +154,9 @@ export class RoutedWait implements Waiting {
   #doubt(sentAtMs: number, unansweredAtMs: number): void {
     if (!this.#wait.call.writes) return;
     const { replicationTimeoutMs } = this.#room.router.parts.node.settings;
-    const blockedAtMs = unansweredAtMs - 2 * replicationTimeoutMs - EVALUATED_MARGIN_MS;
+    const longWorkMs = this.#timeouts.skippedMs() - this.#skippedMs;
+    const blockedAtMs =
+      unansweredAtMs - longWorkMs - 2 * replicationTimeoutMs - EVALUATED_MARGIN_MS;
     this.#doubtSinceMs = blockedAtMs > sentAtMs ? blockedAtMs : (this.#doubtSinceMs ?? sentAtMs);
   }
 
@@ -160,13 +166,13 @@ export class RoutedWait implements Waiting {
   }
 
   #endIfOver(): boolean {
-    const nowMs = this.#nowMs();
-    if (!this.#canceled && nowMs < this.#deadlineMs) return false;
+    if (!this.#canceled && this.#nowMs() < this.#deadlineMs) return false;
     if (this.#doubtSinceMs === undefined) {
       if (this.#canceled) this.#fail(WAIT_CANCELED);
       else this.#end(undefined);
       return true;
     }
+    const nowMs = this.#timeouts.nowMs();
     this.#giveUpAtMs ??= nowMs + requestTimeoutOf(this.#room.router.parts.node.settings);
     if (this.#canceled || nowMs >= this.#giveUpAtMs) this.#fail(IN_DOUBT);
     return this.#ended;
@@ -186,6 +192,10 @@ export class RoutedWait implements Waiting {
     this.#ended = true;
     this.#attempt = undefined;
     this.#room.ended(this, mayBeRecorded);
+  }
+
+  get #timeouts() {
+    return sharedClockOf(this.#room.router.parts.clock);
   }
 
   #nowMs(): number {

@@ -1,16 +1,17 @@
 /** Serves the calls that other nodes forward to this one. It never forwards them again. */
 
+import type { HelloMessage } from "../../api/messages.ts";
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { Clock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
+import { LongWork } from "../../base/long-work.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import type { Method, Target } from "./methods.ts";
 import type { PacedCalls } from "./paced-calls.ts";
-import type { CallingNode } from "./slow-calls.ts";
 
 /** Two links from every worker of the largest cluster, as one may be replacing the other. */
 export const LINKS_MAX = 2_000;
@@ -62,13 +63,14 @@ export class Callee {
     for (const link of this.#links) link.close("this node is stopping");
   }
 
-  #accept(link: Link, from: CallingNode): LinkEvents | undefined {
+  #accept(link: Link, from: HelloMessage): LinkEvents | undefined {
     if (this.#stopping || this.#links.size >= LINKS_MAX) return undefined;
     const options = this.#options;
     const incoming: IncomingCalls = new IncomingCalls({
       link,
       clock: options.clock,
       from,
+      isCallerWorking: () => LongWork.of(options.clock).isWorking(from.instance),
       slowLog: options.slowLog,
       run(method, request, timing) {
         const start = () => method.run(options, request, timing);

@@ -16,6 +16,7 @@ import type {
 import { keysIn } from "../../api/transaction.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
+import { sharedClockOf } from "../../base/long-work.ts";
 import { binaryKeysNeedUpgrade } from "../../engine/legacy/old-features.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
@@ -85,15 +86,16 @@ export class Caller implements KeyForward {
   }
 
   #call<Q, A>(to: string, method: Method<Q, A>, request: Q): Promise<Sent<A>> {
-    const { clock, fallback } = this.#options;
+    const { clock, fallback, timeoutMs } = this.#options;
     const madeAtMs = clock.nowMs();
     const open = this.#links.get(to);
     if (open === undefined && this.#isOld(to, madeAtMs)) {
       return method.forward(fallback, to, request);
     }
     const link = open ?? this.#dial(to);
+    const deadlineMs = sharedClockOf(clock).at(madeAtMs) + timeoutMs;
     return new Promise((resolve) => {
-      link.add({ method, request, madeAtMs, resolve: resolve as Call["resolve"] });
+      link.add({ method, request, madeAtMs, deadlineMs, resolve: resolve as Call["resolve"] });
       if (this.#closed) link.retire();
     });
   }

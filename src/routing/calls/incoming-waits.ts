@@ -11,6 +11,8 @@ import { PINGS_MISSED_MAX, WAITS_MAX, type WaitRecord, type WaitReply } from "./
 export interface IncomingWaitsOptions {
   readonly link: Link;
   readonly clock: Clock;
+  /** Whether the caller is silent because of a long command. */
+  isCallerWorking(): boolean;
   /** It may throw synchronously. */
   block(wait: Wait): Waiting;
   received(receipt: Receipt): void;
@@ -79,6 +81,7 @@ export class IncomingWaits {
   }
 
   #check(silenceMs: number): void {
+    if (this.#options.isCallerWorking()) this.heard();
     if (this.#waits.size === 0) {
       this.#stopChecks?.();
       this.#stopChecks = undefined;

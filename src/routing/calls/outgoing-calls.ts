@@ -11,6 +11,7 @@ import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
+import { sharedClockOf } from "../../base/long-work.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
@@ -33,6 +34,8 @@ const LOST = { kind: "lost" } as const;
 
 export interface Call extends Invocation {
   readonly madeAtMs: number;
+  /** On the clock that leaves out long commands. */
+  readonly deadlineMs: number;
   resolve(sent: Sent<unknown> | Promise<Sent<unknown>>): void;
 }
 
@@ -215,9 +218,10 @@ export class OutgoingCalls {
     const { clock, timeoutMs } = this.#options;
     const calls = this.#calls;
     const nowMs = clock.nowMs();
+    const dueMs = sharedClockOf(clock).at(nowMs);
     let isSilent = false;
     let oldest = calls.get(calls.first);
-    for (; oldest && oldest.madeAtMs + timeoutMs <= nowMs; oldest = calls.get(calls.first)) {
+    for (; oldest && oldest.deadlineMs <= dueMs; oldest = calls.get(calls.first)) {
       isSilent ||= this.#heardAtMs < oldest.madeAtMs;
       oldest.resolve(calls.first <= this.#lastSent ? LOST : UNSENT);
       calls.delete(calls.first);
@@ -228,7 +232,7 @@ export class OutgoingCalls {
       this.#link.close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
     }
-    const leftMs = (oldest?.madeAtMs ?? nowMs) + timeoutMs - nowMs;
+    const leftMs = (oldest?.deadlineMs ?? dueMs + timeoutMs) - dueMs;
     this.#cancelSweep = clock.after(Math.min(Math.ceil(leftMs), SWEEP_MS_MAX), () => this.#sweep());
   }
 

@@ -6,6 +6,7 @@ import type { ForwardedWait, SentWait } from "../../api/forward-port.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { ByteWriter } from "../../base/codec.ts";
+import { LongWork } from "../../base/long-work.ts";
 import type { Link } from "../../links/network.ts";
 import { PINGS_MISSED_MAX, WAITS_MAX, type WaitReply, writeCancel, writeWait } from "./records.ts";
 
@@ -124,7 +125,9 @@ export class OutgoingWaits {
   }
 
   #ping(): void {
-    const { link, timeoutMs } = this.#options;
+    const { link, clock, timeoutMs } = this.#options;
+    // The peer may not have said who it is yet. If it has failed, its successor ends the waits.
+    if (LongWork.of(clock).isAnyPeerWorking) this.#pingsMissed = 0;
     if (this.#waits.size === 0) {
       this.#stopPings?.();
       this.#stopPings = undefined;

@@ -5,6 +5,7 @@
 import { kindOf, runsScript, type Transaction } from "../../api/transaction.ts";
 import type { Clock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
+import { sharedClockOf } from "../../base/long-work.ts";
 import { Scheduler } from "../../base/scheduler.ts";
 
 export class PacedCalls {
@@ -25,9 +26,11 @@ export class PacedCalls {
     const account = this.#scheduler.accountOf(kindOf(operations));
     const isScript = runsScript(operations);
     const arrivedAtMs = this.#clock.nowMs();
+    const timeouts = sharedClockOf(this.#clock);
+    const deadlineMs = timeouts.at(arrivedAtMs) + this.#waitMsMax;
     let waiter: PromiseWithResolvers<unknown> | undefined;
     const attempt = (nowMs: number): unknown => {
-      if (nowMs - arrivedAtMs > this.#waitMsMax) throw waitedTooLong();
+      if (timeouts.at(nowMs) > deadlineMs) throw waitedTooLong();
       if (!this.#scheduler.admits(retry, account, isScript, nowMs)) {
         waiter = Promise.withResolvers();
         return waiter.promise;

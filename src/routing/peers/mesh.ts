@@ -5,6 +5,7 @@ import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../ap
 import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
+import { LongWork, ownClockOf, sharedClockOf } from "../../base/long-work.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
@@ -81,7 +82,9 @@ export class Mesh implements Peers {
 
   /** Keeps `isolation` current if it is called every second. One node that responds is enough. */
   probe(): void {
-    const others = this.#options.directory.isInContact?.() ? [] : [...this.#others()];
+    const { directory, clock } = this.#options;
+    const isInContact = directory.isInContact?.() || LongWork.of(clock).isAnyPeerWorking;
+    const others = isInContact ? [] : [...this.#others()];
     const last = this.#destinations.get(this.#lastHeard);
     this.#unansweredProbes = others.length === 0 ? 0 : this.#unansweredProbes + 1;
     for (const other of last && this.#unansweredProbes === 1 ? [last] : others) other.send(PROBE);
@@ -110,7 +113,12 @@ export class Mesh implements Peers {
     };
     const asked = [...this.#others()].filter((other) => other.send(message, onAnswer));
     if (asked.length === 0) return answers;
-    const cancel = this.#options.clock.after(options.timeoutMs ?? this.#parts.timeoutMs, resolve);
+    // A caller with a timeout of its own prefers a partial result to a late one.
+    const clockOf = options.timeoutMs === undefined ? sharedClockOf : ownClockOf;
+    const cancel = clockOf(this.#options.clock).after(
+      options.timeoutMs ?? this.#parts.timeoutMs,
+      resolve,
+    );
     await promise;
     cancel();
     for (const destination of asked) destination.forget(message.question);

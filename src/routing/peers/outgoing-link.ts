@@ -7,6 +7,7 @@ import type { HelloMessage } from "../../api/messages.ts";
 import { PROTOCOL } from "../../api/protocol.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { ByteReader, ByteWriter } from "../../base/codec.ts";
+import { LongWork } from "../../base/long-work.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
@@ -43,6 +44,7 @@ export class OutgoingLink {
   instance: string | undefined;
   readonly #parts: LinkParts;
   readonly #events: OutgoingEvents;
+  readonly #work: LongWork;
   readonly #link: Link;
   readonly #stream: BatchStream;
   readonly #cancelCheck: Cancel;
@@ -60,7 +62,8 @@ export class OutgoingLink {
     const { clock } = parts;
     this.#parts = parts;
     this.#events = events;
-    this.#quietSinceMs = clock.nowMs();
+    this.#work = LongWork.of(clock);
+    this.#quietSinceMs = this.#work.ownClock.nowMs();
     this.#link = dial(address, parts, {
       greeted: (peer) => {
         this.#greeted = peer;
@@ -95,7 +98,7 @@ export class OutgoingLink {
   }
 
   #message(message: LinkTraffic): void {
-    this.#quietSinceMs = this.#parts.clock.nowMs();
+    this.#quietSinceMs = this.#work.ownClock.nowMs();
     if (message.type === "calls") {
       this.#stream.receive(message);
       if (this.#stream.heldBytes > BACKLOG_BYTES_MAX) this.close("an answer is too large");
@@ -136,15 +139,18 @@ export class OutgoingLink {
     }
     const message = this.#events.next();
     if (message === undefined) return false;
-    if (this.confirmed) this.#quietSinceMs = this.#parts.clock.nowMs();
+    if (this.confirmed) this.#quietSinceMs = this.#work.ownClock.nowMs();
     this.#unconfirmed = true;
     MESSAGE.write(to, message);
     return true;
   }
 
   #check(): void {
-    const { clock, timeoutMs } = this.#parts;
-    const quietMs = clock.nowMs() - this.#quietSinceMs;
+    const { timeoutMs } = this.#parts;
+    const work = this.#work;
+    // Until the peer has said who it is, any report may be from it.
+    const peer = this.confirmed ? undefined : (this.#greeted?.instance ?? work.lastReporter);
+    const quietMs = work.ownClock.nowMs() - work.aliveAtMs(peer, this.#quietSinceMs);
     if (this.confirmed) {
       if (quietMs >= IDLE_MS) this.close("no longer needed");
     } else if (!this.#waits) {

@@ -1,5 +1,6 @@
 /** The partitions that a cluster watch has not caught up on, and whether it is making progress. */
 import type { Cancel, Clock } from "../../base/clock.ts";
+import { sharedClockOf } from "../../base/long-work.ts";
 
 export class Lagging {
   readonly #clock: Clock;
@@ -20,7 +21,7 @@ export class Lagging {
 
   add(partition: number): void {
     if (this.#partitions.size === 0) {
-      this.#progressAtMs = this.#clock.nowMs();
+      this.#progressAtMs = sharedClockOf(this.#clock).nowMs();
     }
     this.#partitions.add(partition);
   }
@@ -28,7 +29,7 @@ export class Lagging {
   /** Records that changes from this partition have arrived. */
   advance(partition: number): void {
     if (this.#partitions.has(partition)) {
-      this.#progressAtMs = this.#clock.nowMs();
+      this.#progressAtMs = sharedClockOf(this.#clock).nowMs();
     }
   }
 
@@ -43,7 +44,7 @@ export class Lagging {
     if (this.#partitions.size === 0) {
       return false;
     }
-    const leftMs = this.#progressAtMs + limitMs - this.#clock.nowMs();
+    const leftMs = this.#progressAtMs + limitMs - sharedClockOf(this.#clock).nowMs();
     if (leftMs > 0) {
       this.#cancel ??= this.#clock.after(Math.min(leftMs + 1, CHECK_EVERY_MS), () => {
         this.#cancel = undefined;

@@ -40,12 +40,7 @@ const ADDRESS = "expected host:port or http://host:port, such as";
 /** Columns: the mistake, the environment, and the whole message or the part after the value. */
 const REFUSED: readonly (readonly [string, Texts, string])[] = [
   ["a quorum above the number of followers", { FOLLOWERS: FIVE, WRITE_QUORUM: "6" }, WHOLE_5],
-  ["no time for scripts", { SCRIPT_TIMEOUT: "0" }, "expected a duration from 1ms to 1.5s."],
-  [
-    "a script budget that would cause an election",
-    { SCRIPT_TIMEOUT: "1s", FAILOVER_TIMEOUT: "1s" },
-    "a slow script would cause an election; use at most 500ms, which is half of FAILOVER_TIMEOUT.",
-  ],
+  ["no time for scripts", { SCRIPT_TIMEOUT: "0" }, "expected a duration from 1ms to 60s."],
   [
     "too little memory for scripts",
     { SCRIPT_MEMORY: "1MiB" },

@@ -1,0 +1,84 @@
+/** Commands that take several failover timeouts, with TLS, PEER_SECRET and DATA_DIR. */
+import { expect, test } from "bun:test";
+import { dial, redisNodes } from "../redis/nodes.ts";
+import { bulk, type Line, OK } from "../redis/wire.ts";
+import { logged, untilLogged } from "../support/guarded-nodes.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
+
+const { nodes, directory } = redisNodes();
+const { tls, access, authority } = nodes.credentials;
+const SECURE = { ...tls, PEER_SECRET: access.PEER_SECRET, REPLICATION_TIMEOUT: "2s" };
+const SCRIPTS = { SCRIPT_TIMEOUT: "4s" };
+const MEMBERS = 150_000;
+const FILL = `for i = 1, ${MEMBERS} do redis.call('zadd', KEYS[1], i, i) end return 1`;
+const ENDLESS = ["EVAL", "redis.call('set', KEYS[1], 1) while true do end", "1", "{a}half"];
+
+async function ask(node: GroupNode, line: Line): Promise<string> {
+  using wire = dial(node, { ca: authority.cert });
+  return await wire.ask(line);
+}
+
+/** Runs `command` while a client at each node writes, and another one is blocked. */
+async function amongClients(all: readonly GroupNode[], command: () => Promise<void>) {
+  let isOver = false;
+  const clients = all.map(async (node, index) => {
+    const popped = ask(node, `BLPOP {a}list${index} 0`);
+    using wire = dial(node, { ca: authority.cert });
+    for (let count = 1; !isOver; count++) {
+      expect(await wire.ask(`INCR {a}count${index}`)).toBe(`:${count}\r\n`);
+    }
+    await wire.ask(`RPUSH {a}list${index} job`);
+    expect(await popped).toEndWith(bulk("job"));
+  });
+  await Promise.all([...clients, command().finally(() => (isOver = true))]);
+  const events = ["leader.lost", "follower.lost", "progress.failed"];
+  expect(all.flatMap((node) => events.flatMap((event) => logged(node, event)))).toEqual([]);
+}
+
+function untilBlocked({ url }: GroupNode) {
+  const probe = () =>
+    fetch(`${url}/health`, { tls: { ca: authority.cert }, signal: AbortSignal.timeout(500) });
+  return waitUntil(
+    () =>
+      probe().then(
+        () => false,
+        () => true,
+      ),
+    { what: "the command to start" },
+  );
+}
+
+test("a leader is kept while it works, and replaced if it freezes in the middle", async () => {
+  const group = await nodes.group(() => ({
+    ...SECURE,
+    ...SCRIPTS,
+    FAILOVER_TIMEOUT: "1s",
+    DATA_DIR: directory(),
+  }));
+  const [leader, follower] = group;
+  for (const node of group) await untilLogged(node, '"featureLevel":2');
+  await amongClients(group, async () => {
+    expect(await ask(follower, ENDLESS)).toStartWith("-ERR The script took more than 4s");
+    expect(await ask(follower, ["EVAL", FILL, "1", "large"])).toBe(":1\r\n");
+  });
+
+  ask(leader, ENDLESS).catch(() => {});
+  await untilBlocked(leader);
+  leader.kill("SIGSTOP");
+  await waitUntil(async () => (await ask(follower, "SET after 1")) === OK, {
+    what: "a new leader",
+  });
+  expect(await ask(follower, "EXISTS {a}half")).toBe(":0\r\n");
+  expect(await ask(follower, "ZCARD large")).toBe(`:${MEMBERS}\r\n`);
+});
+
+test("the controller keeps a primary that works", async () => {
+  const env = { ...SECURE, HEARTBEAT_TIMEOUT: "2s", CHECK_INTERVAL: "100ms" };
+  const { controller, workers } = await nodes.cluster(directory(), env, () => SCRIPTS);
+  for (const node of workers) await untilLogged(node, '"featureLevel":2');
+  await amongClients(workers, async () => {
+    expect(await ask(workers[0], ENDLESS)).toStartWith("-ERR The script took more than 4s");
+  });
+  expect(controller.stdout()).not.toContain("worker_down");
+});
