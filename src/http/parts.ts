@@ -23,12 +23,14 @@ import type { ResponseMemory } from "./response/response-memory.ts";
 export interface AppOptions<Service, Measures> {
   readonly service: Service;
   readonly logger: Logger;
-  /** The maximum size of a value, in bytes of UTF-8 JSON text. */
+  /** The maximum size of a value, in bytes. */
   readonly maxValueBytes: number;
   /** The limit on the total bytes of large bodies that are being received. */
   readonly pendingBytes: number;
   /** Limits the size of large responses, and their total. Undefined for no limit of its own. */
   readonly maxMemoryBytes?: number;
+  /** Reports memory that a long response no longer needs. */
+  readonly madeGarbage?: (bytes: number) => void;
   /** How long another node may take to respond to a forwarded request. */
   readonly forwardTimeoutMs: number;
   /** The executable's version, shown in the OpenAPI document. */

@@ -3,6 +3,7 @@
 import { keyOfBytes } from "../api/keys.ts";
 import { checkValueBytes, TTL_MS_MAX, TTL_YEARS_MAX } from "../api/transaction.ts";
 import { refusal } from "../base/errors.ts";
+import { madeProgress } from "../base/progress.ts";
 import { DATABASES, storedKey } from "../entries/databases.ts";
 import type { Session } from "./client.ts";
 import { ReplyError } from "./reply.ts";
@@ -13,6 +14,8 @@ export const NO_INTEGER = "ERR value is not an integer or out of range";
 
 /** Returns the name under which the key is stored. */
 export function toKey(arg: string | undefined, { database }: Session): string {
+  // A command may have a million keys.
+  madeProgress();
   return storedKey(database, toClientKey(arg));
 }
 

@@ -2,6 +2,7 @@
 
 import type { RedisCall } from "../api/operations.ts";
 import { systemClock } from "../base/clock.ts";
+import { madeProgress } from "../base/progress.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { toKey } from "./arguments.ts";
 import type { Client, Command, KeyCommand, Plan, Session, ViewCommand } from "./client.ts";
@@ -62,6 +63,7 @@ export function keysOf({ keys }: Command, args: Args): Args {
 export function sharesOf(plans: readonly Pick<Plan, "operations">[], results: readonly Found[]) {
   let end = 0;
   return plans.map(({ operations }) => {
+    madeProgress();
     end += operations.length;
     return results.slice(end - operations.length, end);
   });

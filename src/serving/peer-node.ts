@@ -123,6 +123,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
         metrics,
         connections,
         recentEvents: logger.recent,
+        madeGarbage: (bytes) => garbage.made(bytes),
         redisClients: (limit) => redis?.clients(limit),
         access: security.access,
         overTls: security.certificates.server !== undefined,

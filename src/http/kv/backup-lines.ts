@@ -27,7 +27,8 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
     return `{${name},${about}${ends}}`;
   }
   // JSON text may contain line breaks between tokens.
-  return `{${name},${valueField(entry).replace(/[\r\n]+/g, " ")}${ends}}`;
+  const field = valueField(entry);
+  return `{${name},${type === undefined ? field.replace(/[\r\n]+/g, " ") : field}${ends}}`;
 }
 
 export function memberLine({ key, value }: ReadEntry, partition: number | undefined): string {

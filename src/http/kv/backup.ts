@@ -42,7 +42,8 @@ const CHASE_MS_MAX = 50;
 
 const encoder = new TextEncoder();
 
-export function backup({ service, connections, watches, responses, forwardTimeoutMs }: HttpParts) {
+export function backup(parts: HttpParts) {
+  const { service, connections, watches, responses, forwardTimeoutMs, madeGarbage } = parts;
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
 
@@ -55,7 +56,7 @@ export function backup({ service, connections, watches, responses, forwardTimeou
     request.signal.addEventListener("abort", () => moment.close());
     const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
     const currentPause = () => (connections?.isBusy(watches.size) ? pause : undefined);
-    const text = new BackupText(moment, service.backupLines(), currentPause);
+    const text = new BackupText(moment, service.backupLines(), currentPause, madeGarbage);
     return new Response(text.stream(format, stale), { headers });
   }
 
@@ -114,6 +115,7 @@ class BackupText {
   readonly #currentPause: () => typeof PAUSE | undefined;
   /** Any lines beyond these are what clients have written since the start. */
   readonly #firstLines: number;
+  readonly #madeGarbage: HttpParts["madeGarbage"];
   #slice = new TimeSlice(systemClock);
   #entries = 0;
   #others = 0;
@@ -127,7 +129,9 @@ class BackupText {
     moment: Source["watch"],
     firstLines: number,
     currentPause: () => typeof PAUSE | undefined,
+    madeGarbage: HttpParts["madeGarbage"],
   ) {
+    this.#madeGarbage = madeGarbage;
     this.#firstLines = firstLines;
     this.#moment = moment;
     this.#currentPause = currentPause;
@@ -179,6 +183,8 @@ class BackupText {
   }
 
   #bytes(text: string): Uint8Array {
+    // Each large value has been copied several times by now.
+    this.#madeGarbage?.(text.length);
     const bytes = encoder.encode(text);
     this.#checksum.update(bytes);
     return bytes;
