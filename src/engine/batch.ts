@@ -105,6 +105,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
 
   /** Whether a request in this batch may read the key. */
   passes(key: string): boolean {
+    madeProgress();
     if (this.#writes?.get(key) !== undefined) return true;
     return this.#leader.isCommitted(this.#leader.replica.sequenceOf(key));
   }

@@ -3,6 +3,7 @@
  * queues of all its keys. So requests for a key run in order of arrival, a busy key cannot starve
  * one of them, and the cost of a step does not depend on how many are waiting.
  */
+import { madeProgress } from "../base/progress.ts";
 import type { Request } from "./request.ts";
 
 export interface Ticket {
@@ -21,12 +22,16 @@ export class KeyQueues {
   }
 
   has(key: string): boolean {
+    madeProgress();
     return this.#queues.has(key);
   }
 
   add(request: Request, deadlineMs: number): Ticket {
-    const ticket = { request, keys: new Set(request.keys()), deadlineMs, behind: 0 };
-    for (const key of ticket.keys) {
+    const ticket = { request, keys: new Set<string>(), deadlineMs, behind: 0 };
+    for (const key of request.keys()) {
+      madeProgress();
+      if (ticket.keys.has(key)) continue;
+      ticket.keys.add(key);
       const queue = this.#queues.get(key);
       if (queue === undefined) {
         this.#queues.set(key, [ticket]);
@@ -41,6 +46,7 @@ export class KeyQueues {
   /** Removes a ticket that is first everywhere, and adds those that now are to `first`. */
   remove({ keys }: Ticket, first: Ticket[]): void {
     for (const key of keys) {
+      madeProgress();
       const queue = this.#queues.get(key) as Ticket[];
       queue.shift();
       const next = queue[0];

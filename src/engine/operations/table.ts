@@ -1,6 +1,7 @@
 /** Runs each operation with its handler. */
 
 import type { Operation } from "../../api/operations.ts";
+import { madeProgress } from "../../base/progress.ts";
 import { type DraftResult, failed } from "../results.ts";
 import type { View } from "../view.ts";
 import { CALL_HANDLERS } from "./calls.ts";
@@ -57,6 +58,7 @@ export function readsKey(operation: Operation): boolean {
 export function runOperations(operations: readonly Operation[], view: View): DraftResult[] {
   const results: DraftResult[] = [];
   for (const operation of operations) {
+    madeProgress();
     if (view.skipped > 0) {
       view.skipped -= 1;
       results.push(failed(operation.key, "skipped"));
