@@ -4,8 +4,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SLOW_COMMIT_MS } from "../../src/api/disk.ts";
 import type { ControllerStatus, StatusAnswer } from "../../src/api/status.ts";
+import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
+import { untilLogged } from "../support/guarded-nodes.ts";
 import {
   type GroupNode,
   startKvnode,
@@ -168,6 +170,26 @@ describe("a slow disk", () => {
     waitUntil(async () => (await statusOf(node)).reason?.includes("disk is slow"), {
       what: `${node.id} to report its slow disk`,
     });
+
+  test.if(CAN_SLOW_DISKS)("that hangs in a long command gets its leader replaced", async () => {
+    const [first = 0, second = 0] = freePorts(2);
+    const disk = slowDisk();
+    const [leader] = await startThree(
+      { ...disk, REDIS_PORT: String(first), SCRIPT_TIMEOUT: "60s" },
+      { REDIS_PORT: String(second) },
+      {},
+    );
+    await untilLogged(leader, '"featureLevel":2');
+    using atLeader = new Wire(first);
+    using atFollower = new Wire(second);
+    await atLeader.ask("SET before 1");
+    writeFileSync(disk.SLOW_FILE, "600000");
+    void atLeader.ask(["EVAL", "for i = 1, 100000 do redis.call('sadd', 'large', i) end", "0"]);
+    await waitUntil(async () => (await atFollower.ask("SET after 1")) === OK, {
+      what: "a new leader",
+    });
+    expect([":0\r\n", ":100000\r\n"]).toContain(await atFollower.ask("SCARD large"));
+  });
 
   test.if(CAN_SLOW_DISKS)("makes a leader hand over without failing a write", async () => {
     const [slow, ...others] = await startThree(slowDisk(), {}, {});

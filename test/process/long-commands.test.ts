@@ -10,7 +10,7 @@ const { nodes, directory } = redisNodes();
 const { tls, access, authority } = nodes.credentials;
 const SECURE = { ...tls, PEER_SECRET: access.PEER_SECRET, REPLICATION_TIMEOUT: "2s" };
 const SCRIPTS = { SCRIPT_TIMEOUT: "4s" };
-const MEMBERS = 150_000;
+const MEMBERS = 100_000;
 const FILL = `for i = 1, ${MEMBERS} do redis.call('zadd', KEYS[1], i, i) end return 1`;
 const ENDLESS = ["EVAL", "redis.call('set', KEYS[1], 1) while true do end", "1", "{a}half"];
 
@@ -38,7 +38,7 @@ async function amongClients(all: readonly GroupNode[], command: () => Promise<vo
 
 function untilBlocked({ url }: GroupNode) {
   const probe = () =>
-    fetch(`${url}/health`, { tls: { ca: authority.cert }, signal: AbortSignal.timeout(500) });
+    fetch(`${url}/health`, { tls: { ca: authority.cert }, signal: AbortSignal.timeout(200) });
   return waitUntil(
     () =>
       probe().then(
@@ -49,15 +49,20 @@ function untilBlocked({ url }: GroupNode) {
   );
 }
 
-test("a leader is kept while it works, and replaced if it freezes in the middle", async () => {
+async function startGroup() {
   const group = await nodes.group(() => ({
     ...SECURE,
     ...SCRIPTS,
     FAILOVER_TIMEOUT: "1s",
     DATA_DIR: directory(),
   }));
-  const [leader, follower] = group;
   for (const node of group) await untilLogged(node, '"featureLevel":2');
+  return group;
+}
+
+test("a leader is kept while it works, and replaced if it freezes in the middle", async () => {
+  const group = await startGroup();
+  const [leader, follower] = group;
   await amongClients(group, async () => {
     expect(await ask(follower, ENDLESS)).toStartWith("-ERR The script took more than 4s");
     expect(await ask(follower, ["EVAL", FILL, "1", "large"])).toBe(":1\r\n");
@@ -71,6 +76,20 @@ test("a leader is kept while it works, and replaced if it freezes in the middle"
   });
   expect(await ask(follower, "EXISTS {a}half")).toBe(":0\r\n");
   expect(await ask(follower, "ZCARD large")).toBe(`:${MEMBERS}\r\n`);
+});
+
+test("a leader that is killed in the middle leaves all or nothing", async () => {
+  const [leader, ...followers] = await startGroup();
+  const reply = ask(leader, ["EVAL", FILL, "1", "large"]);
+  await Promise.race([reply, untilBlocked(followers[0])]);
+  leader.kill("SIGKILL");
+  await waitUntil(async () => (await ask(followers[0], "SET after 1")) === OK, {
+    what: "a new leader",
+  });
+  const count = ["EVAL", "return #redis.call('zrange', KEYS[1], 0, -1)", "1", "large"];
+  const size = await ask(followers[0], count);
+  expect([`:${MEMBERS}\r\n`, (await reply) === "" && ":0\r\n"]).toContain(size);
+  for (const node of followers) expect(await ask(node, "ZCARD large")).toBe(size);
 });
 
 test("the controller keeps a primary that works", async () => {
