@@ -41,7 +41,6 @@ import { injectFaults } from "./faults.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { loadStorage } from "./load-storage.ts";
 import { type ServeInput, serveProcess } from "./process.ts";
-import { ProgressReports } from "./progress/progress-reports.ts";
 import type { Recipient } from "./progress/thread.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 
@@ -91,11 +90,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   return serveProcess({
     ...options,
     requestMsMax: longestRequestMs(configured),
-    peers: {
-      handlers: sockets.handlers,
-      // A loading node accepts no links, so the others consider it down.
-      upgrade: (request, server) => served !== undefined && sockets.upgrade(request, server),
-    },
+    // A loading node accepts no links, so the others consider it down.
+    peers: { ...sockets, upgrade: (...asked) => served !== undefined && sockets.upgrade(...asked) },
     whileStarting: (request) => (served ? undefined : answerLoading(request, configured, progress)),
     async start({ port, connections, security, stalls, stopping: signal, closeLast }) {
       const report = (phrase: string) => (progress = phrase);
@@ -149,11 +145,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       served.start();
       closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
       owner?.started({ service: anyKey, port, redisPort: redis?.port });
-      const recipients = () => recipientsOf(served as Served, faults);
-      const reports = owner ? undefined : new ProgressReports({ ...security, logger, recipients });
-      if (reports !== undefined) closeLast(reports);
       return {
-        tick: reports?.tick,
+        recipients: () => recipientsOf(served as Served, faults),
         fetch: (request) => fetchInTurn(app, request, garbage),
         end: () => Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]),
       };

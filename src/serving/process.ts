@@ -13,6 +13,8 @@ import type { ReadSettings } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
+import { ProgressReports } from "./progress/progress-reports.ts";
+import type { Recipient } from "./progress/thread.ts";
 import { type Security, startSecurity } from "./security.ts";
 import { StallMonitor } from "./stall-monitor.ts";
 import { startupStep } from "./start-failure.ts";
@@ -50,8 +52,8 @@ export interface Application {
   fetch(request: Request): Response | Promise<Response>;
   /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
   end(): unknown;
-  /** Called every 20 ms while the event loop turns. */
-  readonly tick?: (() => void) | undefined;
+  /** Who must hear of a long command. Undefined if the process runs no commands. */
+  readonly recipients?: () => readonly Recipient[];
 }
 
 export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
@@ -104,7 +106,10 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     });
     answer = (request) => application.fetch(request);
     started.resolve();
-    stalls.start(application.tick);
+    const recipients = owner ? undefined : application.recipients;
+    const reports = recipients && new ProgressReports({ ...security, logger, recipients });
+    if (reports !== undefined) stores.push(reports);
+    stalls.start(reports?.tick);
     logger.info("node.started", { version, url: server.newest.url.href, ...described });
     security.warn();
     logger.info("node.stopping", { signal: await stopSignal });
