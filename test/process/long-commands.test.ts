@@ -83,6 +83,7 @@ test("a leader that is killed in the middle leaves all or nothing", async () => 
   const reply = ask(leader, ["EVAL", FILL, "1", "large"]);
   await Promise.race([reply, untilBlocked(followers[0])]);
   leader.kill("SIGKILL");
+  expect(["", ":1\r\n"]).toContain(await reply);
   await waitUntil(async () => (await ask(followers[0], "SET after 1")) === OK, {
     what: "a new leader",
   });
