@@ -146,7 +146,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       closeLast(new Housekeeping({ node, storage, garbage, clock: systemClock, logger }));
       owner?.started({ service: anyKey, port, redisPort: redis?.port });
       return {
-        recipients: () => recipientsOf(served as Served, faults),
+        audience: { node, recipients: () => recipientsOf(served as Served, faults) },
         fetch: (request) => fetchInTurn(app, request, garbage),
         end: () => Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]),
       };
@@ -154,10 +154,10 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
   });
 }
 
-/** Those who would take this node's silence for a failure, if they understand progress reports. */
+/** Those who would take this node's silence for a failure. */
 function recipientsOf(served: Served, faults: LinkFaults | undefined): Recipient[] {
   const { node, directory, controllers = [] } = served;
-  if (node.featureLevel < 2 || directory.identity() === undefined) return [];
+  if (directory.isRemoved?.()) return [];
   return [
     ...directory.addresses().map((address) => ({ address, knownAs: node.hello.instance })),
     ...controllers.map((address) => ({ address, knownAs: node.settings.nodeId })),

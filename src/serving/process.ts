@@ -13,8 +13,7 @@ import type { ReadSettings } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
-import { ProgressReports } from "./progress/progress-reports.ts";
-import type { Recipient } from "./progress/thread.ts";
+import { type Audience, ProgressReports } from "./progress/progress-reports.ts";
 import { type Security, startSecurity } from "./security.ts";
 import { StallMonitor } from "./stall-monitor.ts";
 import { startupStep } from "./start-failure.ts";
@@ -53,7 +52,7 @@ export interface Application {
   /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
   end(): unknown;
   /** Who must hear of a long command. Undefined if the process runs no commands. */
-  readonly recipients?: () => readonly Recipient[];
+  readonly audience?: Audience;
 }
 
 export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
@@ -106,8 +105,8 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     });
     answer = (request) => application.fetch(request);
     started.resolve();
-    const recipients = owner ? undefined : application.recipients;
-    const reports = recipients && new ProgressReports({ ...security, logger, recipients });
+    const audience = owner ? undefined : application.audience;
+    const reports = audience && new ProgressReports({ ...security, ...audience, logger });
     if (reports !== undefined) stores.push(reports);
     stalls.start(reports?.tick);
     logger.info("node.started", { version, url: server.newest.url.href, ...described });

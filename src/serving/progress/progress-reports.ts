@@ -13,9 +13,13 @@ declare const KVNODE_PROGRESS_THREAD: string | undefined;
 const LINGER_MS = 60_000;
 const TICKS_PER_REFRESH = 5;
 
-export interface ProgressReportsParts {
-  readonly logger: Logger;
+export interface Audience {
+  readonly node: { readonly featureLevel: number };
   recipients(): readonly Recipient[];
+}
+
+export interface ProgressReportsParts extends Audience {
+  readonly logger: Logger;
   credentials(): DialCredentials;
 }
 
@@ -42,11 +46,13 @@ export class ProgressReports implements Reporter {
   readonly tick = (): void => {
     Atomics.add(this.#steps, 0, 1);
     this.#watch.tick();
-    if (this.#ticks++ % TICKS_PER_REFRESH === 0) this.#recipients = this.#parts.recipients();
+    const isDue = this.#ticks++ % TICKS_PER_REFRESH === 0 || this.#recipients.length === 0;
+    if (isDue) this.#recipients = this.#parts.recipients();
   };
 
   start(): void {
-    const recipients = this.#recipients;
+    // A long command is allowed from the moment that the level rises.
+    const recipients = this.#parts.node.featureLevel < 2 ? [] : this.#recipients;
     if (recipients.length === 0 && this.#thread === undefined) return;
     clearTimeout(this.#linger);
     const credentials = this.#parts.credentials();
