@@ -87,7 +87,8 @@ spec:
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           # Restart only a process that hangs: a node that is not ready recovers automatically.
           # With TLS all probes need `scheme: HTTPS`; they need no token.
-          livenessProbe: { httpGet: { path: /health, port: http }, failureThreshold: 6 }
+          # Three minutes, because a node does not answer during a long command.
+          livenessProbe: { httpGet: { path: /health, port: http }, failureThreshold: 18 }
           readinessProbe: { httpGet: { path: /ready, port: http }, periodSeconds: 2 }
           # Time for WARM_UP. /health answers while a large DATA_DIR loads.
           startupProbe: { httpGet: { path: /health, port: http }, periodSeconds: 2, failureThreshold: 90 }

@@ -1,9 +1,9 @@
 /** Runs Redis scripts within budgets for time and memory. See DESIGN.md. */
 
+import { refusal } from "../../base/errors.ts";
 import { Interpreter } from "./interpreter.ts";
 import { HostFailure } from "./redis-library.ts";
 import { BudgetExceeded, type Run, type Script } from "./run.ts";
-import { errorReply } from "./to-resp.ts";
 
 /** WebAssembly memory never shrinks, so an interpreter that has grown beyond this is dropped. */
 export const MAX_IDLE_BYTES = 32 * 1024 * 1024;
@@ -47,7 +47,7 @@ export class Lua {
     this.#interpreter = undefined;
   }
 
-  #use<T>(deadlineMs: number, work: (interpreter: Interpreter, untilMs: number) => T): T | string {
+  #use<T>(deadlineMs: number, work: (interpreter: Interpreter, untilMs: number) => T): T {
     let interpreter = this.#interpreter;
     let untilMs = deadlineMs;
     // An exception leaves the interpreter inconsistent, so it is kept only if there is none.
@@ -67,7 +67,10 @@ export class Lua {
       // The system has no memory left, or a pattern match has overflowed the native stack.
       if (error instanceof RangeError) throw new BudgetExceeded("memory");
       if (!(error instanceof WebAssembly.RuntimeError)) throw error;
-      return errorReply("ERR The script crashed the Lua interpreter, which has been restarted.");
+      throw refusal(
+        "invalid_request",
+        "The script crashed the Lua interpreter, so nothing was changed; simplify the script.",
+      );
     }
   }
 }

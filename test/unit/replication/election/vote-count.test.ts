@@ -326,7 +326,12 @@ describe("votes in doubt", () => {
 });
 
 test("in memory, members whose addresses are swapped are awaited, since they have data", () => {
-  const members = [0, 1, 2].map((slot) => ({ slot, address: `n${slot}`, role: "voter" as const }));
+  const members = [0, 1, 2].map((slot) => ({
+    slot,
+    name: `n${slot}`,
+    address: `n${slot}`,
+    role: "voter" as const,
+  }));
   const quorum = {
     ...stableQuorum(0),
     membership: {
