@@ -62,6 +62,7 @@ const TASKS = {
   "bench:remote": (args) => runMeasurement("remote", args),
   "bench:watchers": (args) => runMeasurement("watchers", args),
   "bench:backup": (args) => runMeasurement("backup", args),
+  "bench:backlog": (args) => runMeasurement("backlog", args),
   simulate: (args) => runInForeground(BUN, ["test/simulation/main.ts", ...args]),
   stories: (args) => runInForeground(BUN, ["test/simulation/stories/main.ts", ...args]),
   async fuzz(args) {

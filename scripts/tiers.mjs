@@ -55,6 +55,7 @@ export const LISTED = {
     "browser/lessons.test.ts",
     "browser/stories.test.ts",
     // Many processes or much data.
+    "bench/backlog-full.test.ts",
     "bench/peers.test.ts",
     "bench/queue.test.ts",
     "bench/quorum.test.ts",
