@@ -36,6 +36,7 @@ function library(name, path) {
 /** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
 const PURE_BASE =
   "^src/base/(databases|arrays|codec|collection-types|deadline-heap|invariant|errors|hash|utf8|" +
+  "binary-keys|packed-keys|largest-item|block-list|bytes|" +
   "progress|value-bytes)\\.ts$";
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
@@ -197,7 +198,7 @@ module.exports = {
       to: [
         inside("redis", "engine/operations", "engine/types", "security", "api", "entries", "base"),
         // Scripts and the commands on collections are functions over the view.
-        "^src/engine/view\\.ts$",
+        "^src/engine/(view|work|legacy/old-features)\\.ts$",
         ...OUTSIDE,
       ],
     }),

@@ -2,7 +2,7 @@
 
 import { isPackedKey, readKey, writeKey } from "./packed-keys.ts";
 import { madeProgress } from "./progress.ts";
-import { type TextBytes } from "./utf8.ts";
+import type { TextBytes } from "./utf8.ts";
 
 export interface Codec<T> {
   write(to: ByteWriter, value: T): void;

@@ -9,7 +9,7 @@ import type { Engine } from "../../api/engine.ts";
 import type { Downtime, Proposer, Waiter } from "../../api/proposer.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
-import { LongWork, sharedClockOf } from "../../base/long-work.ts";
+import { type LongWork, sharedClockOf } from "../../base/long-work.ts";
 import type { Entry, Write } from "../../entries/entry.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";

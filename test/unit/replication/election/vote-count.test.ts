@@ -344,7 +344,10 @@ test("in memory, members whose addresses are swapped are awaited, since they hav
       incarnationRecords: [],
     },
   };
-  const from = (slot: number) => ({ quorum, provenance: { slot } }) as Partial<VoteState>;
+  const from = (slot: number) => ({
+    quorum,
+    provenance: { slot, positions: [], history: [], rolledBack: undefined },
+  });
   const answers = { 0: from(2), 2: from(0) };
   const election = voteCountOf({ members: 3, inMemory: true, own: { quorum }, answers });
   expect(election.decide()).toMatchObject({ step: "wait", missing: [0, 2] });
