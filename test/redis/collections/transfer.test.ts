@@ -229,13 +229,13 @@ test("a token with a prefix exports and imports only its own collections", async
 
 test("a member that is too large stops an import before anything is written", async () => {
   const copy = await emptied(target);
-  const members = [...MANY, "x".repeat(100_000)].map((value) => ({ value }));
+  const members = [...MANY, "x".repeat(100_001)].map((value) => ({ value }));
   const stdin = JSON.stringify([
     { key: "a", value: 1 },
     { key: "list", type: "list", members },
   ]);
   const { stderr } = await runKvnode(["import", "-", "--node", target.url], { stdin });
-  expect(stderr).toMatch(/a member of "list" .* at least 100002/);
+  expect(stderr).toMatch(/a member of "list" .* at least 100001/);
   expect(await copy.dbsize()).toBe(0);
 });
 

@@ -34,7 +34,10 @@ function contentsOf(replica: Replica) {
   return {
     byKey,
     found: byKey.map(({ key }) => replica.get(key)),
-    byVersion: replica.above(0, ALL, ALL),
+    // The entries of one batch have no order.
+    byVersion: [
+      ...Map.groupBy(replica.above(0, ALL, ALL), ({ sequence }) => sequence).values(),
+    ].map((batch) => batch.toSorted((one, other) => (one.key < other.key ? -1 : 1))),
     expiring: [replica.expiredKeys(ALL, ALL), replica.expiredInternalKeys(ALL, ALL)],
     digest: replica.digest().toHex(),
   };
