@@ -106,6 +106,8 @@ export class View {
   isRemoving = false;
   /** Whether a value was stored while `isRemoving` was not set. */
   addsFirst = false;
+  /** Whether a member was removed without leaving a tombstone among the writes. */
+  removedPacked = false;
 
   constructor(source: ReadSource, interpreter = NO_INTERPRETER, batch = noBatch()) {
     this.#batch = batch;
@@ -118,6 +120,10 @@ export class View {
   /** The last write to each key. */
   get writes(): ByKey<Write> {
     return this.#writes;
+  }
+
+  get featureLevel(): number {
+    return this.#source.featureLevel ?? 0;
   }
 
   /** Undefined in a group. */
@@ -281,14 +287,22 @@ export class View {
     this.addsFirst ||= value !== undefined && !this.isRemoving;
   }
 
+  /** Counts the change of a member that has no entry of its own. */
+  countPacked(id: string, name: string, value: string | undefined): void {
+    this.work.readMember(id, name);
+    this.work.writtenBytes += name.length + (value?.length ?? 0);
+    this.addsFirst ||= value !== undefined && !this.isRemoving;
+    this.removedPacked ||= value === undefined;
+  }
+
   /** Unlike `put`, it counts only once, because it is repeated for each member. */
   putMetadata(item: Item): void {
     if (this.#write(item)) this.work.wrote("keys", true, item.key.length + item.value.length);
   }
 
-  /** Counts a lookup in the collection with this prefix. */
-  countRead(prefix: string, member: CollectionMember | undefined): void {
-    this.work.readMember(prefix, member?.name);
+  /** Counts a lookup in the collection with this ID. */
+  countRead(id: string, member: CollectionMember | undefined): void {
+    this.work.readMember(id, member?.name);
     if (member !== undefined) this.touchedBytes += member.name.length + member.value.length;
     this.checkTouched();
   }

@@ -66,9 +66,9 @@ export class Work {
   }
 
   /** Counts the lookup of a member. If it exists, `name` is its name or its rank. */
-  readMember(prefix: string, name: string | number | undefined): void {
+  readMember(id: string, name: string | number | undefined): void {
     this.#check("reads", ++this.membersRead);
-    if (this.#step() && name !== undefined) this.#see("members", prefix, name);
+    if (this.#step() && name !== undefined) this.#see("members", id, name);
   }
 
   foundKey(key: string): void {
@@ -129,8 +129,8 @@ export class Work {
     return this.#steps > 8 * STEPS && this.found !== undefined;
   }
 
-  #see(what: "members" | "keys", prefix: string, name: string | number): void {
-    const start = hashOf(prefix, HASH_SEED);
+  #see(what: "members" | "keys", id: string, name: string | number): void {
+    const start = hashOf(id, HASH_SEED);
     const hash = typeof name === "string" ? mixBits(hashOf(name, start)) : mixBits(start) + name;
     const [at, bit] = [(hash & (SEEN_BITS - 1)) >> 3, 1 << (hash & 7)];
     this.#seen ??= new Uint8Array(SEEN_BITS / 8);

@@ -19,12 +19,13 @@ interface Changes {
 }
 
 export class PendingMembers {
-  /** The IDs of the collections that the batch has created. */
+  /** The IDs of the collections whose members have become separate entries in this batch. */
   readonly created: string[] = [];
   readonly #sequence: number;
   readonly #byPrefix = new Map<string, Changes>();
   /** For each change of the current request, where it was recorded. */
   readonly #undo: Changes[] = [];
+  #ids = 0;
 
   /** `sequence` is the number that the batch will get. */
   constructor(sequence: number) {
@@ -33,9 +34,7 @@ export class PendingMembers {
 
   newId(type: CollectionType): string {
     const sequence = INJECTED_BUG === "collection-id-reused" ? 0 : this.#sequence;
-    const id = collectionId(type, sequence, this.created.length);
-    this.created.push(id);
-    return id;
+    return collectionId(type, sequence, this.#ids++);
   }
 
   record(prefix: string, change: MemberChange): void {

@@ -16,6 +16,7 @@ import {
 } from "../../entries/collections/member-entry.ts";
 import { memberToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
+import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import { absent } from "../results.ts";
@@ -67,7 +68,8 @@ export function pageAt(version: Version, operation: ReadMembers, source: ReadSou
 function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
   const item = view.live(view.outline(key));
   if (item === undefined || !isCollection(item.type)) return undefined;
-  const collection = new Collection(view, key, item.type);
+  const { extra, isPacked } = parseMetadata(item.value);
+  const collection = isPacked ? inStoredOrder(item.value) : new Collection(view, key, item.type);
   const { length } = collection;
   const offset = Math.min(length, collection.rank(position) + skip);
   const members = [];
@@ -83,8 +85,21 @@ function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
       next = formatCursor({ position: start, skip: rank - collection.rank(start) });
     }
   }
-  const lastId = hasIds(item.type) ? collection.extra : undefined;
+  const lastId = hasIds(item.type) ? extra : undefined;
   return JSON.stringify({ lastId, offset, members, next });
+}
+
+/** Orders packed members as their entries would be, so a cursor survives the change of form. */
+function inStoredOrder(metadata: string): Pick<Collection, "length" | "rank" | "at"> {
+  const placed = new PackedMembers(parseMetadata(metadata).extra)
+    .all()
+    .map((member) => ({ member, position: positionOf(member, metadata) }))
+    .sort((one, other) => (one.position < other.position ? -1 : 1));
+  return {
+    length: placed.length,
+    rank: (position) => placed.filter((each) => each.position < position).length,
+    at: (rank) => placed[rank]?.member as CollectionMember,
+  };
 }
 
 function formatCursor({ position, skip }: Cursor): string {

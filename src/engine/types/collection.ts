@@ -7,7 +7,12 @@
  * only committed members, and WATCH and watchers notice the change.
  */
 
-import { type CollectionType, hasIds } from "../../base/collection-types.ts";
+import {
+  type CollectionType,
+  hasIds,
+  hasScores,
+  mayBePacked,
+} from "../../base/collection-types.ts";
 import {
   type CollectionMember,
   isNamedByKey,
@@ -28,6 +33,7 @@ import {
   parseMetadata,
   toDigits,
 } from "../../entries/collections/metadata.ts";
+import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import type { MemberOrder } from "../collections/member-order.ts";
 import { type View, wrongType } from "../view.ts";
 
@@ -43,8 +49,11 @@ export class Collection {
   readonly key: string;
   readonly type: CollectionType;
   readonly #view: View;
-  /** Both are empty until it has an ID. */
+  /** Empty until it is created. */
   #id = "";
+  /** Set while it is small. It stays large once it has outgrown this form, until it is replaced. */
+  #packed: PackedMembers | undefined;
+  /** Empty unless its members are separate entries. */
   #prefix = "";
   #size = 0;
   #bytes = 0;
@@ -63,9 +72,16 @@ export class Collection {
     const item = view.live(view.outline(key));
     if (item === undefined) return;
     if (item.type !== type) throw wrongType(key);
-    const { id, size, bytes, extra } = parseMetadata(item.value);
-    [this.#id, this.#prefix, this.#exists] = [id, prefixOf(id), true];
-    [this.#size, this.#bytes, this.#extra] = [size, bytes, extra];
+    const { id, size, bytes, extra, isPacked } = parseMetadata(item.value);
+    this.#id = id;
+    this.#exists = true;
+    this.#size = size;
+    this.#bytes = bytes;
+    if (isPacked) this.#packed = new PackedMembers(extra);
+    else {
+      this.#prefix = prefixOf(id);
+      this.#extra = extra;
+    }
     this.#expiresAtMs = item.expiresAtMs;
   }
 
@@ -84,7 +100,7 @@ export class Collection {
    * failover that lost writes, as with a write quorum of 0. The command then corrects `size`.
    */
   get length(): number {
-    this.#size = this.#prefix === "" ? 0 : this.#order.size;
+    if (this.#prefix !== "") this.#size = this.#order.size;
     return this.#size;
   }
 
@@ -99,18 +115,25 @@ export class Collection {
   }
 
   get(name: string): string | undefined {
+    if (this.#packed !== undefined) {
+      const value = this.#packed.find(name);
+      this.#view.countRead(this.#id, value === undefined ? undefined : { name, value });
+      return value;
+    }
     return this.#prefix === "" ? undefined : this.#read(memberKey(this.#prefix, name))?.value;
   }
 
   /** The length of a member's value, which is not copied. */
   lengthOf(name: string): number | undefined {
+    if (this.#packed !== undefined) return this.get(name)?.length;
     const member = this.#prefix && this.#outline(memberKey(this.#prefix, name), name);
     return member ? valueLengthOf(member) : undefined;
   }
 
   /** Returns true if the member is new. */
   set(name: string, value: string): boolean {
-    if (this.#prefix === "") this.#create();
+    if (this.#id === "") this.#create();
+    if (this.#packed !== undefined) return this.#setPacked(this.#packed, name, value);
     const key = memberKey(this.#prefix, name);
     const old = this.#outline(key, name);
     if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
@@ -125,15 +148,21 @@ export class Collection {
 
   /** Returns true if the member existed. The last one takes the key with it, except in a stream. */
   delete(name: string): boolean {
+    if (this.#packed !== undefined) return this.#deletePacked(this.#packed, name);
     if (this.#prefix === "") return false;
     const key = memberKey(this.#prefix, name);
     const old = this.#outline(key, name);
-    if (old !== undefined) this.remove(old, key);
+    if (old !== undefined) this.#removeEntry(old, key);
     return old !== undefined;
   }
 
   /** Deletes a member that was just read with its value, without reading it again. */
-  remove(old: MemberOutline, key = memberKey(this.#prefix, old.name)): void {
+  remove(old: MemberOutline): void {
+    if (this.#packed !== undefined) this.#deletePacked(this.#packed, old.name);
+    else this.#removeEntry(old, memberKey(this.#prefix, old.name));
+  }
+
+  #removeEntry(old: MemberOutline, key: string): void {
     const { name } = old;
     this.#view.putMember(key, undefined);
     this.#record(key, old, undefined);
@@ -147,14 +176,15 @@ export class Collection {
    * followed by a name in a sorted set. It may be incomplete, or end with AFTER_ALL.
    */
   rank(position: string): number {
+    if (this.#packed !== undefined) return this.#packed.rank(position);
     return this.#prefix === "" ? 0 : this.#order.rank(this.#prefix + position);
   }
 
   /** The member with this rank, from 0 to `length` − 1. Without `values`, it may have none. */
   at(rank: number, values = true): CollectionMember {
-    const member = this.#order.at(rank, values);
+    const member = this.#packed?.at(rank) ?? this.#order.at(rank, values);
     this.#view.work.membersHeld += 1;
-    this.#view.countRead(this.#prefix, member);
+    this.#view.countRead(this.#id, member);
     return member;
   }
 
@@ -173,7 +203,7 @@ export class Collection {
     const order = this.#order;
     for (let step = start; step < end; step++) {
       const rank = from === "first" ? step : order.size - 1 - step;
-      this.#view.work.readMember(this.#prefix, rank);
+      this.#view.work.readMember(this.#id, rank);
       if (order.hasValueAt(rank, value)) return step;
     }
     return end;
@@ -221,6 +251,7 @@ export class Collection {
   /** Replaces all members, and keeps the TTL. The old ones are removed in the background. */
   replace(members: Iterable<CollectionMember>): void {
     [this.#id, this.#prefix, this.#size, this.#bytes] = ["", "", 0, 0];
+    this.#packed = undefined;
     for (const { name, value } of members) this.set(name, value);
     if (this.#size === 0 && this.#exists) this.#save();
   }
@@ -231,7 +262,7 @@ export class Collection {
    */
   scan(cursor: number, count: number): MemberPage {
     const prefix = this.#prefix;
-    if (prefix === "") return { members: [], cursor: 0 };
+    if (prefix === "") return { members: this.slice(), cursor: 0 };
     const slotOf = (key: string) =>
       fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
     const keys = new Set<string>();
@@ -259,7 +290,7 @@ export class Collection {
   #read(key: string): CollectionMember | undefined {
     const stored = this.#view.getMember(key);
     const member = stored === undefined ? undefined : memberOf(key, stored);
-    this.#view.countRead(this.#prefix, member);
+    this.#view.countRead(this.#id, member);
     return member;
   }
 
@@ -267,7 +298,7 @@ export class Collection {
     if (!isNamedByKey(key)) return this.#read(key);
     const { value, valueBytes } = this.#view.outlineMember(key) ?? {};
     const member = value === undefined ? undefined : { name, value, valueBytes };
-    this.#view.countRead(this.#prefix, member);
+    this.#view.countRead(this.#id, member);
     return member;
   }
 
@@ -277,7 +308,44 @@ export class Collection {
 
   #create(): void {
     this.#id = this.#view.pending.newId(this.type);
-    this.#prefix = prefixOf(this.#id);
+    if (mayBePacked(this.type) && this.#view.featureLevel >= 2)
+      this.#packed = new PackedMembers("");
+    else this.#unpack();
+  }
+
+  #setPacked(packed: PackedMembers, name: string, value: string): boolean {
+    const old = packed.find(name);
+    const size = this.#size + (old === undefined ? 1 : 0);
+    const bytes = this.#bytes + value.length + (old === undefined ? name.length : -old.length);
+    if (!PackedMembers.fits(name, size, bytes)) {
+      this.#unpack();
+      return this.set(name, value);
+    }
+    packed.put(name, value, hasScores(this.type));
+    this.#view.countPacked(this.#id, name, value);
+    this.#size = size;
+    this.#bytes = bytes;
+    this.#save();
+    return old === undefined;
+  }
+
+  #deletePacked(packed: PackedMembers, name: string): boolean {
+    const old = packed.find(name);
+    if (old === undefined) return false;
+    packed.remove();
+    this.#view.countPacked(this.#id, name, undefined);
+    this.#size -= 1;
+    this.#bytes -= name.length + old.length;
+    this.#save();
+    return true;
+  }
+
+  /** Gives each member its own entry. The ID stays, and with it the order of HTTP's pages. */
+  #unpack(): void {
+    const members = this.#packed?.all() ?? [];
+    [this.#packed, this.#prefix, this.#size, this.#bytes] = [undefined, prefixOf(this.#id), 0, 0];
+    this.#view.pending.created.push(this.#id);
+    for (const { name, value } of members) this.set(name, value);
   }
 
   #save(): void {
@@ -286,12 +354,13 @@ export class Collection {
       this.#view.delete(this.key);
       return;
     }
-    if (this.#prefix === "") this.#create();
+    if (this.#id === "") this.#create();
     const value = formatMetadata({
       id: this.#id,
       size: this.#size,
       bytes: this.#bytes,
-      extra: this.#extra,
+      extra: this.#packed?.text ?? this.#extra,
+      isPacked: this.#packed !== undefined,
     });
     this.#view.putMetadata({
       key: this.key,

@@ -15,6 +15,7 @@ import {
 import { toByteString } from "../../base/utf8.ts";
 import { hasManyControls, textIn } from "../../base/value-bytes.ts";
 import { type CollectionMember, SCORE_LENGTH } from "./member-entry.ts";
+import { PackedMembers } from "./packed-members.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
 import {
   areJoinedFields,
@@ -157,4 +158,9 @@ function numberIn(stored: string): number {
 function fieldsFromJson(json: unknown): string | undefined {
   const fields = Array.isArray(json) ? json.map(bytesFromJson) : [];
   return fields.every((field) => field !== undefined) ? joinFields(fields) : undefined;
+}
+
+/** The JSON text of each packed member. */
+export function packedToJson(type: CollectionType, packed: string): string[] {
+  return new PackedMembers(packed).all().map((one) => JSON.stringify(memberToJson(type, one)));
 }

@@ -1,6 +1,7 @@
 /**
- * The value of a collection's own key. It names the collection's members, which are separate
- * entries (member-entry.ts), and is written again by every command that changes one.
+ * The value of a collection's own key. It holds the members of a small collection
+ * (packed-members.ts), and names those of any other, which are separate entries (member-entry.ts).
+ * Every command that changes a member writes it again.
  */
 import { COLLECTION_TYPES, type CollectionType, DESCRIPTORS } from "../../base/collection-types.ts";
 
@@ -11,13 +12,17 @@ export const ID_LENGTH = 1 + SEQUENCE_DIGITS + INDEX_DIGITS;
 /** What a member takes in memory besides its name and value: its record, key and indexes. */
 export const MEMBER_BYTES = 96;
 
+/** Follows the ID if the members are packed. That needs feature level 2. */
+export const PACKED_MARK = "+".charCodeAt(0);
+
 export interface Metadata {
   readonly id: string;
   readonly size: number;
   /** The bytes of their names and values. */
   readonly bytes: number;
-  /** Whatever else the type keeps, such as a stream's last ID. */
+  /** The packed members, or whatever else the type keeps, such as a stream's last ID. */
   readonly extra: string;
+  readonly isPacked?: boolean;
 }
 
 /**
@@ -39,25 +44,26 @@ export function collectionId(type: CollectionType, sequence: number, index: numb
   return code + moved.join("");
 }
 
-export function formatMetadata({ id, size, bytes, extra }: Metadata): string {
-  return `${id}${size},${bytes},${extra}`;
+export function formatMetadata({ id, size, bytes, extra, isPacked }: Metadata): string {
+  return `${id}${isPacked ? "+" : ""}${size},${bytes},${extra}`;
 }
 
 export function parseMetadata(value: string): Metadata {
-  const sizeEnd = value.indexOf(",", ID_LENGTH);
-  const bytesEnd = value.indexOf(",", sizeEnd + 1);
-  return {
-    id: value.slice(0, ID_LENGTH),
-    size: Number(value.slice(ID_LENGTH, sizeEnd)),
-    bytes: Number(value.slice(sizeEnd + 1, bytesEnd)),
-    extra: value.slice(bytesEnd + 1),
-  };
+  const isPacked = value.charCodeAt(ID_LENGTH) === PACKED_MARK;
+  let at = isPacked ? ID_LENGTH + 1 : ID_LENGTH;
+  let size = 0;
+  let bytes = 0;
+  for (; value.charCodeAt(at) >= FIRST_DIGIT; at++)
+    size = 10 * size + value.charCodeAt(at) - FIRST_DIGIT;
+  while (value.charCodeAt(++at) >= FIRST_DIGIT)
+    bytes = 10 * bytes + value.charCodeAt(at) - FIRST_DIGIT;
+  return { id: value.slice(0, ID_LENGTH), size, bytes, extra: value.slice(at + 1), isPacked };
 }
 
 /** The memory of the members of the collection with this metadata value. */
 export function memoryOfMembers(value: string): number {
-  const { size, bytes } = parseMetadata(value);
-  return bytes + MEMBER_BYTES * size;
+  const { size, bytes, extra, isPacked } = parseMetadata(value);
+  return isPacked ? extra.length : bytes + MEMBER_BYTES * size;
 }
 
 const FIRST_DIGIT = 0x30;

@@ -13,7 +13,7 @@ import {
   prefixOf,
   SCORED_KIND,
 } from "../collections/member-entry.ts";
-import { ID_LENGTH } from "../collections/metadata.ts";
+import { ID_LENGTH, PACKED_MARK } from "../collections/metadata.ts";
 import type { Entry } from "../entry.ts";
 import { isCollection } from "../value.ts";
 import type { EntryStore } from "./entry-store.ts";
@@ -39,6 +39,8 @@ export class CollectionIndex {
   #isScored = false;
   /** The target among the owners starts with an ID. */
   #ownerTarget = "";
+  /** How many collections are packed. They own no entries, so they are in neither index. */
+  #packed = 0;
 
   constructor(store: EntryStore) {
     this.#store = store;
@@ -52,7 +54,7 @@ export class CollectionIndex {
 
   /** The number of keys that hold a collection. */
   get keys(): number {
-    return this.#owners.size;
+    return this.#owners.size + this.#packed;
   }
 
   /** How many of all members sort before this; see `sortKeyOf`. */
@@ -123,9 +125,10 @@ export class CollectionIndex {
   /** Whether this entry, which replaces the record, takes the same place in the indexes. */
   keepsPlace(number: number, entry: Entry): boolean {
     if (this.#records.isCollection(number)) {
-      if (!isCollection(entry.type)) return false;
+      if (this.#records.isPacked(number) || !isCollection(entry.type)) return false;
       this.#ownerTarget = entry.value ?? "";
-      return this.#compareOwner(number, 0) === 0;
+      const isPacked = this.#ownerTarget.charCodeAt(ID_LENGTH) === PACKED_MARK;
+      return !isPacked && this.#compareOwner(number, 0) === 0;
     }
     const kind = this.#records.memberKind(number);
     return (
@@ -138,23 +141,29 @@ export class CollectionIndex {
 
   /** Call this right after any entry is stored, while the store's probe holds its key. */
   add(number: number): void {
-    if (this.#records.isCollection(number)) this.#ownersAt(this.#idIn(number)).add(number);
-    else if (this.#targetsMember(number)) this.#members.add(number);
+    if (!this.#records.isCollection(number)) {
+      if (this.#targetsMember(number)) this.#members.add(number);
+    } else if (this.#records.isPacked(number)) this.#packed += 1;
+    else this.#ownersAt(this.#idIn(number)).add(number);
   }
 
   /** Call this after an entry was looked up, and before it is removed or replaced. */
   remove(number: number): void {
-    if (this.#records.isCollection(number)) {
+    if (!this.#records.isCollection(number)) {
+      if (this.#targetsMember(number)) this.#members.remove(number);
+    } else if (this.#records.isPacked(number)) this.#packed -= 1;
+    else {
       const id = this.#idIn(number);
       this.#ownersAt(id).remove(number);
       this.onReleased?.(id);
-    } else if (this.#targetsMember(number)) this.#members.remove(number);
+    }
   }
 
   /** Call this right after the store has given a record another number. */
   renumber(from: number, to: number): void {
-    if (this.#records.isCollection(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
-    else if (this.#targetsMember(to)) this.#members.renumber(from, to);
+    if (!this.#records.isCollection(to)) {
+      if (this.#targetsMember(to)) this.#members.renumber(from, to);
+    } else if (!this.#records.isPacked(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
   }
 
   #ownersAt(id: string): RankedIndex {

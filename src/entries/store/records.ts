@@ -26,7 +26,7 @@ import {
   valueStartAt,
 } from "../body.ts";
 import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
-import { parseMetadata } from "../collections/metadata.ts";
+import { ID_LENGTH, PACKED_MARK, parseMetadata } from "../collections/metadata.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX } from "../internal-keys.ts";
 import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
@@ -77,6 +77,12 @@ export class Records {
 
   isCollection(number: number): boolean {
     return isCollectionAt(this.#locate(number).bytes, this.#bodyStart);
+  }
+
+  /** For a collection, whether it holds its members itself. */
+  isPacked(number: number): boolean {
+    const { bytes } = this.#locate(number);
+    return bytes[valueStartAt(bytes, this.#bodyStart) + ID_LENGTH] === PACKED_MARK;
   }
 
   /** For the key of a collection's member, the code of its kind. Otherwise 0. */

@@ -2,7 +2,7 @@
 
 import { isBinaryKey, keyToBase64 } from "../../base/binary-keys.ts";
 import { idOfMember, memberOf, shortNameIn } from "../../entries/collections/member-entry.ts";
-import { lastIdField, memberToJson } from "../../entries/collections/member-json.ts";
+import { lastIdField, memberToJson, packedToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
@@ -22,8 +22,8 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
   if (value === undefined) return `{${name}}`;
   const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(sinceMs + ttlMs)}`;
   if (isCollection(type)) {
-    const { id, extra } = parseMetadata(value);
-    const about = `"type":"${type}","id":${idText(id, partition)}${lastIdField(type, extra)}`;
+    const { extra } = parseMetadata(value);
+    const about = `"type":"${type}","id":${ownIdText(entry, partition)}${lastIdField(type, extra)}`;
     return `{${name},${about}${ends}}`;
   }
   // JSON text may contain line breaks between tokens.
@@ -37,6 +37,21 @@ export function memberLine({ key, value }: ReadEntry, partition: number | undefi
   if (value === undefined) return `${head},"removed":"${btoa(shortNameIn(key))}"}`;
   const member = memberToJson(typeOfId(id), memberOf(key, value), true);
   return `${head},"member":${JSON.stringify(member)}}`;
+}
+
+/** The lines of the members that this key's entry holds itself. */
+export function packedLines(entry: ReadEntry, partition: number | undefined): string[] {
+  const { type, value } = entry;
+  if (!isCollection(type) || value === undefined) return [];
+  const { extra, isPacked } = parseMetadata(value);
+  const id = ownIdText(entry, partition);
+  return isPacked ? packedToJson(type, extra).map((it) => `{"in":${id},"member":${it}}`) : [];
+}
+
+/** Each version of a packed collection gets another ID, which discards the earlier members. */
+function ownIdText({ value = "", epoch, sequence }: ReadEntry, partition: number | undefined) {
+  const { id, isPacked } = parseMetadata(value);
+  return idText(isPacked ? `${epoch}.${sequence}/${id}` : id, partition);
 }
 
 /** Adapts a line of a backup that started this much later. */

@@ -28,7 +28,7 @@ import { parseBody } from "../request/json-body.ts";
 import { countOf, type Query } from "../request/query.ts";
 import { jsonOf, LINES_HEADERS, STREAMED } from "../response/answers.ts";
 import { route } from "../route.ts";
-import { delayedLine, keyLine, memberLine } from "./backup-lines.ts";
+import { delayedLine, keyLine, memberLine, packedLines } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
 import { PARTITION_IN_QUERY } from "./contents.ts";
 import { databasesInUse, FIRST_KEY } from "./list.ts";
@@ -114,7 +114,7 @@ class BackupText {
   /** Returns undefined if no other requests are active. */
   readonly #currentPause: () => typeof PAUSE | undefined;
   /** Any lines beyond these are what clients have written since the start. */
-  readonly #firstLines: number;
+  #firstLines: number;
   readonly #madeGarbage: HttpParts["madeGarbage"];
   #slice = new TimeSlice(systemClock);
   #entries = 0;
@@ -216,7 +216,11 @@ class BackupText {
       ? this.#binary === 0
       : databaseOf(key) > 0 && this.#others === 0;
     if (value === undefined && isFirstOfKind) return "";
-    return this.#counted(keyLine(entry, partition, this.#sinceMs()));
+    const lines = packedLines(entry, partition);
+    // The estimate counts entries, and these members have none.
+    this.#firstLines += lines.length;
+    lines.push(keyLine(entry, partition, this.#sinceMs()));
+    return lines.map((line) => this.#counted(line)).join("");
   }
 
   #counted(line: string): string {

@@ -91,6 +91,9 @@ function copyOptions(args: Args, { database }: Session) {
   return options;
 }
 
+/** A collection's ID and counts. */
+const METADATA_BYTES = 20;
+
 /** A key's share of the data that MAX_MEMORY limits. */
 function usage(args: Args, session: Session): Plan {
   // SAMPLES is checked as in Redis, but the size is known without sampling.
@@ -105,7 +108,7 @@ function usage(args: Args, session: Session): Plan {
       if (value === undefined) return nil(session.protocol);
       const expires = ttlMs !== undefined;
       const header = bodyLength({ key, value: "", ...(expires && { expiresAtMs: ttlMs }) });
-      const data = isCollection(type) ? value.length + memoryOfMembers(value) : Number(value);
+      const data = isCollection(type) ? METADATA_BYTES + memoryOfMembers(value) : Number(value);
       return integer(
         ENTRY_BYTES + utf8Length(key) + header + data + (expires ? EXPIRY_INDEX_BYTES : 0),
       );

@@ -7,7 +7,7 @@ import {
   prefixOf,
   sortKeyOf,
 } from "../../entries/collections/member-entry.ts";
-import { lastIdField, memberToJson } from "../../entries/collections/member-json.ts";
+import { lastIdField, memberToJson, packedToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { type Entry, versionOf } from "../../entries/entry.ts";
@@ -64,9 +64,10 @@ export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Genera
   const ttl = Number.isFinite(ttlMs) ? `,"ttl":"${ttlMs}ms"` : "";
   if (entry.value === undefined || ttlMs <= 0) yield `{${key},"deleted":true}\n`;
   else if (isCollection(entry.type)) {
-    const { id, extra } = parseMetadata(entry.value);
+    const { id, extra, isPacked } = parseMetadata(entry.value);
     yield `{${key},"type":"${entry.type}"${lastIdField(entry.type, extra)}${ttl},"members":[`;
-    yield* membersOf(id, replica);
+    if (isPacked) yield packedToJson(entry.type, extra).join();
+    else yield* membersOf(id, replica);
     yield "]}\n";
   } else {
     const { value, raw } = toJson(entry);

@@ -12,7 +12,7 @@ import { hasRedis70, portOf, redisNodes } from "../nodes.ts";
 import { Wire } from "../wire.ts";
 import { HASHES } from "./hashes.ts";
 import { LISTS } from "./lists.ts";
-import { key, line, of, often, type RandomCommands } from "./random-lines.ts";
+import { key, LONG, line, of, often, type RandomCommands } from "./random-lines.ts";
 import { SETS } from "./sets.ts";
 import { SORTED_SETS } from "./sorted-sets.ts";
 import { STREAMS } from "./streams.ts";
@@ -127,10 +127,16 @@ describe.skipIf(!hasRedis)("random commands get the replies of Redis 7.0", () =>
 
   afterAll(() => redis.kill("SIGKILL"));
 
-  test.each(Object.keys(TYPES))("on %s", async (name) => {
+  // A long name soon gives each member its own entry. Without any, a collection stays packed.
+  test.each([
+    ...Object.keys(TYPES).map((name) => [name, "long"]),
+    ...["hashes", "sets", "sorted sets"].map((name) => [name, "short"]),
+  ])("on %s with %s names", async (name, names) => {
     const type = TYPES[name] as RandomCommands;
     for (const [index, run] of RUNS.entries()) {
-      const lines = linesOf(type, 10 * SEED + index, run.blocks);
+      const lines = linesOf(type, 10 * SEED + index, run.blocks).map((one) =>
+        names === "long" ? one : one.replaceAll(LONG, "\xe9"),
+      );
       const expected = await play(redisPort, lines, run, type);
       const found = await play(portOf(places[run.place]), lines, run, type);
       // Every reply after the first difference would differ too.

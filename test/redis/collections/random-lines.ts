@@ -28,7 +28,7 @@ export const often = (arbitrary: Words, weight = 4) => ({ arbitrary, weight });
 /** `@s` holds a string. */
 export const key = of("@a|@a|@a|@a|@b|@b|@b|@c|@c|@s");
 
-const LONG = "\xe9".repeat(127);
+export const LONG = "\xe9".repeat(127);
 /** Few enough to collide. The long ones lie around the length that an entry's key holds. */
 export const member = fc.oneof(
   of("a|b|c|d|e|f|10|9||\xff\x00|\xc3\xa9"),

@@ -6,6 +6,7 @@ import { createEngine } from "../../../src/engine/engine.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import { prefixOf } from "../../../src/entries/collections/member-entry.ts";
 import { parseMetadata } from "../../../src/entries/collections/metadata.ts";
+import { PackedMembers } from "../../../src/entries/collections/packed-members.ts";
 import { isCollection } from "../../../src/entries/value.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
@@ -86,15 +87,17 @@ export class CollectionChecks {
   }
 }
 
-/** The collection under this key, even if it has expired. */
+/** The collection under this key, even if it has expired. `size` counts its own entries. */
 function read(replica: Replica, key: string) {
   const entry = replica.get(key);
   if (entry?.value === undefined || !isCollection(entry.type)) return undefined;
-  const { id, size, bytes } = parseMetadata(entry.value);
+  const { id, size, bytes, extra, isPacked } = parseMetadata(entry.value);
   const order = new MemberOrder(replica.collections, prefixOf(id));
-  const members = Array.from({ length: order.size }, (_, rank) => order.at(rank));
+  const members = isPacked
+    ? new PackedMembers(extra).all()
+    : Array.from({ length: order.size }, (_, rank) => order.at(rank));
   const found = members.reduce((sum, { name, value }) => sum + name.length + value.length, 0);
   const items = members.map(({ name, value }) => (entry.type === "list" ? value : [name, value]));
   const text = `${key}, a ${entry.type} of ${size}, has ${JSON.stringify(items)}`;
-  return { text, size, isWhole: members.length === size && found === bytes };
+  return { text, size: isPacked ? 0 : size, isWhole: members.length === size && found === bytes };
 }

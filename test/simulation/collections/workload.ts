@@ -3,6 +3,7 @@
 import type { Operation } from "../../../src/api/operations.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
+import { INLINE_LENGTH } from "../../../src/entries/collections/member-entry.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 
@@ -43,7 +44,8 @@ export interface Drawing {
 }
 
 const TWO_KEYS = ["RPOPLPUSH", "BRPOPLPUSH", "RENAME", "COPY"];
-const NAMES = ["a", "b", "c", "d", "e", "f"];
+/** The long one turns a packed collection into one entry per member. */
+const NAMES = ["a", "b", "c", "d", "e", "f".repeat(INLINE_LENGTH + 1)];
 
 /** A Redis command as the port hands it to the engine. */
 export function call(...args: string[]): Operation {

@@ -11,7 +11,7 @@ import { Leader } from "../../../src/replication/leader/leader.ts";
 import { NOTHING } from "../../../src/replication/leader/progress.ts";
 import { TombstoneDropper } from "../../../src/replication/tombstone-dropper.ts";
 import { ManualLeader } from "./manual-leader.ts";
-import { ViewLeader } from "./view-leader.ts";
+import { UnpackedLeader } from "./view-leader.ts";
 
 /** Without its quota, a step handles about 2,000 entries. */
 const WRITES_PER_STEP = 2_500;
@@ -69,7 +69,7 @@ test.each([
   expect(quota.take({ stored: 2 * stored })).toBe(STEP_ENTRIES);
 });
 
-function addSets(leader: ViewLeader, keys: string[], members = 1): Promise<void> {
+function addSets(leader: UnpackedLeader, keys: string[], members = 1): Promise<void> {
   return leader.run("any", (view) => {
     for (const key of keys) {
       const set = new MemberSet(view, key);
@@ -82,7 +82,7 @@ test.each([
   ["large collections", 1, WRITES_PER_STEP],
   ["many collections", WRITES_PER_STEP, 1],
 ])("cleanup gains on a steady writer that deletes %s", async (_, collections, members) => {
-  const leader = new ViewLeader();
+  const leader = new UnpackedLeader();
   // This ends the new leader's check of all collections, which would help.
   leader.engine.tick();
   for (const step of STEPS) {
@@ -96,7 +96,7 @@ test.each([
 });
 
 test("cleanup spreads what it owes over steps that do not wait for a commit", async () => {
-  const leader = new ViewLeader();
+  const leader = new UnpackedLeader();
   await addSets(leader, ["replaced"], 36_000);
   leader.cleanUp();
   await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
@@ -110,7 +110,7 @@ test("cleanup spreads what it owes over steps that do not wait for a commit", as
 });
 
 test("a large writer waits for short steps of cleanup, and other commands do not", async () => {
-  const leader = new ViewLeader();
+  const leader = new UnpackedLeader();
   leader.engine.tick();
   await addSets(leader, ["replaced"], 28_000);
   await leader.finish(leader.redis({ do: "delete", key: "replaced" }));
@@ -130,7 +130,7 @@ test("a large writer waits for short steps of cleanup, and other commands do not
 });
 
 test("the check of all collections gains on a steady writer that creates them", async () => {
-  const leader = new ViewLeader();
+  const leader = new UnpackedLeader();
   await addSets(leader, ["early"]);
   for (const step of STEPS) {
     await addSets(leader, keysOf(step));

@@ -51,3 +51,8 @@ export class ViewLeader extends ManualLeader {
     }
   }
 }
+
+/** Gives each member its own entry, even in a small collection. */
+export class UnpackedLeader extends ViewLeader {
+  override featureLevel = 1;
+}

@@ -18,5 +18,5 @@ test("later IDs differ from all others, and are valid in keys and metadata", () 
   expect(new Set(ids).size).toBe(ids.length);
   expect(new Set(ids.map((id) => Buffer.byteLength(id)))).toEqual(new Set([ID_LENGTH]));
   const all = ids.map((id) => ({ id, size: 1, bytes: 2, extra: "" }));
-  expect(all.map(formatMetadata).map(parseMetadata)).toEqual(all);
+  expect(all.map(formatMetadata).map(parseMetadata)).toMatchObject(all);
 });

@@ -1,0 +1,127 @@
+/**
+ * The members of a small hash, set or sorted set, in one byte string within its metadata. Each is
+ * its name and its value, both preceded by their length. A length takes one byte below 128, and
+ * otherwise two. A sorted set is in order; the others are in order of insertion.
+ *
+ * Commands work on the string itself. At this size, walking it is quicker than building an index.
+ */
+import { type CollectionMember, INLINE_LENGTH } from "./member-entry.ts";
+
+/** Every change replicates the whole string, so beyond this, separate entries are cheaper. */
+export const PACKED_MAX = { members: 64, bytes: 2_048 };
+
+const LONG = 0x80;
+
+export class PackedMembers {
+  text: string;
+  /** The member that was parsed last: its rank, its start, and the bounds of its two parts. */
+  #rank = -1;
+  #start = 0;
+  #nameStart = 0;
+  #nameEnd = 0;
+  #valueStart = 0;
+  #end = 0;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+
+  /** Whether a collection with this member may be packed. */
+  static fits(name: string, size: number, bytes: number): boolean {
+    return size <= PACKED_MAX.members && bytes <= PACKED_MAX.bytes && name.length <= INLINE_LENGTH;
+  }
+
+  /** Returns the member's value. `put` and `remove` then apply to this member. */
+  find(name: string): string | undefined {
+    const { text } = this;
+    for (this.#rewind(); this.#next(); ) {
+      const start = this.#nameStart;
+      if (this.#nameEnd - start !== name.length) continue;
+      // Names often differ only at their end.
+      let at = name.length - 1;
+      while (at >= 0 && text.charCodeAt(start + at) === name.charCodeAt(at)) at--;
+      if (at < 0) return text.slice(this.#valueStart, this.#end);
+    }
+    return undefined;
+  }
+
+  /** Replaces the member that `find` has found, or else adds one. */
+  put(name: string, value: string, isScored: boolean): void {
+    if (isScored) {
+      this.remove();
+      this.rank(value + name);
+      this.#end = this.#start;
+    }
+    this.#splice(lengthOf(name) + name + lengthOf(value) + value);
+  }
+
+  remove(): void {
+    this.#splice("");
+  }
+
+  /** In a sorted set, how many members sort before this score and name. */
+  rank(position: string): number {
+    for (this.#rewind(); this.#next() && this.#isBefore(position); );
+    return this.#rank;
+  }
+
+  at(rank: number): CollectionMember {
+    if (rank < this.#rank) this.#rewind();
+    while (this.#rank < rank) this.#next();
+    const name = this.text.slice(this.#nameStart, this.#nameEnd);
+    return { name, value: this.text.slice(this.#valueStart, this.#end) };
+  }
+
+  all(): CollectionMember[] {
+    const members: CollectionMember[] = [];
+    for (this.#rewind(); this.#next(); ) members.push(this.at(this.#rank));
+    return members;
+  }
+
+  #isBefore(position: string): boolean {
+    const { text } = this;
+    const length = this.#end - this.#valueStart;
+    for (let at = 0; at < length; at++) {
+      const order = text.charCodeAt(this.#valueStart + at) - position.charCodeAt(at);
+      // It is NaN if the position has ended.
+      if (order !== 0) return order < 0;
+    }
+    return text.slice(this.#nameStart, this.#nameEnd) < position.slice(length);
+  }
+
+  #splice(member: string): void {
+    this.text = this.text.slice(0, this.#start) + member + this.text.slice(this.#end);
+    this.#rewind();
+  }
+
+  #rewind(): void {
+    this.#rank = -1;
+    this.#end = 0;
+  }
+
+  /** Parses the next member. After the last one, it returns false and stands at the end. */
+  #next(): boolean {
+    const { text } = this;
+    let at = this.#end;
+    this.#rank += 1;
+    this.#start = at;
+    // The test also ends a walk through a malformed string, which makes `at` NaN.
+    if (!(at < text.length)) return false;
+    let length = text.charCodeAt(at++);
+    if (length >= LONG) length = ((length - LONG) << 8) + text.charCodeAt(at++);
+    this.#nameStart = at;
+    at += length;
+    this.#nameEnd = at;
+    length = text.charCodeAt(at++);
+    if (length >= LONG) length = ((length - LONG) << 8) + text.charCodeAt(at++);
+    this.#valueStart = at;
+    this.#end = at + length;
+    return true;
+  }
+}
+
+function lengthOf({ length }: string): string {
+  return length < LONG
+    ? String.fromCharCode(length)
+    : String.fromCharCode(LONG + (length >> 8), length & 0xff);
+}
