@@ -366,7 +366,7 @@ export class ByteReader {
       throw new FrameError(`a string is longer than ${bytesMax} bytes`);
     }
     const start = this.skip(length);
-    const text = this.#buffer.toString("utf8", start, start + length);
+    const text = this.bytes.utf8Slice(start, start + length);
     // Invalid bytes decode to U+FFFD, so only a string that contains it needs the strict check.
     if (text.includes("\ufffd")) {
       return strict(this.#buffer.subarray(start, start + length));

@@ -46,7 +46,8 @@ export class Work {
   /** Set by a script. Only distinct keys and members count then, after the first few steps. */
   found: { keys: number; members: number } | undefined;
   readonly #source: ReadSource;
-  readonly #written = { members: 0, keys: 0 };
+  #membersWritten = 0;
+  #keysWritten = 0;
   #membersChanged = 0;
   #steps = 0;
   #seen: Uint8Array | undefined;
@@ -78,7 +79,7 @@ export class Work {
   /** `isNew` is false if the request has written that entry before. */
   wrote(what: "members" | "keys", isNew: boolean, bytes: number): void {
     this.writtenBytes += bytes;
-    if (isNew) this.#check(what, ++this.#written[what]);
+    if (isNew) this.#check(what, what === "keys" ? ++this.#keysWritten : ++this.#membersWritten);
     if (what === "members") this.#membersChanged += 1;
     this.#step();
   }
@@ -87,7 +88,7 @@ export class Work {
     const bytes =
       MEMORY.perRead * (this.membersHeld + furtherReads) +
       MEMORY.perMember * this.#membersChanged +
-      MEMORY.perKey * this.#written.keys +
+      MEMORY.perKey * this.#keysWritten +
       MEMORY.perWrittenByte * this.writtenBytes;
     const bytesMax = this.#source.workBytesMax ?? Number.POSITIVE_INFINITY;
     if (bytes <= bytesMax) return;

@@ -28,16 +28,24 @@ export class KeyProbe {
       return;
     }
     let hash = HASH_SEED;
+    let length = 0;
     for (let at = 0; at < key.length; at++) {
-      const unit = key.charCodeAt(at);
+      let unit = key.charCodeAt(at);
       if (unit > 0x7f) {
-        this.#setUnicode(key);
-        return;
+        if (unit > 0x7ff || 2 * key.length > LONGEST_KEY_BYTES) {
+          this.#setUnicode(key);
+          return;
+        }
+        // The key of every list element has some characters of two bytes.
+        const first = 0xc0 | (unit >> 6);
+        bytes[length++] = first;
+        hash = Math.imul(hash ^ first, HASH_FACTOR);
+        unit = 0x80 | (unit & 0x3f);
       }
-      bytes[at] = unit;
+      bytes[length++] = unit;
       hash = Math.imul(hash ^ unit, HASH_FACTOR);
     }
-    this.length = key.length;
+    this.length = length;
     this.hash = mixBits(hash);
   }
 

@@ -44,6 +44,8 @@ const GC_PAUSE_NEAR_LIMIT = 115;
 /** Up to this length, a loop copies a string faster than a native call. */
 const SHORT_STRING = 24;
 
+const RECENT_STRINGS = 1_024;
+
 /** Beyond this length, copying a string takes much longer than reading the clock. */
 const LONG_STRING = 1024;
 
@@ -69,6 +71,8 @@ export class Machine {
   #words!: Int32Array;
   #doubles!: Float64Array;
   readonly #global: number;
+  /** Short strings by address. Commands and fields repeat, and a copy must be hashed again. */
+  readonly #recent = new Array<string>(RECENT_STRINGS).fill("");
   #deadlineMs = Number.POSITIVE_INFINITY;
   /** See ScriptHost. */
   #extend: ((lateMs: number) => number) | undefined;
@@ -180,7 +184,16 @@ export class Machine {
   /** Copies the string in a slot. */
   stringAt(slot: number): string {
     const string = this.int(slot);
-    return this.text(string + STRING.bytes, this.int(string + STRING.length));
+    const [start, length] = [string + STRING.bytes, this.int(string + STRING.length)];
+    if (length > SHORT_STRING) return this.text(start, length);
+    const index = (string >> 3) % RECENT_STRINGS;
+    const recent = this.#recent[index] as string;
+    let same = recent.length === length ? 0 : -1;
+    while (same >= 0 && same < length && recent.charCodeAt(same) === this.#bytes[start + same]) {
+      same++;
+    }
+    if (same !== length) this.#recent[index] = this.text(start, length);
+    return this.#recent[index] as string;
   }
 
   /** Copies an argument that must be a string or a number. */
