@@ -8,10 +8,10 @@ const STEPS_PER_CALL = 64;
 /** Copying or storing this much counts as one step. */
 export const STEP_BYTES = 4_096;
 
-const CALLS_PER_LISTENER_CALL = 64;
+const CALLS_PER_MEMORY_CHECK = 16;
 
 let calls = 0;
-let listener = () => {};
+let memoryCheck = () => {};
 let stepsLeft = STEPS_PER_CALL;
 let observer: (() => void) | undefined;
 
@@ -24,13 +24,18 @@ export function madeProgress(steps = 1): void {
   if (stepsLeft > 0) return;
   stepsLeft = STEPS_PER_CALL;
   observer?.();
-  calls = (calls + 1) % CALLS_PER_LISTENER_CALL;
-  if (calls === 0) listener();
+  calls = (calls + 1) % CALLS_PER_MEMORY_CHECK;
+  if (calls === 0) memoryCheck();
 }
 
-/** For what can't wait until the end of a long turn. It is called every few thousand steps. */
-export function onProgress(call: () => void): void {
-  listener = call;
+/** The garbage of a long turn can't wait for its end, so the check runs every thousand steps. */
+export function useMemoryCheck(check: () => void): void {
+  memoryCheck = check;
+}
+
+/** For a timer, which covers the work that reports neither steps nor garbage, such as a digest. */
+export function checkMemory(): void {
+  memoryCheck();
 }
 
 /** The observer is called in the middle of the work, so it must not touch the node's data. */

@@ -18,11 +18,15 @@ const SLOW_MS = 100;
 const PAUSE_MS_MAX = 250;
 /** The time after which an account's use counts half, and its slow job is forgotten. */
 const HALF_LIFE_MS = 1_000;
+/** A request is refused after waiting this long, behind this many slow runs of its own kind. */
+const FLOOD = { waitMs: 2_000, runs: 5 };
 /** Clients may generate any number of scripts. */
 const KINDS_MAX = 1_000;
 
 /** The time that one client has used lately. */
 export class Account {
+  /** For a script or command, when its last few slow runs ended, oldest first. */
+  #slowRunsAtMs: readonly number[] = [];
   #usedMs = 0;
   #chargedAtMs = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
@@ -34,6 +38,14 @@ export class Account {
   /** Whether its last slow job ended after this time, or shortly before it. */
   wasSlow(atMs: number): boolean {
     return atMs - this.#slowAtMs < HALF_LIFE_MS;
+  }
+
+  slowRunsSince(sinceMs: number): number {
+    return this.#slowRunsAtMs.filter((atMs) => atMs > sinceMs).length;
+  }
+
+  addSlowRun(nowMs: number): void {
+    this.#slowRunsAtMs = [...this.#slowRunsAtMs, nowMs].slice(-FLOOD.runs);
   }
 
   add(spentMs: number, nowMs: number): void {
@@ -135,6 +147,22 @@ export class Scheduler {
     this.#endsAtMs = nowMs + SLICE_MS;
     this.#clock.endOfTurn(this.#renew);
     return true;
+  }
+
+  /**
+   * Whether a request that has waited since then is part of a flood. Timeouts leave out long
+   * commands, so a queue of them would otherwise keep running long after its clients have left.
+   */
+  isFlooded(kind: string, sinceMs: number, nowMs = this.#clock.nowMs()): boolean {
+    const isOld = nowMs - sinceMs > FLOOD.waitMs;
+    return isOld && this.accountOf(kind).slowRunsSince(sinceMs) === FLOOD.runs;
+  }
+
+  /** Like `charge`, for the evaluation of a script or command. */
+  ran(kind: string, spentMs: number): void {
+    const account = this.accountOf(kind);
+    if (spentMs >= SLOW_MS) account.addSlowRun(this.#clock.nowMs());
+    this.charge(spentMs, account);
   }
 
   /** Records a job that has just ended. */

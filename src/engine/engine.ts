@@ -164,10 +164,16 @@ class LeaderEngine implements Engine {
     return !expensive || (this.#parts.interpreter.admits?.(expensive, this.#advance) ?? true);
   }
 
+  #isFlooded({ request: { expensive }, queuedAtMs }: Ticket): boolean {
+    return (
+      expensive !== undefined && this.#parts.interpreter.isFlooded?.(expensive, queuedAtMs) === true
+    );
+  }
+
   /** A request that is first in all its queues is one that can't run yet. */
   #enqueue(request: Request, deadlineMs: number): void {
-    const ticket = this.#queues.add(request, deadlineMs);
-    request.timing?.start("queue", this.#leader.monotonicMs());
+    const ticket = this.#queues.add(request, deadlineMs, this.#leader.monotonicMs());
+    request.timing?.start("queue", ticket.queuedAtMs);
     if (ticket.behind === 0) this.#blocked.push(ticket);
   }
 
@@ -189,7 +195,7 @@ class LeaderEngine implements Engine {
         batch.propose();
         batch = new Batch(this.#parts);
       }
-      const isLate = deadlineMs <= this.#expiredMs;
+      const isLate = deadlineMs <= this.#expiredMs || this.#isFlooded(ticket);
       // A queue of expensive requests would otherwise keep running long after their clients left.
       const isReady = !(isLate && request.expensive) && this.#isReady(request, batch);
       if (!isReady && !isLate) {

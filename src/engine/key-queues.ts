@@ -10,6 +10,7 @@ export interface Ticket {
   readonly request: Request;
   readonly keys: ReadonlySet<string>;
   readonly deadlineMs: number;
+  readonly queuedAtMs: number;
   /** In how many queues it is not first. */
   behind: number;
 }
@@ -26,8 +27,8 @@ export class KeyQueues {
     return this.#queues.has(key);
   }
 
-  add(request: Request, deadlineMs: number): Ticket {
-    const ticket = { request, keys: new Set<string>(), deadlineMs, behind: 0 };
+  add(request: Request, deadlineMs: number, queuedAtMs: number): Ticket {
+    const ticket = { request, keys: new Set<string>(), deadlineMs, queuedAtMs, behind: 0 };
     for (const key of request.keys()) {
       madeProgress();
       if (ticket.keys.has(key)) continue;

@@ -63,6 +63,8 @@ export interface Interpreter {
   run(call: RedisCall, view: View): Interpreted;
   /** Whether a request that may be expensive may start. If not, `retry` is called once it may. */
   admits?(operations: readonly Operation[], retry: () => void): boolean;
+  /** Whether one that has been queued since this time should be refused instead. */
+  isFlooded?(operations: readonly Operation[], sinceMs: number): boolean;
   /** Reports how long such a request has taken. */
   ran?(operations: readonly Operation[], spentMs: number): void;
 }

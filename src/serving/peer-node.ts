@@ -6,7 +6,7 @@ import { FORWARD_MARGIN_MS } from "../api/forward-port.ts";
 import type { KvService } from "../api/service.ts";
 import { SlowLog } from "../api/slow-log.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
-import { onProgress } from "../base/progress.ts";
+import { useMemoryCheck } from "../base/progress.ts";
 import { systemRandom } from "../base/random.ts";
 import { ResidentLimit } from "../base/resident-limit.ts";
 import { Scheduler } from "../base/scheduler.ts";
@@ -192,7 +192,7 @@ function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbag
 function createGarbage(limitBytes: number): YoungGarbage {
   const garbage = new YoungGarbage(systemClock);
   garbage.limit = new ResidentLimit({ limitBytes });
-  onProgress(() => garbage.limit?.check());
+  useMemoryCheck(() => garbage.limit?.check());
   Scheduler.of(systemClock).onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
   return garbage;
 }

@@ -8,6 +8,7 @@ import type { ReadStalls } from "../api/status.ts";
 import { systemClock } from "../base/clock.ts";
 import type { Listeners } from "../base/listeners.ts";
 import type { CountingLogger } from "../base/log.ts";
+import { checkMemory } from "../base/progress.ts";
 import { stopSignals } from "../base/stop-signals.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
@@ -108,7 +109,10 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     const audience = owner ? undefined : application.audience;
     const reports = audience && new ProgressReports({ ...security, ...audience, logger });
     if (reports !== undefined) stores.push(reports);
-    stalls.start(reports?.tick);
+    stalls.start(() => {
+      reports?.tick();
+      checkMemory();
+    });
     logger.info("node.started", { version, url: server.newest.url.href, ...described });
     security.warn();
     logger.info("node.stopping", { signal: await stopSignal });

@@ -87,6 +87,13 @@ test("an endless loop that creates keys is refused when it has used the free mem
   expect(await wire.ask("EXISTS endless1")).toBe(":0\r\n");
 });
 
+test("a queue of runaway scripts is cut short", async () => {
+  using wires = dialMany(pair.follower, 40);
+  const script = ["EVAL", "while 1 do end", "0"];
+  const replies = await Promise.all(wires.map((wire) => wire.ask(script)));
+  expect(replies.filter((reply) => reply.startsWith("-TRYAGAIN")).length).toBeGreaterThan(20);
+});
+
 test("a pop may return as much as a read", async () => {
   using wire = dial(pair.leader);
   await wire.oneByOne(times(PAGES, () => ["RPUSH", "jobs", PAGE]));

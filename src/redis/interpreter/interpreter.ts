@@ -25,10 +25,12 @@ export function createInterpreter(parts: InterpreterParts): Interpreter {
       const account = scheduler.accountOf(kindOf(operations));
       return scheduler.admits(retry, account, runsScript(operations));
     },
+    isFlooded: (operations, sinceMs) =>
+      parts.server.scripts.scheduler.isFlooded(kindOf(operations), sinceMs),
     // Many clients may take turns at one slow command, and none of them would seem slow lately.
     ran(operations, spentMs) {
       const { scheduler } = parts.server.scripts;
-      if (spentMs > SLICE_MS) scheduler.charge(spentMs, scheduler.accountOf(kindOf(operations)));
+      if (spentMs > SLICE_MS) scheduler.ran(kindOf(operations), spentMs);
     },
     run(call, view) {
       const result = call.script ? runScript(call, view, parts) : evaluate(call, view, parts);

@@ -23,14 +23,16 @@ export class PacedCalls {
   /** Returns what `start` returns, or a promise of it. */
   run(request: unknown, start: () => unknown): unknown {
     const { operations = [] } = request as Partial<Transaction>;
-    const account = this.#scheduler.accountOf(kindOf(operations));
+    const kind = kindOf(operations);
+    const account = this.#scheduler.accountOf(kind);
     const isScript = runsScript(operations);
     const arrivedAtMs = this.#clock.nowMs();
     const timeouts = sharedClockOf(this.#clock);
     const deadlineMs = timeouts.at(arrivedAtMs) + this.#waitMsMax;
     let waiter: PromiseWithResolvers<unknown> | undefined;
     const attempt = (nowMs: number): unknown => {
-      if (timeouts.at(nowMs) > deadlineMs) throw waitedTooLong();
+      const isLate = timeouts.at(nowMs) > deadlineMs;
+      if (isLate || this.#scheduler.isFlooded(kind, arrivedAtMs, nowMs)) throw waitedTooLong();
       if (!this.#scheduler.admits(retry, account, isScript, nowMs)) {
         waiter = Promise.withResolvers();
         return waiter.promise;
