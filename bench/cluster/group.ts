@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { FollowerStatus, NodeStatus } from "../../src/api/status.ts";
 import { BenchError } from "../runner/bench-error.ts";
+import type { DelayingProxy } from "./delaying-proxy.ts";
 import { freePorts, HOST, startNode } from "./node-process.ts";
 import { Processes, type WaitOptions } from "./processes.ts";
 import { fetchOptions, type Security } from "./security.ts";
@@ -22,6 +23,8 @@ export interface GroupOptions {
   readonly numbered?: boolean;
   /** Starts equal members with this FAILOVER_TIMEOUT, so any of them may be the first leader. */
   readonly failoverTimeout?: string;
+  /** Carries the traffic between the nodes; by default, they connect directly. */
+  readonly proxy?: DelayingProxy | undefined;
   /** The parent of the nodes' data directories; undefined for in-memory nodes. */
   readonly dataDirectory?: string | undefined;
   /** Default: the result of `nodeCommand`. */
@@ -39,6 +42,8 @@ export class Group {
   readonly addresses: readonly string[];
   readonly #options: GroupOptions;
   readonly #ports: readonly number[];
+  /** The URLs at which the nodes reach each other. */
+  readonly #members: readonly string[];
   readonly #processes: Processes;
   readonly #paused = new Set<number>();
   readonly [Symbol.asyncDispose] = () => this.stop();
@@ -48,7 +53,9 @@ export class Group {
     this.#ports = freePorts(options.followers + 1);
     this.#processes = new Processes(options.logDirectory);
     const scheme = options.security === undefined ? "http" : "https";
-    this.addresses = this.#ports.map((port) => `${scheme}://${HOST}:${port}`);
+    const urlOf = (port: number) => `${scheme}://${HOST}:${port}`;
+    this.addresses = this.#ports.map(urlOf);
+    this.#members = this.#ports.map((port) => urlOf(options.proxy?.open(port) ?? port));
   }
 
   /** Resolves when the leader is ready and every follower is synced. */
@@ -224,7 +231,7 @@ export class Group {
 
   #settings(slot: number): Record<string, string> {
     const { writeQuorum, minDelayMs = 0, maxDelayMs = 0, failoverTimeout } = this.#options;
-    const leads = { ROLE: "leader", FOLLOWERS: this.followers.join(",") };
+    const leads = { ROLE: "leader", FOLLOWERS: this.#members.slice(1).join(",") };
     const role = slot === 0 ? { ...leads, ...this.#options.leaderSettings } : { ROLE: "follower" };
     const directory = this.directoryOf(slot);
     return {
@@ -237,7 +244,8 @@ export class Group {
       ...this.#options.settingsOf?.(slot),
       ...(failoverTimeout === undefined
         ? role
-        : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.addresses.join(",") }),
+        : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.#members.join(",") }),
+...(this.#options.proxy && { ADDRESS: this.#members[slot] ?? "" }),
     };
   }
 

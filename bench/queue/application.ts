@@ -23,7 +23,8 @@ export type Library = keyof typeof LIBRARIES;
 /** Times are those of `performance.now()`. */
 export interface JobRecord {
   readonly sentAt: number;
-  accepted: boolean;
+  /** When the call that added it returned. */
+  acceptedAt?: number;
   /** When a worker started the job; one time for each run. */
   readonly ranAt: number[];
 }
@@ -62,7 +63,7 @@ export class Application implements Disposable {
 
   add(): void {
     this.#producer.stdin.write(`${this.jobs.length}\n`);
-    this.jobs.push({ sentAt: performance.now(), accepted: false, ranAt: [] });
+    this.jobs.push({ sentAt: performance.now(), ranAt: [] });
   }
 
   /** Waits until a job that is sent from now on has run, so the worker has no backlog. */
@@ -111,7 +112,7 @@ export class Application implements Disposable {
   #record(line: string): void {
     const [, event, detail = ""] = /^(\w+) (.*)/.exec(line) ?? [];
     const job = this.jobs[Number(detail)];
-    if (event === "accepted" && job) job.accepted = true;
+    if (event === "accepted" && job) job.acceptedAt = performance.now();
     if (event === "ran") {
       this.#lastRunAt = performance.now();
       job?.ranAt.push(this.#lastRunAt);

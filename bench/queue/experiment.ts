@@ -57,22 +57,28 @@ export async function runExperiment(store: Store, plan: Plan) {
 /** A round lasts from the recovery after one fault to the recovery after the next. */
 export function toRounds({ jobs, errors, exits }: Observed, failovers: readonly Failover[]) {
   const runs = jobs.flatMap(({ ranAt }) => ranAt).sort((a, b) => a - b);
+  const accepts = jobs.flatMap(({ acceptedAt }) => acceptedAt ?? []);
   return failovers.map(({ fault, at, recoveredAt }, index) => {
     const from = failovers[index - 1]?.recoveredAt ?? -Infinity;
     const until = index === failovers.length - 1 ? Infinity : recoveredAt;
     const isOwn = (time: number) => time > from && time <= until;
     const own = jobs.filter(({ sentAt }) => isOwn(sentAt));
-    const accepted = own.filter((job) => job.accepted);
+    const accepted = own.filter(({ acceptedAt }) => acceptedAt !== undefined);
     // After its last job, a library is idle while the others catch up.
-    const lastRun = runs.findLast((time) => time <= recoveredAt) ?? recoveredAt;
+    const pauseMs = (times: readonly number[]) => {
+      const last = times.findLast((time) => time <= recoveredAt) ?? recoveredAt;
+      return Math.round(longestGapMs(times, at, last));
+    };
     return {
       fault,
       accepted: accepted.length,
+      rejected: own.length - accepted.length,
       lost: accepted.filter(({ ranAt }) => ranAt.length === 0).length,
       repeated: own.filter(({ ranAt }) => ranAt.length > 1).length,
       errors: errors.filter((error) => isOwn(error.at)).length,
       exits: exits.filter(isOwn).length,
-      pauseMs: Math.round(longestGapMs(runs, at, lastRun)),
+      noAcceptMs: pauseMs(accepts),
+noRunMs: pauseMs(runs),
     };
   });
 }

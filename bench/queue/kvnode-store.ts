@@ -5,7 +5,7 @@ import { FREEZE_TIMEOUTS, SENTINEL_NAME, type Store, type StoreOptions } from ".
 
 /** Clients stay at the last node, which never fails, or use Sentinel mode to follow the leader. */
 export async function startKvnodeStore(
-  { timeoutMs, logDirectory }: StoreOptions,
+  { timeoutMs, logDirectory, proxy }: StoreOptions,
   clients: "survivor" | "sentinel" = "survivor",
 ): Promise<Store> {
   const ports = freePorts(3);
@@ -16,6 +16,7 @@ export async function startKvnodeStore(
     writeQuorum: 1,
     numbered: true,
     logDirectory,
+    proxy,
     failoverTimeout: `${timeoutMs}ms`,
     settingsOf: (slot) => ({ REDIS_PORT: String(ports[slot]) }),
   });

@@ -3,15 +3,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { succeeds } from "../../test/support/needs.ts";
 import { createSeededRandom } from "../../test/support/seeded-random.ts";
+import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import { defineBenchmark } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";
-import { common, flag, integer, names } from "../runner/options.ts";
+import { common, flag, integer, integers, names } from "../runner/options.ts";
 import { PYTHON } from "./application.ts";
 import { runExperiment } from "./experiment.ts";
 import { startKvnodeStore } from "./kvnode-store.ts";
-import { type Findings, toReport } from "./report.ts";
+import { type Findings, titleOf, toReport } from "./report.ts";
 import { startSentinelStore } from "./sentinel-store.ts";
 import type { Fault, StoreOptions } from "./store.ts";
 
@@ -36,7 +37,8 @@ export const queue = defineBenchmark({
     libraries: names("--libraries <list>", "queues to run", ["bullmq", "celery", "rq"] as const),
     kills: integer("--kills <count>", "kills per system", [1, 1_000], [20, 2]),
     freezes: integer("--freezes <count>", "freezes per system", [0, 1_000], [5, 1]),
-    rate: integer("--rate <count>", "jobs per second for each library", [1, 1_000], [5]),
+    delays: integers("--delays <list>", "ms between nodes, each way", [0, 100], ["0"]),
+    rate: integer("--rate <count>", "jobs per second for each library", [1, 5_000], [5]),
     timeoutMs: integer("--timeout <ms>", "failure detection time", [1_000, 10_000], [2_000]),
     seed: common.seed("random seed for the times of the faults"),
     quick: flag("--quick", "use two kills and one freeze"),
@@ -60,30 +62,33 @@ export const queue = defineBenchmark({
     errors: [],
   }),
   async measure(found, options, bench) {
-    const { systems, libraries, kills, freezes, rate, timeoutMs, seed } = options;
+    const { systems, libraries, kills, freezes, delays, rate, timeoutMs, seed } = options;
     const faults = new Array<Fault>(kills + freezes).fill("kill").fill("freeze", kills);
     await using stack = new AsyncDisposableStack();
     const cases = [];
     // One store starts after another, so that none of them has an election because of the others.
     for (const system of systems) {
       const { title, start } = STORES[system];
+for (const delayMs of delays) {
       const directory = await bench.makeDirectory(tmpdir());
-      const logDirectory = join(bench.logDirectory, system);
-      const store = stack.use(await start({ directory, logDirectory, timeoutMs }));
+      const logDirectory = join(bench.logDirectory, `${system}-${delayMs}ms`);
+      const proxy = delayMs > 0 ? stack.use(new DelayingProxy(delayMs)) : undefined;
+      const store = stack.use(await start({ directory, logDirectory, timeoutMs, proxy }));
       found.environment.set(title, store.description);
-      cases.push({ system: title, isStrict: system === "kvnode", store });
-    }
+      cases.push({ system: title, delayMs, isStrict: system === "kvnode", store });
+    }}
     const measured = cases.map(async ({ store, ...each }, index) => {
+const name = titleOf(each);
       let done = 0;
       const onRecovery = (fault: Fault) =>
-        console.error(`${each.system}: recovered from a ${fault} (${++done} of ${faults.length})`);
+        console.error(`${name}: recovered from a ${fault} (${++done} of ${faults.length})`);
       const random = createSeededRandom(seed + index);
       const plan = { libraries, faults, rate, random, onRecovery };
       try {
         return [{ ...each, ...(await runExperiment(store, plan)) }];
       } catch (error) {
         if (!(error instanceof BenchError)) throw error;
-        found.errors.push(`${each.system} failed: ${error.message}`);
+        found.errors.push(`${name} failed: ${error.message}`);
         return [];
       }
     });

@@ -10,6 +10,7 @@ import type { Fault } from "./store.ts";
 
 interface Case {
   readonly system: string;
+  readonly delayMs: number;
   /** Any lost or repeated job, error or exit fails the benchmark. */
   readonly isStrict: boolean;
   readonly failovers: readonly Failover[];
@@ -34,28 +35,35 @@ const HEAD = [
 /** Ports, delays and IDs, which would make every error message unique. */
 const VARIABLE_PARTS = /\b[\da-f-]{32,}\b|\b\d[\d.:]*\b/g;
 
+export function titleOf({ system, delayMs }: Pick<Case, "system" | "delayMs">): string {
+  return delayMs === 0 ? system : `${system}, ${delayMs} ms delay`;
+}
+
 export function toReport(found: Findings, options: Options): Report | undefined {
   const { cases, environment } = found;
   if (cases.length + found.errors.length === 0) return undefined;
-  const all = cases.flatMap(({ system, isStrict, failovers, applications }) =>
+  const all = cases.flatMap(({ system, delayMs, isStrict, failovers, applications }) =>
     applications.map((each) => {
-      const names = { system, library: each.title };
+      const names = { system, delayMs, library: each.title };
       return { names, isStrict, errors: each.errors, rounds: toRounds(each, failovers) };
     }),
   );
   const hasProblem = (round: Round) => PROBLEMS.some((field) => round[field] > 0);
   const errors = all
     .filter(({ isStrict, rounds }) => isStrict && rounds.some(hasProblem))
-    .map(({ names }) => `A failover disturbed ${names.library} (${names.system}).`)
+    .map(({ names }) => `A failover disturbed ${names.library} (${titleOf(names)}).`)
     .concat(found.errors);
-  const rows = all.map(({ names, rounds }) => [names.system, names.library, ...cellsOf(rounds)]);
-  const faults = all.flatMap(({ names, rounds }) => rounds.map((each) => ({ ...names, ...each })));
+  const rows = all.map(({ names, rounds }) => [titleOf(names), names.library, ...cellsOf(rounds)]);
+  // Programs read these columns by name. No job is scheduled for later, so none of those is lost.
+  const kills = all.flatMap(({ names, rounds }) =>
+    rounds.map((each, index) => ({ ...names, kill: index + 1, ...each, lostDelayed: 0 })),
+  );
   const messages = all.flatMap(({ names, errors }) => {
     const kinds = Map.groupBy(errors, ({ message }) => message.replace(VARIABLE_PARTS, "N"));
     return [...kinds].map(([message, { length }]) => ({ ...names, message, times: length }));
   });
   return {
-    csv: { faults: toRows(faults), "client-errors": toRows(messages) },
+    csv: { kills: toRows(kills), "client-errors": toRows(messages) },
     plots: FAULTS.map((fault) => plotOf(cases, fault)),
     ownPlots: FAULTS,
     text: `${terminalTable(HEAD, rows, "right")}\n\nResults: ${options.out}`,
@@ -69,7 +77,7 @@ export function toReport(found: Findings, options: Options): Report | undefined 
             `${plural(options.freezes, "freeze")} of the leader, at ${count(options.rate)} jobs ` +
             "per second for each library. A pause is the longest time between the starts of two " +
             "jobs: the median of the faults, with the maximum in parentheses. See " +
-            "[each fault](faults.csv), [the errors](client-errors.csv) and " +
+            "[each fault](kills.csv), [the errors](client-errors.csv) and " +
             "[the method](../../DESIGN.md#failovers).",
         ],
         ...plots.map((name) => [`![Job latency around one ${name} of the leader](${name}.png)`]),
@@ -84,7 +92,7 @@ export function toReport(found: Findings, options: Options): Report | undefined 
 function cellsOf(rounds: readonly Round[]): string[] {
   const fields = ["accepted", ...PROBLEMS] as const;
   const pauses = FAULTS.map((fault) => {
-    const all = rounds.flatMap((each) => (each.fault === fault ? each.pauseMs / 1000 : []));
+    const all = rounds.flatMap((each) => (each.fault === fault ? each.noRunMs / 1000 : []));
     return all.length === 0 ? "" : `${median(all).toFixed(2)} (${max(all).toFixed(2)})`;
   });
   return [...fields.map((field) => count(sum(rounds.map((each) => each[field])))), ...pauses];
@@ -93,7 +101,7 @@ function cellsOf(rounds: readonly Round[]): string[] {
 /** Each job's latency around the median failover, ranked by the sum of the libraries' pauses. */
 function typicalLatencies({ failovers, applications }: Case, fault: Fault) {
   const pauseOf = (failover: Failover) =>
-    sum(applications.map((each) => toRounds(each, [failover])[0]?.pauseMs ?? 0));
+    sum(applications.map((each) => toRounds(each, [failover])[0]?.noRunMs ?? 0));
   const own = failovers.filter((each) => each.fault === fault);
   const typical = own.sort((a, b) => pauseOf(a) - pauseOf(b))[Math.floor(own.length / 2)];
   if (typical === undefined) return [];
@@ -108,7 +116,7 @@ function typicalLatencies({ failovers, applications }: Case, fault: Fault) {
 
 function plotOf(cases: readonly Case[], fault: Fault) {
   const panels = cases.map((each) => {
-    return { title: each.system, yName: "latency (s)", points: typicalLatencies(each, fault) };
+    return { title: titleOf(each), yName: "latency (s)", points: typicalLatencies(each, fault) };
   });
   if (panels.every(({ points }) => points.length === 0)) return undefined;
   return lineChart({

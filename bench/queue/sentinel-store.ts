@@ -28,6 +28,8 @@ class SentinelStore implements Store {
   readonly #options: StoreOptions;
   readonly #processes: Processes;
   readonly #nodes = freePorts(3);
+  /** The port at which Sentinels, replicas and clients reach each node, by its own port. */
+  readonly #announced: ReadonlyMap<number, number>;
   readonly #sentinels = freePorts(3);
   readonly endpoint = { host: HOST, ports: this.#sentinels, sentinelName: NAME };
   #primary = this.#nodes[0] ?? 0;
@@ -36,6 +38,9 @@ class SentinelStore implements Store {
   constructor(options: StoreOptions) {
     this.#options = options;
     this.#processes = new Processes(options.logDirectory);
+    // Only replicas send REPLCONF, so clients pass through the proxy without a delay.
+    const announce = (port: number) => options.proxy?.open(port, "REPLCONF") ?? port;
+    this.#announced = new Map(this.#nodes.map((port) => [port, announce(port)]));
   }
 
   async start(): Promise<void> {
@@ -46,7 +51,7 @@ class SentinelStore implements Store {
     await this.#untilReplicating();
     for (const port of this.#sentinels) {
       this.#run("redis-sentinel", port, [
-        `sentinel monitor ${NAME} ${HOST} ${this.#primary} 2`,
+        `sentinel monitor ${NAME} ${HOST} ${this.#announced.get(this.#primary)} 2`,
         `sentinel down-after-milliseconds ${NAME} ${timeoutMs}`,
         `sentinel failover-timeout ${NAME} ${failoverTimeoutMs}`,
       ]);
@@ -70,7 +75,7 @@ class SentinelStore implements Store {
       this.#processes.signal(name, "SIGSTOP");
       await Bun.sleep(FREEZE_TIMEOUTS * this.#options.timeoutMs);
     }
-    await this.#untilAgreed("a new primary", ({ port }) => port !== failed);
+    await this.#untilAgreed("a new primary", ({ port }) => port !== this.#announced.get(failed));
     if (fault === "kill") this.#startNode(failed);
     else this.#processes.signal(name, "SIGCONT");
     await this.#untilReplicating();
@@ -80,9 +85,10 @@ class SentinelStore implements Store {
   #startNode(port: number): void {
     this.#run("redis-server", port, [
       ...['save ""', "maxmemory-policy noeviction"],
+`replica-announce-port ${this.#announced.get(port)}`,
       // By default, a full synchronization starts after five seconds, and leaves a file behind.
       ...["repl-diskless-sync-delay 0", "repl-diskless-load swapdb"],
-      ...(port === this.#primary ? [] : [`replicaof ${HOST} ${this.#primary}`]),
+      ...(port === this.#primary ? [] : [`replicaof ${HOST} ${this.#announced.get(this.#primary)}`]),
     ]);
   }
 
@@ -109,7 +115,7 @@ class SentinelStore implements Store {
   #untilAgreed(what: string, accept: (view: View) => boolean): Promise<void> {
     const isAgreed = async () => {
       const views = await Promise.all(this.#sentinels.map(viewOf));
-      const named = this.#nodes.find((node) => views.every(({ port }) => port === node));
+      const named = this.#nodes.find((node) => views.every(({ port }) => port === this.#announced.get(node)));
       if (named === undefined || !views.every(accept)) return false;
       this.#primary = named;
       return true;
@@ -120,7 +126,7 @@ class SentinelStore implements Store {
 
 /** What one Sentinel knows. */
 interface View {
-  /** The port of the primary. */
+  /** The announced port of the primary. */
   readonly port: number;
   /** The primary, both replicas and both other Sentinels are up. */
   readonly healthy: boolean;

@@ -1,4 +1,5 @@
 /** What the failover experiment needs from a replicated store. */
+import type { DelayingProxy } from "../cluster/delaying-proxy.ts";
 
 export type Fault = "kill" | "freeze";
 
@@ -12,6 +13,8 @@ export interface StoreOptions {
   readonly logDirectory: string;
   /** How long the leader must be silent to count as failed. */
   readonly timeoutMs: number;
+  /** Delays replication; by default, the nodes connect directly. */
+  readonly proxy?: DelayingProxy | undefined;
 }
 
 /** Where clients connect: to one node, or to Sentinels if there is a `sentinelName`. */

@@ -8,7 +8,7 @@ import { defineSuite, ratioFigure } from "../runner/report.ts";
 import type { Case } from "../runner/session.ts";
 import type { DeployOptions } from "../systems/deployment.ts";
 import { startKvnode } from "../systems/kvnode.ts";
-import { DelayingProxy } from "./delaying-proxy.ts";
+import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 
 const [NONE, NEAR, FAR] = ["no replica", "near replica", "far replica"];
 
@@ -29,9 +29,9 @@ export const remote = defineSuite({
     const start = (deploy: DeployOptions) => startKvnode({ ...deploy, followers: 2, quorum: 1 });
     await using plain = await session.deploy("without a replica", start);
     await using extended = await session.deploy("with a replica", start);
-    const [port = 0, proxyPort = 0] = freePorts(2);
-    const address = `http://${HOST}:${proxyPort}`;
-    using proxy = new DelayingProxy(proxyPort, port);
+    const [port = 0] = freePorts(1);
+    using proxy = new DelayingProxy();
+    const address = `http://${HOST}:${proxy.open(port)}`;
     await using replica = new Processes(join(session.bench.logDirectory, "replica"));
     startNode(replica, "replica", { ROLE: "follower", PORT: String(port), ADDRESS: address });
     const members = `${extended.group.leader}/members`;

@@ -11,17 +11,17 @@ const makeDirectory = temporaryDirectories();
 
 test("lost and repeated jobs, errors, exits and the pause are counted for each fault", () => {
   const jobs = [
-    { sentAt: 1, accepted: true, ranAt: [3, 80] },
-    { sentAt: 9, accepted: true, ranAt: [] },
-    { sentAt: 12, accepted: false, ranAt: [] },
-    { sentAt: 101, accepted: true, ranAt: [105] },
-    { sentAt: 111, accepted: true, ranAt: [125] },
+    { sentAt: 1, acceptedAt: 2, ranAt: [3, 80] },
+    { sentAt: 9, acceptedAt: 10, ranAt: [] },
+    { sentAt: 12, ranAt: [] },
+    { sentAt: 101, acceptedAt: 102, ranAt: [105] },
+    { sentAt: 111, acceptedAt: 112, ranAt: [125] },
   ];
   const observed = { title: "RQ", jobs, errors: [{ at: 12, message: "closed" }], exits: [300] };
   const kills = [10, 110].map((at) => ({ fault: "kill" as const, at, recoveredAt: at + 90 }));
   expect(toRounds(observed, kills)).toMatchObject([
-    { accepted: 2, lost: 1, repeated: 1, errors: 1, exits: 0, pauseMs: 77 },
-    { accepted: 2, lost: 0, repeated: 0, errors: 0, exits: 1, pauseMs: 20 },
+    { accepted: 2, lost: 1, repeated: 1, errors: 1, exits: 0, noRunMs: 77, rejected: 1 },
+    { accepted: 2, lost: 0, repeated: 0, errors: 0, exits: 1, noRunMs: 20, noAcceptMs: 10 },
   ]);
 });
 
@@ -40,7 +40,7 @@ test.if(hasPython)("queues at a surviving node only pause when the leader fails"
   const clean = { lost: 0, repeated: 0, exits: 0 };
   for (const each of applications) {
     expect(each.errors).toEqual([]);
-    expect(each.jobs.filter(({ accepted }) => !accepted)).toEqual([]);
+    expect(each.jobs.filter(({ acceptedAt }) => acceptedAt === undefined)).toEqual([]);
     expect(toRounds(each, failovers)).toMatchObject([clean, clean]);
   }
 });
