@@ -4,6 +4,8 @@ import type { WorkloadSpec } from "./load/load-spec.ts";
 export interface WorkloadRow extends Partial<WorkloadSpec> {
   /** Sends requests to a follower, if the system's followers accept them; default: the leader. */
   readonly atFollower?: boolean;
+  /** Overrides `--connections` of `bench:peers`. */
+  readonly connections?: number;
   /** Each connection replaces its own key on the condition that its version is unchanged. */
   readonly conditional?: boolean;
   /** Reads this kvnode HTTP path instead of the key. `{key}` is replaced with the key. */
@@ -14,6 +16,8 @@ export interface WorkloadRow extends Partial<WorkloadSpec> {
 export const DEFAULTS = { keys: 10_000, valueBytes: 100 } as const;
 
 const SESSION = { prefix: "session", valueBytes: 1024, json: true, ttlSeconds: 3_600 } as const;
+/** WAIT blocks its connection, so the 50 operations in flight share one and complete together. */
+const SHARED = { connections: 1, pipeline: 50 } as const;
 
 /** Rows that store different kinds of values use different key prefixes. */
 export const WORKLOADS = {
@@ -42,7 +46,20 @@ export const WORKLOADS = {
   sadd: { prefix: "set", command: "SADD" },
   zadd: { prefix: "sorted-set", command: "ZADD" },
   "push-pop": { prefix: "list", command: "LPUSH + RPOP" },
+  zincrby: { prefix: "ranking", command: "ZINCRBY" },
+  xadd: { prefix: "stream", command: "XADD MAXLEN" },
+  "hset-fields": { prefix: "user", command: "HSET small" },
+  hincrby: { prefix: "user", command: "HINCRBY" },
+  hget: { prefix: "user", command: "HGET small", readShare: 1 },
+  "job-script": { prefix: "queue", command: "job script", keys: 20 },
+  "shared-writes": SHARED,
+  "shared-transactions": { ...SHARED, prefix: "multi", command: "MULTI" },
+  "shared-scripts": { ...SHARED, prefix: "scripted", command: "counter script" },
+  "shared-results": { ...SHARED, prefix: "result", command: "SET + PUBLISH" },
   bullmq: { jobs: true },
+  "bullmq-add-bulk": { jobBatch: "addBulk", keys: 2_000 },
+  "bullmq-remove": { jobBatch: "remove", keys: 2_000 },
+  "bullmq-drain": { jobBatch: "drain", keys: 2_000 },
   list: { readShare: 1, readPath: "/kv?limit=100&after={key}" },
   status: { readShare: 1, readPath: "/status" },
 } as const satisfies Record<string, WorkloadRow>;
@@ -65,8 +82,8 @@ export function resolvePoint(point: Point): ResolvedPoint {
 }
 
 /** Whether it needs no scripts, pub/sub or collections, which only the Redis protocol has. */
-export function isPlain({ script, subscribers, command, jobs }: WorkloadRow): boolean {
-  return !(script || subscribers || command || jobs);
+export function isPlain({ script, subscribers, command, jobs, jobBatch }: WorkloadRow): boolean {
+  return !(script || subscribers || command || jobs || jobBatch);
 }
 
 /** `writes, 20 connections` */

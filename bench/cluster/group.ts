@@ -245,7 +245,7 @@ export class Group {
       ...(failoverTimeout === undefined
         ? role
         : { FAILOVER_TIMEOUT: failoverTimeout, MEMBERS: this.#members.join(",") }),
-...(this.#options.proxy && { ADDRESS: this.#members[slot] ?? "" }),
+      ...(this.#options.proxy && { ADDRESS: this.#members[slot] ?? "" }),
     };
   }
 

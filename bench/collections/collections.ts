@@ -7,10 +7,11 @@ import { common, flag, integer } from "../runner/options.ts";
 import { defineSuite, ratioFigure } from "../runner/report.ts";
 import type { Case, Session } from "../runner/session.ts";
 import { count } from "../runner/words.ts";
-import type { DeployOptions } from "../systems/deployment.ts";
+import type { Deployment, DeployOptions } from "../systems/deployment.ts";
 import { startKvnode } from "../systems/kvnode.ts";
 import { startRedis } from "../systems/redis.ts";
 import { isInstalled } from "../systems/systems.ts";
+import { compareRecovery } from "./recovery.ts";
 import { measureUsedQueue, USED_QUEUE } from "./used-queue.ts";
 
 /** The command that fills each type, and those that are measured on it. */
@@ -31,20 +32,23 @@ export const collections = defineSuite({
   command: "bench:collections",
   about:
     "Measures the cost of commands on a large collection relative to a small one, the memory per " +
-    "member beside Redis, and a queue that many jobs have passed through relative to a new one.",
+    "member beside Redis, and a queue that many jobs have passed through relative to a new one. " +
+    "Also compares the cost of a restart and of filling an empty follower with Redis.",
   options: {
-    only: common.only(["size", "memory", "queue"] as const),
+    only: common.only(["size", "memory", "queue", "recovery"] as const),
     members: integer("--members <count>", "size of a large collection", [1_000, 1e7], [1e6, 32e3]),
     jobs: integer("--jobs <count>", "jobs that pass through the queue", [1e3, 1e9], [1e7, 1e5]),
+    keys: integer("--keys <count>", "strings or members for recovery", [1_000, 1e7], [5e5, 2e4]),
     rounds: common.rounds("rounds per case", 4, 1),
-    quick: flag("--quick", "use fewer members, jobs and rounds"),
+    quick: flag("--quick", "use fewer members, jobs, keys and rounds"),
     disk: common.disk(),
     out: common.out("output directory", "bench/out/collections"),
   },
-  async measure(session, { only, members, jobs, rounds }) {
+  async measure(session, { only, members, jobs, keys, rounds }) {
     if (only.includes("size")) await compareSizes(session, members, rounds);
     if (only.includes("memory")) await compareMemory(session, members);
     if (only.includes("queue")) await measureUsedQueue(session, jobs, rounds);
+    if (only.includes("recovery")) await compareRecovery(session, keys);
   },
   analyze: (series) => ({
     figures: series.flatMap((each) =>
@@ -76,8 +80,8 @@ async function compareSizes(session: Session, members: number, rounds: number): 
 
 async function compareMemory(session: Session, keys: number): Promise<void> {
   const settingsOf = () => ({ BUN_OPTIONS: `--preload=${COLLECT_GARBAGE}` });
-  const systems = new Map([["Redis", (at: DeployOptions) => startRedis({ ...at, ...ALONE })]]);
-  if (!isInstalled("redis-server")) systems.clear();
+  const systems = new Map<string, (at: DeployOptions) => Promise<Deployment>>();
+  if (isInstalled("redis-server")) systems.set("Redis", (at) => startRedis({ ...at, ...ALONE }));
   systems.set("kvnode", (at) => startKvnode({ ...at, ...ALONE, resp: true, settingsOf }));
   const figure = inPart("memory per member");
   for (const [type, { fill }] of Object.entries(TYPES)) {

@@ -27,6 +27,8 @@ export type Route = "direct" | "any" | "forwarded";
 /** The long limiter does the same as the limiter, in a script of 40 KB. */
 export type ScriptName = "limiter" | "long-limiter" | "lock";
 
+export type JobBatchCall = "addBulk" | "remove" | "drain";
+
 export interface WorkloadSpec {
   /** The number of distinct keys. The requests for all of them are encoded in advance. */
   readonly keys: number;
@@ -44,10 +46,12 @@ export interface WorkloadSpec {
   readonly script?: ScriptName;
   /** One client publishes to this many others; a delivery is an operation. Also only for Redis. */
   readonly subscribers?: number;
-  /** Sends this command to the collection named `prefix`, which has `keys` members. Only Redis. */
+  /** Sends this command to `keys` keys, or to one collection of that size. Only for Redis. */
   readonly command?: CommandName;
   /** Each client adds a BullMQ job and waits until a worker has completed it. Only for Redis. */
   readonly jobs?: boolean;
+  /** Applies this BullMQ call to `keys` jobs and stops. It needs a fill first. Only for Redis. */
+  readonly jobBatch?: JobBatchCall;
   /** Operations per request: a pipeline over RESP, `POST /batch` over HTTP. Default 1. */
   readonly pipeline?: number;
   /** The share of requests that read, from 0 (the default) to 1. */

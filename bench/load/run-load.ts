@@ -37,16 +37,22 @@ export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<Lo
     const shape = { clients: spec.clients, valueBytes: wanted.valueBytes, seconds: spec.seconds };
     return toResult(await runJobs({ ...common, ...redisServerOf(spec).target, ...shape }), 1);
   }
+  if (wanted.jobBatch) {
+    const { runJobBatch } = await import("./job-batch.ts");
+    const record = await runJobBatch(wanted.jobBatch, redisServerOf(spec).target, spec);
+    return toResult(record, wanted.keys);
+  }
   const end = wanted.fill
     ? { requests: Math.ceil(wanted.keys / pipeline) }
     : { seconds: spec.seconds };
   if (command) {
     const { options, target } = redisServerOf(spec);
-    const requests = collectionRequests(command, wanted, options);
+    const { scripts, ...requests } = collectionRequests(command, wanted, options);
+    await loadScripts(scripts, spec);
     const load = { ...common, ...target, ...end, ...requests, clients: spec.clients };
     return toResult(await runClosedLoop(load), pipeline);
   }
-  const protocol = script ? await loadScripts(script, spec) : protocolFor(spec.protocol, pipeline);
+  const protocol = script ? await withScripts(script, spec) : protocolFor(spec.protocol, pipeline);
   const workload = new Workload(wanted, { protocol, targets: targets.length });
   const spread = wanted.reads === "spread" || wanted.routing !== undefined;
   const record = await runRoutedLoop({
@@ -66,19 +72,23 @@ function redisServerOf({ protocol, targets: [target] }: LoadSpec) {
   throw new Error("this workload needs the Redis protocol");
 }
 
+async function withScripts(name: ScriptName, spec: LoadSpec): Promise<Protocol> {
+  const protocol = await redisScripts(name, redisServerOf(spec).options);
+  await loadScripts(protocol.scripts, spec);
+  return protocol;
+}
+
 /** A script that fails to load shows up as NOSCRIPT in the load that follows. */
-async function loadScripts(name: ScriptName, spec: LoadSpec): Promise<Protocol> {
-  const { options, target } = redisServerOf(spec);
-  const protocol = await redisScripts(name, options);
+async function loadScripts(scripts: readonly string[], spec: LoadSpec): Promise<void> {
+  if (scripts.length === 0) return;
   await runClosedLoop({
-    ...target,
+    ...redisServerOf(spec).target,
     ca: spec.ca,
     clients: 1,
-    requests: protocol.scripts.length,
+    requests: scripts.length,
     codec: redis({ replicas: 0 }).codec,
-    request: (index) => Buffer.from(toCommand("SCRIPT", "LOAD", protocol.scripts[index] ?? "")),
+    request: (index) => Buffer.from(toCommand("SCRIPT", "LOAD", scripts[index] ?? "")),
   });
-  return protocol;
 }
 
 function toResult(record: LoadRecord, operationsPerRow: number, workload?: Workload): LoadResult {

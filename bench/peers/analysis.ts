@@ -2,7 +2,7 @@
 import { type Figure, inPart } from "../runner/figures.ts";
 import { type Analysis, failuresOf, ratioFigure, tablesOf } from "../runner/report.ts";
 import { type Series, spreadOf, toRows } from "../runner/samples.ts";
-import { TWINS } from "./plan.ts";
+import { DELAYED, TWINS } from "./plan.ts";
 import { ratioPlot } from "./plot.ts";
 
 /** The share of a core from which the driver, not the system, may limit the rate. */
@@ -14,10 +14,11 @@ const COLUMNS = [
   ["other build", "kvnode-previous", "redis"],
   ["relay", "relay-resp", "redis"],
   ["in memory / relay", "kvnode-resp", "relay-resp"],
+  [DELAYED, `kvnode-resp, ${DELAYED}`, `redis, ${DELAYED}`],
   ["on disk", "kvnode-resp-disk", "redis-disk"],
   ["over HTTP", "kvnode-memory", "redis"],
 ] as const;
-const PLOTTED = ["in memory", "on disk", "over HTTP"];
+const PLOTTED = ["in memory", DELAYED, "on disk", "over HTTP"];
 
 export function analyze(series: readonly Series[]): Analysis {
   const cold = series.filter(({ part }) => part === "cold");

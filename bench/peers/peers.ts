@@ -1,5 +1,6 @@
 /** `npm run bench:peers`: compares kvnode with Redis and etcd. */
 import { basename } from "node:path";
+import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { checkAgainst, takeOther } from "../guard/builds.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { inPart } from "../runner/figures.ts";
@@ -11,7 +12,17 @@ import type { KvnodeOptions } from "../systems/kvnode.ts";
 import { installLines, isInstalled, SYSTEMS, type SystemName } from "../systems/systems.ts";
 import { resolvePoint } from "../workloads.ts";
 import { analyze } from "./analysis.ts";
-import { OPTIONS, type PeersOptions, pointsOf, runsPart, TWINS, warmUpSecondsOf } from "./plan.ts";
+import { countRounds } from "./pipeline-rounds.ts";
+import {
+  DELAY_MS,
+  DELAYED,
+  OPTIONS,
+  type PeersOptions,
+  pointsOf,
+  runsPart,
+  TWINS,
+  warmUpSecondsOf,
+} from "./plan.ts";
 import { profile } from "./profile.ts";
 
 const IN_MEMORY: readonly SystemName[] = ["kvnode-resp", "kvnode-memory", "redis"];
@@ -20,9 +31,9 @@ const COLD_SECONDS = 2;
 export const peers = defineSuite({
   command: "bench:peers",
   about:
-    "Compares three kvnode nodes with Redis, two replicas and WAIT 1: in memory, on disk and " +
-    "over HTTP, in alternating rounds. Takes about 16 minutes; use --only, --systems or --loads " +
-    "for less, and --systems for etcd.",
+    "Compares three kvnode nodes with Redis, two replicas and WAIT 1: in memory, on disk, over " +
+    "HTTP and with 1 ms between the nodes, in alternating rounds. Takes about half an hour; use " +
+    "--only, --systems or --loads for less, and --systems for etcd.",
   options: OPTIONS,
   check({ memoryKeys, ...builds }) {
     checkAgainst(builds);
@@ -39,6 +50,9 @@ export const peers = defineSuite({
     if (given.profile) return await profile(session, given);
     const options = { ...given, systems: given.systems.filter((name) => isUsable(session, name)) };
     if (runsPart(options, "in-memory")) await measureWarm(session, options, false);
+    if (runsPart(options, "delayed")) await measureDelayed(session, options);
+    if (runsPart(options, "rounds") && options.systems.includes("kvnode-resp"))
+      await countRounds(session, options);
     if (runsPart(options, "per-key") && options.memoryKeys > 0)
       await compareMemory(session, options);
     if (runsPart(options, "on-disk")) await measureWarm(session, options, true);
@@ -55,6 +69,7 @@ export const limit = {
   run: (args: readonly string[]) =>
     peers.run([
       "--systems=kvnode-resp,kvnode-memory,kvnode-single,kvnode-disk,relay-resp,relay-http",
+      "--only=in-memory,on-disk,per-key",
       ...["--loads=writes", "--memory-keys=0", "--out=bench/out/limit", ...args],
     ]),
 };
@@ -101,10 +116,9 @@ async function measureWarm(session: Session, options: PeersOptions, onDisk: bool
   for (const [system, own] of systems) {
     const deployment = stack.use(await deploy(session, system, { followers, ...own }));
     if (deployment === undefined) continue;
-    const { supports = () => true, baselines = [] } = SYSTEMS[system];
+    const { baselines = [] } = SYSTEMS[system];
     const baseline = baselines.find((name) => systems.has(name as SystemName));
-    const points = pointsOf(options).filter(({ point }) => supports(resolvePoint(point)));
-    cases.push(...points.map((each) => ({ ...each, system, deployment, baseline })));
+    cases.push(...casesOf(system, options, { system, deployment, baseline }));
   }
   const ours = (title: string) =>
     cases.find(({ system, label }) => system === "kvnode-resp" && label === title);
@@ -112,10 +126,36 @@ async function measureWarm(session: Session, options: PeersOptions, onDisk: bool
     const simpler = ours(twin);
     if (simpler && ours(row)) cases.push({ ...simpler, system, label: row, baseline: undefined });
   }
-  const byPoint = [...Map.groupBy(cases, ({ label }) => label).values()].flat();
   const rounds = onDisk ? options.axisRounds : options.rounds;
   const limits = { rounds, seconds, warmUpSeconds: warmUpSecondsOf(options) };
-  await session.rounds(onDisk ? "on disk" : "in memory", byPoint, limits);
+  await session.rounds(onDisk ? "on disk" : "in memory", byPoint(cases), limits);
+}
+
+async function measureDelayed(session: Session, options: PeersOptions): Promise<void> {
+  const { followers, seconds, axisRounds: rounds } = options;
+  using proxy = new DelayingProxy(DELAY_MS);
+  await using stack = new AsyncDisposableStack();
+  const cases: Case[] = [];
+  for (const name of ["kvnode-resp", "redis"] as const) {
+    if (!options.systems.includes(name)) continue;
+    const system = `${name}, ${DELAYED}`;
+    const deployment = stack.use(await deploy(session, name, { followers, label: system, proxy }));
+    if (deployment === undefined) continue;
+    const baseline = name === "redis" ? undefined : `redis, ${DELAYED}`;
+    cases.push(...casesOf(name, options, { system, deployment, baseline }));
+  }
+  const limits = { rounds, seconds, warmUpSeconds: warmUpSecondsOf(options) };
+  await session.rounds(DELAYED, byPoint(cases), limits);
+}
+
+function casesOf(name: SystemName, options: PeersOptions, shared: Omit<Case, "point">): Case[] {
+  const { supports = () => true } = SYSTEMS[name];
+  const points = pointsOf(options).filter(({ point }) => supports(resolvePoint(point)));
+  return points.map((each) => ({ ...each, ...shared }));
+}
+
+function byPoint(cases: readonly Case[]): Case[] {
+  return [...Map.groupBy(cases, ({ label }) => label).values()].flat();
 }
 
 /**

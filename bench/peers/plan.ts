@@ -48,7 +48,20 @@ export const ROWS: Partial<Record<WorkloadName, string>> = {
   sadd: "SADD on one key",
   zadd: "ZADD on one key",
   "push-pop": "LPUSH + RPOP on one key",
+  zincrby: "ZINCRBY on one key",
+  xadd: "XADD … MAXLEN on one key",
+  "hset-fields": "HSET of three fields",
+  hincrby: "HINCRBY",
+  hget: "HGET",
+  "job-script": "job script on 20 queues",
+  "shared-writes": "one connection: SET",
+  "shared-transactions": "one connection: transactions",
+  "shared-scripts": "one connection: scripts",
+  "shared-results": "one connection: SET + PUBLISH",
   bullmq: "BullMQ jobs, without WAIT",
+  "bullmq-add-bulk": "BullMQ addBulk, without WAIT",
+  "bullmq-remove": "BullMQ remove, without WAIT",
+  "bullmq-drain": "BullMQ drain, without WAIT",
 };
 
 /** Rows that should cost about as much as a simpler one, run beside them on the same nodes. */
@@ -60,6 +73,11 @@ export const TWINS = [
     system: "kvnode-resp, short script",
   },
 ] as const;
+
+const WARM_PARTS = ["in-memory", "on-disk", "delayed", "rounds", "per-key"] as const;
+/** The delay between the nodes in the part `delayed`, in each direction. */
+export const DELAY_MS = 1;
+export const DELAYED = `${DELAY_MS} ms apart`;
 
 const CONNECTIONS = 50;
 const VALUE_BYTES = 16;
@@ -73,7 +91,7 @@ export const OPTIONS = {
   only: names(
     "--only <list>",
     "parts to run (redis means in-memory, and warm means all but cold)",
-    ["in-memory", "on-disk", "per-key", "cold", "redis", "warm"] as const,
+    [...WARM_PARTS, "cold", "redis", "warm"] as const,
     ["warm"],
   ),
   packages: flag("--packages", "print the commands that install missing packages, and exit"),
@@ -91,7 +109,7 @@ export const OPTIONS = {
   quorums: optional("--quorums <list>", "also write with these quorums", numberList(1, 30)),
   values: optional("--values <list>", "also write values of these sizes", numberList(1, 1e6)),
   rounds: common.rounds("rounds in memory", 6, 2),
-  axisRounds: integer("--axis-rounds <count>", "rounds on disk", [1, 100], [4, 2]),
+  axisRounds: integer("--axis-rounds <count>", "rounds on disk or delayed", [1, 100], [4, 2]),
   seconds: option("--seconds <count>", "duration of each load", parseSeconds, { usual: 0.5 }),
   warmUpSeconds: optional(
     "--warm-up-seconds <count>",
@@ -119,7 +137,7 @@ export const OPTIONS = {
 
 export type PeersOptions = Chosen<typeof OPTIONS>;
 
-export function runsPart({ only }: PeersOptions, part: "in-memory" | "on-disk" | "per-key") {
+export function runsPart({ only }: PeersOptions, part: (typeof WARM_PARTS)[number]) {
   const aliases = part === "in-memory" ? ["warm", "redis"] : ["warm"];
   return only.some((each) => each === part || aliases.includes(each));
 }
@@ -131,14 +149,18 @@ export function warmUpSecondsOf({ warmUpSeconds, loads }: PeersOptions): number 
 /** A point with other than the usual settings says so in its label. */
 export function pointsOf(options: PeersOptions): (Pick<Case, "point"> & { label: string })[] {
   const { loads, keys, quorums = [], values = [], followers } = options;
-  return options.connections.flatMap((connections) => {
+  return options.connections.flatMap((connections, index) => {
     const suffix = connections === CONNECTIONS ? "" : `, ${plural(connections, "connection")}`;
     const labeled = (title: string, point: Point) => ({ label: title + suffix, point });
     const pointOf = (workload: WorkloadName): Point => {
       return { workload, connections, keys, valueBytes: VALUE_BYTES, ...WORKLOADS[workload] };
     };
     return [
-      ...loads.map((workload) => labeled(ROWS[workload] ?? workload, pointOf(workload))),
+      ...loads.flatMap((workload) => {
+        const [label, point] = [ROWS[workload] ?? workload, pointOf(workload)];
+        if (!("connections" in WORKLOADS[workload])) return labeled(label, point);
+        return index === 0 ? { label, point } : [];
+      }),
       ...quorums
         .filter((quorum) => quorum <= followers)
         .map((quorum) => labeled(`SET, quorum ${quorum}`, { ...pointOf("writes"), quorum })),

@@ -3,7 +3,7 @@ import type { EChartsOption } from "echarts";
 import type { Plot } from "../plot/render.ts";
 import { frame, INK } from "../plot/style.ts";
 
-const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 210, 100, 28, 30];
+const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 250, 100, 28, 30];
 const REDIS_LINE = { symbol: "none", label: { show: false }, lineStyle: { color: INK } };
 const BAR_COLOR = "#9ccdec";
 

@@ -78,7 +78,7 @@ export function toRounds({ jobs, errors, exits }: Observed, failovers: readonly 
       errors: errors.filter((error) => isOwn(error.at)).length,
       exits: exits.filter(isOwn).length,
       noAcceptMs: pauseMs(accepts),
-noRunMs: pauseMs(runs),
+      noRunMs: pauseMs(runs),
     };
   });
 }

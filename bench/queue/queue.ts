@@ -69,16 +69,17 @@ export const queue = defineBenchmark({
     // One store starts after another, so that none of them has an election because of the others.
     for (const system of systems) {
       const { title, start } = STORES[system];
-for (const delayMs of delays) {
-      const directory = await bench.makeDirectory(tmpdir());
-      const logDirectory = join(bench.logDirectory, `${system}-${delayMs}ms`);
-      const proxy = delayMs > 0 ? stack.use(new DelayingProxy(delayMs)) : undefined;
-      const store = stack.use(await start({ directory, logDirectory, timeoutMs, proxy }));
-      found.environment.set(title, store.description);
-      cases.push({ system: title, delayMs, isStrict: system === "kvnode", store });
-    }}
+      for (const delayMs of delays) {
+        const directory = await bench.makeDirectory(tmpdir());
+        const logDirectory = join(bench.logDirectory, `${system}-${delayMs}ms`);
+        const proxy = delayMs > 0 ? stack.use(new DelayingProxy(delayMs)) : undefined;
+        const store = stack.use(await start({ directory, logDirectory, timeoutMs, proxy }));
+        found.environment.set(title, store.description);
+        cases.push({ system: title, delayMs, isStrict: system === "kvnode", store });
+      }
+    }
     const measured = cases.map(async ({ store, ...each }, index) => {
-const name = titleOf(each);
+      const name = titleOf(each);
       let done = 0;
       const onRecovery = (fault: Fault) =>
         console.error(`${name}: recovered from a ${fault} (${++done} of ${faults.length})`);

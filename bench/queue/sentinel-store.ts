@@ -1,10 +1,9 @@
 /** A Redis primary, two replicas and three Sentinels, in memory. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Redis } from "ioredis";
 import { freePorts, HOST } from "../cluster/node-process.ts";
 import { Processes } from "../cluster/processes.ts";
-import { BenchError } from "../runner/bench-error.ts";
+import { ask } from "../systems/redis.ts";
 import {
   type Fault,
   FREEZE_TIMEOUTS,
@@ -85,10 +84,12 @@ class SentinelStore implements Store {
   #startNode(port: number): void {
     this.#run("redis-server", port, [
       ...['save ""', "maxmemory-policy noeviction"],
-`replica-announce-port ${this.#announced.get(port)}`,
+      `replica-announce-port ${this.#announced.get(port)}`,
       // By default, a full synchronization starts after five seconds, and leaves a file behind.
       ...["repl-diskless-sync-delay 0", "repl-diskless-load swapdb"],
-      ...(port === this.#primary ? [] : [`replicaof ${HOST} ${this.#announced.get(this.#primary)}`]),
+      ...(port === this.#primary
+        ? []
+        : [`replicaof ${HOST} ${this.#announced.get(this.#primary)}`]),
     ]);
   }
 
@@ -115,7 +116,9 @@ class SentinelStore implements Store {
   #untilAgreed(what: string, accept: (view: View) => boolean): Promise<void> {
     const isAgreed = async () => {
       const views = await Promise.all(this.#sentinels.map(viewOf));
-      const named = this.#nodes.find((node) => views.every(({ port }) => port === this.#announced.get(node)));
+      const named = this.#nodes.find((node) =>
+        views.every(({ port }) => port === this.#announced.get(node)),
+      );
       if (named === undefined || !views.every(accept)) return false;
       this.#primary = named;
       return true;
@@ -146,16 +149,4 @@ async function viewOf(sentinel: number): Promise<View> {
     healthy:
       field(primary, "flags") === "master" && isComplete && replicas.filter(isUp).length === 2,
   };
-}
-
-async function ask<Reply>(port: number, command: string, ...words: string[]): Promise<Reply> {
-  const once = { retryStrategy: null, enableReadyCheck: false, disableClientInfo: true };
-  const client = new Redis({ host: HOST, port, protocol: 2, ...once }).on("error", () => {});
-  try {
-    return (await client.call(command, ...words)) as Reply;
-  } catch (error) {
-    throw new BenchError(`Redis at port ${port} did not answer ${command}: ${error}`);
-  } finally {
-    client.disconnect();
-  }
 }

@@ -1,6 +1,7 @@
 /** `npm run bench:remote`: measures what a distant read-only member costs writers. */
 import { join } from "node:path";
 import type { MemberList } from "../../src/api/members.ts";
+import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { freePorts, HOST, startNode } from "../cluster/node-process.ts";
 import { Processes } from "../cluster/processes.ts";
 import { common, flag, integer } from "../runner/options.ts";
@@ -8,7 +9,6 @@ import { defineSuite, ratioFigure } from "../runner/report.ts";
 import type { Case } from "../runner/session.ts";
 import type { DeployOptions } from "../systems/deployment.ts";
 import { startKvnode } from "../systems/kvnode.ts";
-import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 
 const [NONE, NEAR, FAR] = ["no replica", "near replica", "far replica"];
 

@@ -139,8 +139,9 @@ export class Session implements AsyncDisposable {
   async measure(each: Case, options: Limits & Pick<Sample, "part" | "round">): Promise<Sample> {
     const { system, baseline = "", deployment } = each;
     await using _ = await each.setUp?.();
+    await this.#prepare(each);
     const before = await deployment.usage();
-    const load = await (each.task ? this.#loadDuring(each, each.task) : this.load(each, options));
+    const load = await (each.task ? this.#loadDuring(each, each.task) : this.#drive(each, options));
     await Bun.sleep(FOLLOWER_LAG_MS);
     const after = await deployment.usage();
     const micros = (seconds: number) => (1e6 * seconds) / load.served;
@@ -176,9 +177,9 @@ export class Session implements AsyncDisposable {
     return sample;
   }
 
-  /** Runs a load without recording it. If it reads, its keys are written first. */
+  /** Runs a load without recording it. */
   async load(each: Case, limits: Limits): Promise<LoadResult> {
-    if (resolvePoint(each.point).readShare) await this.fill(each);
+    await this.#prepare(each);
     return await this.#drive(each, limits);
   }
 
@@ -203,6 +204,16 @@ export class Session implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#drivers.values()].map((driver) => driver.stop()));
+  }
+
+  /** Writes the data that a load reads or consumes. */
+  async #prepare(each: Case): Promise<void> {
+    const { readShare, jobBatch } = resolvePoint(each.point);
+    if (readShare) await this.fill(each);
+    if (!jobBatch) return;
+    const point = { ...each.point, fill: true };
+    await this.#drive({ ...each, point }, { seconds: TASK_SECONDS_MAX });
+    await Bun.sleep(FOLLOWER_LAG_MS);
   }
 
   async #drive({ system, deployment, point }: Case, limits: Limits): Promise<LoadResult> {

@@ -1,4 +1,5 @@
 /** What the runner needs from a system under test: real processes on 127.0.0.1. */
+import type { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { cpuSeconds, residentBytes } from "../cluster/process-use.ts";
 import type { Processes } from "../cluster/processes.ts";
 import type { LoadSpec, Target } from "../load/load-spec.ts";
@@ -36,6 +37,8 @@ export interface DeployOptions {
   readonly followers: number;
   /** Followers that must acknowledge a write. */
   readonly quorum: number;
+  /** Carries the traffic between the nodes. Only kvnode and Redis use it. */
+  readonly proxy?: DelayingProxy | undefined;
 }
 
 /** The members that are the same for every system other than kvnode. */

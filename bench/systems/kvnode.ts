@@ -13,7 +13,13 @@ import { type Deployment, type DeployOptions, localTarget } from "./deployment.t
 export interface KvnodeOptions
   extends Pick<
     GroupOptions,
-    "executable" | "security" | "leaderSettings" | "settingsOf" | "failoverTimeout" | "numbered"
+    | "executable"
+    | "security"
+    | "leaderSettings"
+    | "settingsOf"
+    | "failoverTimeout"
+    | "numbered"
+    | "proxy"
   > {
   /** Clients use the Redis protocol instead of HTTP. */
   readonly resp?: boolean;

@@ -1,17 +1,31 @@
-/** Redis: one primary and its replicas, without snapshots. */
+/** Redis: one primary and its replicas. */
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { Redis } from "ioredis";
+import { sum } from "simple-statistics";
 import { freePorts, HOST } from "../cluster/node-process.ts";
+import { residentBytes } from "../cluster/process-use.ts";
 import { Processes } from "../cluster/processes.ts";
 import { runLoad } from "../load/run-load.ts";
+import { BenchError } from "../runner/bench-error.ts";
 import { type Deployment, type DeployOptions, fromProcesses, localTarget } from "./deployment.ts";
 
+export interface RedisDeployment extends Deployment {
+  /** Restarts the primary from a new snapshot, or a replica empty, and waits until it is loaded. */
+  restart(index: number): Promise<void>;
+}
+
 /** Resolves when every replica acknowledges writes. */
-export async function startRedis(options: DeployOptions, onDisk = false): Promise<Deployment> {
+export async function startRedis(options: DeployOptions, onDisk = false): Promise<RedisDeployment> {
   const { directory, followers } = options;
   const ports = freePorts(followers + 1);
   const targets = ports.map(localTarget);
   await using onError = new AsyncDisposableStack();
   const processes = onError.use(new Processes(options.logDirectory));
-  for (const [index, port] of ports.entries()) {
+  const [primary = 0] = ports;
+  const replicationPort = options.proxy?.open(primary) ?? primary;
+  const launch = (index: number) => {
+    const port = ports[index];
     processes.start(`redis${index}`, [
       ...["redis-server", "--bind", HOST, "--port", String(port), "--dir", directory],
       ...["--save", "", "--dbfilename", `${port}.rdb`, "--appendfilename", `${port}.aof`],
@@ -20,18 +34,29 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
       ...["--auto-aof-rewrite-percentage", "0", "--client-output-buffer-limit", "replica 0 0 0"],
       // By default, the first synchronization starts after five seconds.
       ...["--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"],
-      ...(index === 0 ? [] : ["--replicaof", HOST, String(ports[0])]),
+      ...(index === 0 ? [] : ["--replicaof", HOST, String(replicationPort)]),
     ]);
-  }
-  await processes.until("Redis and its replicas to start", async () => {
-    const protocol = { name: "redis", replicas: followers, waitMs: 100 } as const;
-    const workload = { keys: 1, valueBytes: 1, prefix: "ready", fill: true };
-    return (await runLoad({ protocol, targets, clients: 1, seconds: 1, workload })).served === 1;
-  });
+  };
+  const untilReady = () =>
+    processes.until("Redis and its replicas to start", async () => {
+      const protocol = { name: "redis", replicas: followers, waitMs: 100 } as const;
+      const workload = { keys: 1, valueBytes: 1, prefix: "ready", fill: true };
+      return (await runLoad({ protocol, targets, clients: 1, seconds: 1, workload })).served === 1;
+    });
+  for (const index of ports.keys()) launch(index);
+  await untilReady();
   const version = /v=(\S+)/.exec(await Bun.$`redis-server --version`.text())?.[1];
   onError.move();
   return {
-    ...fromProcesses(processes),
+    ...fromProcesses(processes, () => ports.map((_, index) => `redis${index}`)),
+    usage: () => Promise.all(ports.map((port, at) => usageOf(port, processes.idOf(`redis${at}`)))),
+    async restart(index) {
+      if (index === 0) await ask(primary, "SAVE");
+      else await rm(join(directory, `${ports[index]}.rdb`), { force: true });
+      await processes.kill([`redis${index}`]);
+      launch(index);
+      await untilReady();
+    },
     description:
       `Redis ${version} ${onDisk ? "with appendfsync always" : "in memory"}, ` +
       `replicas: ${followers}, WAIT ${options.quorum}`,
@@ -41,4 +66,28 @@ export async function startRedis(options: DeployOptions, onDisk = false): Promis
       return { protocol: { name: "redis", replicas: quorum, valueBytes }, targets };
     },
   };
+}
+
+/** INFO is more precise than /proc, and includes the child processes that send snapshots. */
+async function usageOf(port: number, processId: number) {
+  const info = await ask<string>(port, "INFO", "cpu");
+  const times = info.match(/(?<=used_cpu_(?:sys|user)(?:_children)?:)[\d.]+/g) ?? [];
+  return { cpuSeconds: sum(times.map(Number)), residentBytes: residentBytes(processId) };
+}
+
+/** Sends one command on a new connection. */
+export async function ask<Reply>(
+  port: number,
+  command: string,
+  ...words: string[]
+): Promise<Reply> {
+  const once = { retryStrategy: null, enableReadyCheck: false, disableClientInfo: true };
+  const client = new Redis({ host: HOST, port, protocol: 2, ...once }).on("error", () => {});
+  try {
+    return (await client.call(command, ...words)) as Reply;
+  } catch (error) {
+    throw new BenchError(`The server at port ${port} did not answer ${command}: ${error}`);
+  } finally {
+    client.disconnect();
+  }
 }

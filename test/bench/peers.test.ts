@@ -9,20 +9,22 @@ const makeDirectory = temporaryDirectories();
 const ROOT = join(import.meta.dir, "../..");
 
 test.if(has("redis-server"))(
-  "bench:peers compares kvnode with Redis in memory and on disk, and writes its report",
+  "bench:peers compares kvnode with Redis in memory, on disk and with a delay",
   async () => {
     const out = makeDirectory();
     const systems = ["kvnode-resp", "kvnode-resp-disk", "redis", "redis-disk"];
     const args = [
       ...["--systems", systems.join(","), "--loads", "pipelined-reads", "--out", out],
-      ..."--memory-keys 0 --warm-up-seconds 0 --seconds 0.1 --rounds 1 --axis-rounds 1".split(" "),
+      "--only=in-memory,on-disk,delayed",
+      ..."--warm-up-seconds 0 --seconds 0.1 --rounds 1 --axis-rounds 1".split(" "),
     ];
     await Bun.$`${process.execPath} bench/main.ts peers ${args}`.cwd(ROOT).quiet();
     const samples = readSamples(await Bun.file(join(out, "measurements.csv")).text());
-    expect(samples.map(({ system }) => system).sort()).toEqual(systems);
+    const delayed = ["kvnode-resp, 1 ms apart", "redis, 1 ms apart"];
+    expect(samples.map(({ system }) => system).sort()).toEqual([...systems, ...delayed].sort());
     expect(samples.filter(({ failures }) => failures > 0)).toEqual([]);
     const summary = await Bun.file(join(out, "summary.md")).text();
-    expect(summary).toMatch(/\| pipelines of 16 GET \| \d.* \| \d.* \|/);
+    expect(summary).toMatch(/\| pipelines of 16 GET \| \d.* \| \d.* \| \d.* \|/);
     expect(await Bun.file(join(out, "ratios.png")).exists()).toBe(true);
   },
 );

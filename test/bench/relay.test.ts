@@ -38,7 +38,7 @@ test("the relay serves every row of bench:peers but scripts and pub/sub", async 
   const points = pointsOf(peers.read([])!).filter(({ point }) =>
     SYSTEMS["relay-resp"].supports?.(resolvePoint(point)),
   );
-  expect(points).toHaveLength(11);
+  expect(points).toHaveLength(12);
   for (const { label, point } of points) {
     const workload = resolvePoint({ ...point, keys: 10 });
     const load = { ...(await relay.connect(workload)), clients: 4, seconds: 20, requests: 40 };

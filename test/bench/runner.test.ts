@@ -112,6 +112,12 @@ describe("bench:peers", () => {
     ]);
   });
 
+  test("runs a workload for a shared connection once, whatever --connections says", () => {
+    expect(points("--loads", "shared-writes", "--connections", "5,50")).toMatchObject([
+      { label: "one connection: SET", point: { connections: 1, pipeline: 50 } },
+    ]);
+  });
+
   test.each([
     ["warm", [true, true, true]],
     ["redis", [true, false, false]],

@@ -1,10 +1,11 @@
 /** Every row of the workload table against a real group, over both protocols. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { Redis } from "ioredis";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
+import { JOBS_PER_QUEUE } from "../../bench/load/protocols/redis-collections.ts";
 import { runLoad } from "../../bench/load/run-load.ts";
 import { documentFor, keyOf } from "../../bench/load/workload.ts";
 import { startKvnode } from "../../bench/systems/kvnode.ts";
+import { ask } from "../../bench/systems/redis.ts";
 import { SYSTEMS } from "../../bench/systems/systems.ts";
 import { resolvePoint, WORKLOAD_NAMES } from "../../bench/workloads.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -40,8 +41,10 @@ describe.each(["kvnode-resp", "kvnode-memory"] as const)("%s", (system) => {
         seconds: 20,
         requests: REQUESTS,
       };
-      if (point.readShare) await runLoad({ ...load, workload: { ...point, fill: true } });
-      const served = REQUESTS * (point.pipeline ?? 1) * (point.subscribers ?? 1);
+      if (point.readShare || point.jobBatch)
+        await runLoad({ ...load, workload: { ...point, fill: true } });
+      const requests = point.jobBatch ? point.keys : REQUESTS;
+      const served = requests * (point.pipeline ?? 1) * (point.subscribers ?? 1);
       expect(await runLoad({ ...load, workload: point })).toMatchObject({
         served,
         failures: NO_FAILURES,
@@ -50,9 +53,12 @@ describe.each(["kvnode-resp", "kvnode-memory"] as const)("%s", (system) => {
       if (point.increment || point.script?.endsWith("limiter"))
         expect(String(((await stored()) as { value: unknown }).value)).toBe(`${served}`);
       if (point.script === "lock") expect(await stored()).toHaveProperty("error", "not_found");
-      if (point.command === "SADD") {
-        const client = new Redis(load.targets[0]?.port ?? 0, "127.0.0.1");
-        expect(await client.scard("set").finally(() => client.disconnect())).toBe(served);
+      const port = load.targets[0]?.port ?? 0;
+      if (point.command === "SADD") expect(await ask<number>(port, "SCARD", "set")).toBe(served);
+      if (point.command === "job script") {
+        await runLoad({ ...load, requests: JOBS_PER_QUEUE, workload: point });
+        const fieldsOf = (id: number) => ask<number>(port, "HLEN", `queue:0:${id}`);
+        expect([await fieldsOf(served), await fieldsOf(served + 1)]).toEqual([0, 11]);
       }
       if (point.ttlSeconds) expect(await stored()).toHaveProperty("ttl");
     });

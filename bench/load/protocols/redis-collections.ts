@@ -1,6 +1,6 @@
 /**
- * Commands on one collection. They are encoded as they are sent, because a repeated request would
- * change nothing, and a server need not replicate such a write.
+ * Commands on one large collection, or on many small keys. They are encoded as they are sent,
+ * because a repeated request would change nothing, and a server need not replicate such a write.
  */
 import { type RedisOptions, redis, toCommand, waitCommand } from "./redis.ts";
 
@@ -28,7 +28,45 @@ type Commands = (key: string, items: readonly Item[], size: number) => string[][
 
 const RANGE_LENGTH = 10;
 
+/** With `data` and `timestamp`, a job has ten fields. */
+const JOB_FIELDS = Object.entries({
+  name: "email",
+  opts: '{"attempts":3}',
+  delay: "0",
+  priority: "0",
+  attempts: "1",
+  processedOn: "1700000000000",
+  finishedOn: "1700000000250",
+  result: "null",
+}).flat();
+export const JOBS_PER_QUEUE = 100;
+
+const JOB_SCRIPT = `
+local id = redis.call('INCR', KEYS[1] .. ':id')
+redis.call('HSET', KEYS[1] .. ':' .. id, 'id', id, 'data', ARGV[1], 'timestamp', ARGV[2],
+  '${JOB_FIELDS.join("', '")}')
+if redis.call('LPUSH', KEYS[1], id) > ${JOBS_PER_QUEUE} then
+  redis.call('DEL', KEYS[1] .. ':' .. redis.call('RPOP', KEYS[1]))
+end
+return id`;
+const COUNTER_SCRIPT = "redis.call('INCR', KEYS[1]) return redis.call('EXPIRE', KEYS[1], 3600)";
+const SCRIPTS: Partial<Record<CommandName, string[]>> = {
+  "job script": [JOB_SCRIPT],
+  "counter script": [COUNTER_SCRIPT],
+};
+
+/** Gives each item a key of its own, instead of a member of one collection. */
+function perKey(commands: (key: string, item: Item) => string[][]): Commands {
+  return (prefix, items) => items.flatMap((item) => commands(`${prefix}:${item.index}`, item));
+}
+
+function callOf(script: string): Commands {
+  const digest = Bun.SHA1.hash(script, "hex");
+  return perKey((key, { value, unique }) => [["EVALSHA", digest, "1", key, value, unique]]);
+}
+
 const READS = {
+  "HGET small": perKey((key) => [["HGET", key, "name"]]),
   HGET: (key, items) => items.map(({ member }) => ["HGET", key, member]),
   SISMEMBER: (key, items) => items.map(({ member }) => ["SISMEMBER", key, member]),
   ZRANK: (key, items) => items.map(({ member }) => ["ZRANK", key, member]),
@@ -53,6 +91,21 @@ const WRITES = {
   XADD: (key, items) => items.map(({ value }) => ["XADD", key, "*", "field", value]),
   "XADD MAXLEN": (key, items, size) =>
     items.map(({ value }) => ["XADD", key, "MAXLEN", `${size}`, "*", "field", value]),
+  ZINCRBY: (key, items) => items.map(({ member }) => ["ZINCRBY", key, "1", member]),
+  "HSET small": perKey((key, { value, unique }) => [
+    ["HSET", key, "name", value, "token", value, "seen", unique],
+  ]),
+  "HSET job": perKey((key, { value, unique }) => [
+    ["HSET", key, "data", value, "timestamp", unique, ...JOB_FIELDS],
+  ]),
+  HINCRBY: perKey((key) => [["HINCRBY", key, "visits", "1"]]),
+  MULTI: perKey((key) => [["MULTI"], ["INCR", key], ["EXPIRE", key, "3600"], ["EXEC"]]),
+  "SET + PUBLISH": perKey((key, { value }) => [
+    ["SET", key, value],
+    ["PUBLISH", key, value],
+  ]),
+  "job script": callOf(JOB_SCRIPT),
+  "counter script": callOf(COUNTER_SCRIPT),
 } satisfies Record<string, Commands>;
 
 export type CommandName = keyof typeof READS | keyof typeof WRITES;
@@ -60,8 +113,9 @@ export type CommandName = keyof typeof READS | keyof typeof WRITES;
 let lastUnique = 0;
 
 /** The requests of a load. Each covers `pipeline` members, in one command if that is possible. */
-export function collectionRequests(name: CommandName, spec: Shape, options: RedisOptions) {
+export function collectionRequests(wanted: CommandName, spec: Shape, options: RedisOptions) {
   const { prefix = "collection", keys, valueBytes, pipeline = 1, firstKey = 0, fill } = spec;
+  const name = fill && wanted === "HGET small" ? "HSET small" : wanted;
   const indexOf = (position: number) => {
     if (fill) return firstKey + position;
     return name === "SADD" ? keys + lastUnique : Math.floor(Math.random() * keys);
@@ -80,6 +134,7 @@ export function collectionRequests(name: CommandName, spec: Shape, options: Redi
   const wait = waitCommand({ ...options, replicas });
   const encode = (words: string[]) => toCommand(...words);
   return {
+    scripts: SCRIPTS[name] ?? [],
     codec: redis({ replicas, pipeline: commandsOf(0).length }).codec,
     request: (index: number) => Buffer.from(commandsOf(index).map(encode).join("") + wait),
   };

@@ -1,0 +1,135 @@
+/** The memory of three data sets, and the CPU time to load them again, beside Redis. */
+import { BenchError } from "../runner/bench-error.ts";
+import { inPart } from "../runner/figures.ts";
+import type { Session } from "../runner/session.ts";
+import { count } from "../runner/words.ts";
+import type { Deployment, DeployOptions, Usage } from "../systems/deployment.ts";
+import { startKvnode } from "../systems/kvnode.ts";
+import { ask, startRedis } from "../systems/redis.ts";
+import { isInstalled } from "../systems/systems.ts";
+import { type Point, resolvePoint } from "../workloads.ts";
+
+interface Restartable extends Deployment {
+  /** Restarts the leader from its disk, or a follower empty. Resolves when it has all the data. */
+  restart(slot: number): Promise<void>;
+}
+
+const SYSTEMS = { kvnode: startRestartableKvnode, Redis: startRedis };
+type SystemName = keyof typeof SYSTEMS;
+
+const [LEADER, FOLLOWER] = [0, 1];
+const SORTED_SET = "ranking";
+const STRINGS_PER_JOB = 5;
+/** Lets the work that follows a load finish, so that it does not count toward the next step. */
+const SETTLE_MS = 2_000;
+const STOP_MS_MAX = 60_000;
+const MEASURES = [
+  ["memory", "memoryMib", "MiB"],
+  ["restart", "restartSeconds", "s of CPU"],
+  ["filling an empty follower", "fillSeconds", "s of CPU"],
+] as const;
+
+function dataSetsOf(keys: number): Record<string, Point> {
+  const all = { workload: "writes", connections: 10, pipeline: 50, keys } as const;
+  const jobs = Math.ceil(keys / STRINGS_PER_JOB);
+  return {
+    [`${count(keys)} strings with a TTL`]: { ...all, workload: "ttl-writes" },
+    [`${count(jobs)} jobs of ten fields`]: {
+      ...all,
+      command: "HSET job",
+      prefix: "job",
+      keys: jobs,
+      valueBytes: 16,
+    },
+    [`a sorted set of ${count(keys)} members`]: { ...all, command: "ZADD", prefix: SORTED_SET },
+  };
+}
+
+export async function compareRecovery(session: Session, keys: number): Promise<void> {
+  const { tables, figures } = session.results;
+  const rows: string[][] = [];
+  const head = ["data", ...MEASURES.map(([name]) => name)];
+  tables.push({ title: "Memory and CPU time, relative to Redis", head, rows });
+  for (const [data, point] of Object.entries(dataSetsOf(keys))) {
+    const measure = async (system: SystemName) => {
+      console.error(`recovery: ${system}, ${data}`);
+      const found = {
+        ...(await measurePair(session, system, point)),
+        ...(await measureRestart(session, system, point)),
+      };
+      const startUp = ["start without data", "emptySeconds", "s of CPU"] as const;
+      for (const [name, field, unit] of [...MEASURES, startUp]) {
+        figures.push(inPart(data)(`${name}, ${system}`, found[field], unit, { digits: 2 }));
+      }
+      return found;
+    };
+    const ours = await measure("kvnode");
+    if (!isInstalled("redis-server")) continue;
+    const redis = await measure("Redis");
+    rows.push([data, ...MEASURES.map(([, field]) => (ours[field] / redis[field]).toFixed(1))]);
+  }
+}
+
+async function measurePair(session: Session, system: SystemName, point: Point) {
+  const start = (at: DeployOptions) => SYSTEMS[system]({ ...at, followers: 1, quorum: 1 });
+  await using deployment = await session.deploy<Restartable>(`${system} with a follower`, start);
+  const idle = await leaderUsage(deployment);
+  await session.fill({ system, deployment, point });
+  await Bun.sleep(SETTLE_MS);
+  const loaded = await leaderUsage(deployment);
+  const { leader, restarted } = await restart(deployment, FOLLOWER, point);
+  return {
+    memoryMib: (loaded.residentBytes - idle.residentBytes) / 2 ** 20,
+    fillSeconds: leader + restarted,
+  };
+}
+
+async function measureRestart(session: Session, system: SystemName, point: Point) {
+  const start = (at: DeployOptions) => SYSTEMS[system]({ ...at, followers: 0, quorum: 0 });
+  await using deployment = await session.deploy<Restartable>(`${system} for restarts`, start);
+  const empty = await restart(deployment, LEADER, point);
+  await session.fill({ system, deployment, point });
+  const full = await restart(deployment, LEADER, point);
+  return { restartSeconds: full.restarted, emptySeconds: empty.restarted };
+}
+
+/** Returns the CPU seconds of the new process, and those that its leader spent meanwhile. */
+async function restart(deployment: Restartable, slot: number, point: Point) {
+  const { targets } = await deployment.connect(resolvePoint(point));
+  const sizeAt = (at: number) => {
+    const port = targets[at]?.port ?? 0;
+    return point.command === "ZADD" ? ask(port, "ZCARD", SORTED_SET) : ask(port, "DBSIZE");
+  };
+  const expected = await sizeAt(LEADER);
+  const before = await leaderUsage(deployment);
+  await deployment.restart(slot);
+  const after = (await deployment.usage()).map(({ cpuSeconds }) => cpuSeconds);
+  const found = await sizeAt(slot);
+  if (found !== expected) {
+    throw new BenchError(`${deployment.description} recovered ${found} of ${expected} items.`);
+  }
+  const leader = slot === LEADER ? 0 : (after[LEADER] ?? Number.NaN) - before.cpuSeconds;
+  return { leader, restarted: after[slot] ?? Number.NaN };
+}
+
+async function leaderUsage(deployment: Deployment) {
+  return (await deployment.usage())[LEADER] as Usage;
+}
+
+/** A single node is on disk, and a pair is in memory. */
+async function startRestartableKvnode(options: DeployOptions): Promise<Restartable> {
+  await using onError = new AsyncDisposableStack();
+  const deployment = await startKvnode({ ...options, resp: true, onDisk: options.followers === 0 });
+  const { group } = onError.use(deployment);
+  await group.upgraded();
+  onError.move();
+  return {
+    ...deployment,
+    async restart(slot) {
+      await group.end([slot], STOP_MS_MAX);
+      group.launch([slot]);
+      await group.ready(slot);
+      await group.synced();
+    },
+  };
+}
