@@ -18,8 +18,11 @@ const SLOW_MS = 100;
 const PAUSE_MS_MAX = 250;
 /** The time after which an account's use counts half, and its slow job is forgotten. */
 const HALF_LIFE_MS = 1_000;
-/** A request is refused after waiting this long, behind this many slow runs of its own kind. */
-const FLOOD = { waitMs: 2_000, runs: 5 };
+/**
+ * A flood starts when a request has waited this long, behind this many slow runs of its own kind.
+ * From then on the wait alone gets such requests refused, until there has been none for a while.
+ */
+const FLOOD = { waitMs: 2_000, runs: 5, lastsMs: 10_000 };
 /** Clients may generate any number of scripts. */
 const KINDS_MAX = 1_000;
 
@@ -27,6 +30,7 @@ const KINDS_MAX = 1_000;
 export class Account {
   /** For a script or command, when its last few slow runs ended, oldest first. */
   #slowRunsAtMs: readonly number[] = [];
+  #floodedUntilMs = Number.NEGATIVE_INFINITY;
   #usedMs = 0;
   #chargedAtMs = 0;
   #slowAtMs = Number.NEGATIVE_INFINITY;
@@ -40,8 +44,11 @@ export class Account {
     return atMs - this.#slowAtMs < HALF_LIFE_MS;
   }
 
-  slowRunsSince(sinceMs: number): number {
-    return this.#slowRunsAtMs.filter((atMs) => atMs > sinceMs).length;
+  isFlooded(sinceMs: number, nowMs: number): boolean {
+    const starts = this.#slowRunsAtMs.filter((atMs) => atMs > sinceMs).length === FLOOD.runs;
+    if (!starts && nowMs > this.#floodedUntilMs) return false;
+    this.#floodedUntilMs = nowMs + FLOOD.lastsMs;
+    return true;
   }
 
   addSlowRun(nowMs: number): void {
@@ -155,7 +162,7 @@ export class Scheduler {
    */
   isFlooded(kind: string, sinceMs: number, nowMs = this.#clock.nowMs()): boolean {
     const isOld = nowMs - sinceMs > FLOOD.waitMs;
-    return isOld && this.accountOf(kind).slowRunsSince(sinceMs) === FLOOD.runs;
+    return isOld && this.accountOf(kind).isFlooded(sinceMs, nowMs);
   }
 
   /** Like `charge`, for the evaluation of a script or command. */

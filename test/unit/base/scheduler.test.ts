@@ -36,3 +36,16 @@ test("a pause that a long commit has used up is repeated once", () => {
   fireAt(5_000);
   expect(scheduler.isPaused).toBe(false);
 });
+
+test("a flood starts behind many slow runs of one kind, and lasts for a while", () => {
+  const { scheduler, fireAt } = afterSlowJob();
+  const flooded = [1, 2, 3, 4, 5].map((run) => {
+    fireAt(3_000 * run);
+    scheduler.ran("SUNIONSTORE", 3_000);
+    return scheduler.isFlooded("SUNIONSTORE", 0);
+  });
+  expect(flooded).toEqual([false, false, false, false, true]);
+  expect(scheduler.isFlooded("HSET", 0)).toBe(false);
+  expect(scheduler.isFlooded("SUNIONSTORE", 15_000, 18_000)).toBe(true);
+  expect(scheduler.isFlooded("SUNIONSTORE", 27_000, 30_000)).toBe(false);
+});
