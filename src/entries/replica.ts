@@ -9,6 +9,7 @@
  * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
  */
 
+import { invariant } from "../base/invariant.ts";
 import { madeProgress } from "../base/progress.ts";
 import type { BodyBytes } from "./body.ts";
 import { isMemberKey } from "./collections/member-entry.ts";
@@ -22,8 +23,9 @@ import { LiveKeys } from "./live-keys.ts";
 import { sizeOf, unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
 import { Removals } from "./removals.ts";
+import { type BulkIndex, buildInBulk } from "./store/bulk-sort.ts";
 import { CollectionIndex } from "./store/collection-index.ts";
-import { EntryStore, type RunStart } from "./store/entry-store.ts";
+import { EntryStore, type LoadOrder, type RunStart } from "./store/entry-store.ts";
 import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionIndex } from "./version-index.ts";
@@ -59,6 +61,9 @@ export class Replica {
   readonly #memberRemovals = new Removals();
   /** Set while watchers need the recent history. */
   #recent: Recent | undefined;
+  /** The entries that arrive while `indexing` sorts the records, and their memory. */
+  #held: Entry[] | undefined;
+  #heldBytes = 0;
 
   /** How many client keys have a value, in all databases. */
   get keys(): number {
@@ -71,7 +76,8 @@ export class Replica {
     this.flush();
     const expiring = this.#live.expiring;
     const indexBytes = INDEX_BYTES * this.#store.size + EXPIRY_INDEX_BYTES * expiring;
-    return this.#store.liveBytes + indexBytes + MEMBER_INDEX_BYTES * this.#collections.members;
+    const entryBytes = this.#store.liveBytes + this.#heldBytes;
+    return entryBytes + indexBytes + MEMBER_INDEX_BYTES * this.#collections.members;
   }
 
   /** How many values were ever stored, including those that replaced others. */
@@ -238,6 +244,11 @@ export class Replica {
    * With `mayRepeat`, a duplicate may count as newer, so that a whole batch needs no lookups.
    */
   apply(entry: Entry, mayRepeat = false): boolean {
+    if (this.#held !== undefined) {
+      this.#held.push(unpacked(entry));
+      this.#heldBytes += ENTRY_BYTES + sizeOf(entry);
+      return true;
+    }
     const above = mayRepeat ? this.#newest - 1 : this.#newest;
     const isNewest = entry.sequence > above && entry.epoch === this.#newestEpoch;
     if (!isNewest || this.#recent !== undefined || this.#walks.size > 0) {
@@ -249,6 +260,56 @@ export class Replica {
       this.flush();
     }
     return true;
+  }
+
+  /**
+   * Starts a load of many entries, mostly in this order, and stops updating the indexes that have
+   * another order. Only `apply` and `bytes` may be used until `indexing` has ended.
+   */
+  deferIndexes(order: LoadOrder): void {
+    invariant(order === "version" || this.bytes === 0, "a load in key order starts empty");
+    this.#store.loadOrder = order;
+  }
+
+  /**
+   * Builds the deferred indexes, in steps of about a millisecond. An entry that is applied between
+   * the steps may count as newer although it is not.
+   */
+  *indexing(): Generator<undefined> {
+    this.flush();
+    const store = this.#store;
+    invariant(store.highest === store.size, "no key is forgotten during a load");
+    const held: Entry[] = [];
+    this.#held = held;
+    const other = store.loadOrder === "key" ? this.#deferredVersions() : store.resetIndex();
+    for (const index of [other, this.#collections.deferredIndex()]) {
+      yield* buildInBulk(index, store.size);
+      yield;
+    }
+    store.loadOrder = undefined;
+    this.#held = undefined;
+    for (const [at, entry] of held.entries()) {
+      this.apply(entry);
+      if ((at + 1) % HELD_AT_ONCE === 0) yield;
+    }
+    this.#heldBytes = 0;
+  }
+
+  #deferredVersions(): BulkIndex {
+    const records = this.#records;
+    // Reading the records again in sequence order would cost two cache misses each.
+    const sequences = new Float64Array(this.#store.size + 1);
+    return {
+      includes: (number) => records.epoch(number) > 0,
+      wordOf(number, depth) {
+        if (depth > 0) return number;
+        const sequence = records.sequence(number);
+        sequences[number] = sequence;
+        return sequence + 1;
+      },
+      append: (number) =>
+        this.#byVersion.add(sequences[number] || records.sequence(number), number),
+    };
   }
 
   /** Moves the buffered entries into the store. This is invisible to readers. */
@@ -483,7 +544,7 @@ export class Replica {
     }
     this.#addToIndexes(number, entry);
     if (entry.epoch > 0) {
-      this.#byVersion.add(entry.sequence, number);
+      if (this.#store.loadOrder !== "key") this.#byVersion.add(entry.sequence, number);
       this.#newest = Math.max(this.#newest, entry.sequence);
       if (entry.epoch > this.#newestEpoch) {
         this.#newestEpoch = entry.epoch;
@@ -516,7 +577,7 @@ export class Replica {
     } else {
       this.#live.remove(number);
     }
-    if (this.#records.epoch(number) > 0) {
+    if (this.#records.epoch(number) > 0 && this.#store.loadOrder !== "key") {
       this.#byVersion.remove(this.#records.sequence(number), number);
     }
   }
@@ -530,6 +591,7 @@ const MEMBER_INDEX_BYTES = 6;
 export const ENTRY_BYTES = 28 + INDEX_BYTES;
 /** The size counted for an entry on top of its strings, which limits pages of tiny entries. */
 const ENTRY_OVERHEAD = 24;
+const HELD_AT_ONCE = 128;
 const NO_QUOTA = { entries: 0, budget: 0 };
 /** The record header and the indexes of a tombstone. */
 const TOMBSTONE_BYTES = 76;

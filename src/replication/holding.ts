@@ -40,8 +40,9 @@ class LoadedEntries implements Iterable<Entry> {
 }
 
 /** Reads the entries in steps, and returns them in a form that `replicaOf` takes at no cost. */
-export function* loadInSteps(stored: Iterable<Entry>): Generator<LoadStep, Iterable<Entry>> {
+export function* loadInSteps(stored: Iterable<Entry>): Generator<LoadStep, LoadedEntries> {
   const replica = new Replica();
+  replica.deferIndexes("key");
   let [entries, bytes] = [0, 0];
   for (const entry of stored) {
     replica.apply(entry);
@@ -52,14 +53,16 @@ export function* loadInSteps(stored: Iterable<Entry>): Generator<LoadStep, Itera
     [entries, bytes] = [0, 0];
   }
   yield { entries, bytes };
+  for (const _ of replica.indexing()) yield { entries: 0, bytes: 0 };
   return new LoadedEntries(replica);
 }
 
 function replicaOf(stored: Iterable<Entry>): Replica {
   if (stored instanceof LoadedEntries) return stored.take();
-  const replica = new Replica();
-  for (const entry of stored) replica.apply(entry);
-  return replica;
+  const steps = loadInSteps(stored);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  return step.value.take();
 }
 
 /** A replica's entries, their origin and how complete they are. */

@@ -39,7 +39,7 @@ export const SLOTS = 2 ** 30;
 /** How much of a name its key holds. */
 export const INLINE_LENGTH = 128;
 export const SCORE_LENGTH = 8;
-const DIGEST_LENGTH = 27;
+export const DIGEST_LENGTH = 27;
 const NAME_AT = PREFIX_LENGTH + SLOT_LENGTH;
 
 const BY_KIND: Descriptor[] = [];

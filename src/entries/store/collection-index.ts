@@ -9,17 +9,20 @@ import {
   idOfMember,
   isNamedByKey,
   isScored,
+  KIND_AT,
   memberOf,
+  PREFIX_LENGTH,
   prefixOf,
   SCORED_KIND,
 } from "../collections/member-entry.ts";
 import { ID_LENGTH, PACKED_MARK } from "../collections/metadata.ts";
 import type { Entry } from "../entry.ts";
 import { isCollection } from "../value.ts";
+import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import type { EntryStore } from "./entry-store.ts";
 import { difference, RankedIndex } from "./ranked-index.ts";
 import type { Records } from "./records.ts";
-import { ScoreProbe } from "./score-probe.ts";
+import { ScoreProbe, scoredWord } from "./score-probe.ts";
 
 /** Sorts after every byte. */
 export const AFTER_ALL = "\u0100";
@@ -32,7 +35,7 @@ export class CollectionIndex {
   onReleased: ((id: string) => void) | undefined;
   readonly #store: EntryStore;
   readonly #records: Records;
-  readonly #members = new RankedIndex((number, from) => this.#compareMember(number, from));
+  #members = new RankedIndex((number, from) => this.#compareMember(number, from));
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
   /** Whether the target among the members is `scoreProbe`. Otherwise it is the store's probe. */
@@ -166,6 +169,30 @@ export class CollectionIndex {
     } else if (!this.#records.isPacked(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
   }
 
+  /** The members that a load has deferred. Sorted sets can be appended to all others. */
+  deferredIndex(): BulkIndex {
+    const records = this.#records;
+    if (this.#store.loadOrder === "version") this.#members = this.#members.emptied();
+    return {
+      includes: (number) =>
+        this.#defers(records.memberKind(number)) &&
+        !records.isTombstone(number) &&
+        !records.isCollection(number),
+      wordOf(number, depth) {
+        const from = KIND_AT + depth * WORD_BYTES;
+        return from + WORD_BYTES > PREFIX_LENGTH && records.memberKind(number) === SCORED_KIND
+          ? scoredWord(records.body(number), records.keyBytes(number), from)
+          : records.keyWord(number, from);
+      },
+      append: (number) => this.#members.append(number),
+    };
+  }
+
+  #defers(kind: number): boolean {
+    const { loadOrder } = this.#store;
+    return loadOrder === "key" ? kind === SCORED_KIND : loadOrder === "version" && kind !== 0;
+  }
+
   #ownersAt(id: string): RankedIndex {
     this.#ownerTarget = id;
     return this.#owners;
@@ -178,10 +205,10 @@ export class CollectionIndex {
     return this.#members;
   }
 
-  /** If the record that the probe names is a live member, makes it the target and returns true. */
+  /** If the record that the probe names belongs in the index, targets it and returns true. */
   #targetsMember(number: number): boolean {
     const kind = this.#records.memberKind(number);
-    if (kind === 0 || this.#records.isTombstone(number)) return false;
+    if (kind === 0 || this.#defers(kind) || this.#records.isTombstone(number)) return false;
     this.#isScored = kind === SCORED_KIND;
     if (this.#isScored)
       scoreProbe.setOf(this.#records.body(number), this.#records.keyBytes(number));

@@ -12,6 +12,7 @@ import { DATABASE_PREFIX, databaseOf } from "../databases.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
+import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyRun } from "./key-run.ts";
 import { KeyTable } from "./key-table.ts";
@@ -39,6 +40,9 @@ const FREE_MIN = 16;
 /** How many numbers or buckets one step handles, in well under a millisecond. */
 const COMPACTED_AT_ONCE = 128;
 
+/** The order in which most entries of a load arrive. */
+export type LoadOrder = "key" | "version";
+
 export interface RunStart {
   readonly prefix: string;
   readonly after: string | null;
@@ -51,10 +55,12 @@ export class EntryStore {
   readonly records = new Records(this.#places, this.#segments);
   readonly #table = new KeyTable(this.#places);
   /** The numbers in key order. Updating an existing key does not touch it. */
-  readonly #index = new RankedIndex((number, from) => this.records.compareKey(number, probe, from));
+  #index = new RankedIndex((number, from) => this.records.compareKey(number, probe, from));
   readonly #reclaimer = new Reclaimer(this.#segments, this.records);
   /** How many iterations by number are in progress. Renumbering would make them miss records. */
   #iterations = 0;
+  /** Set during a load; see `Replica.deferIndexes`. */
+  loadOrder: LoadOrder | undefined;
 
   get size(): number {
     return this.#table.size;
@@ -135,6 +141,16 @@ export class EntryStore {
     return kind === 0 || kind === SCORED_KIND;
   }
 
+  /** Empties the key index, so that it can be built in bulk. */
+  resetIndex(): BulkIndex {
+    this.#index = this.#index.emptied();
+    return {
+      includes: (number) => this.isInKeyIndex(number),
+      wordOf: (number, depth) => this.records.keyWord(number, depth * WORD_BYTES),
+      append: (number) => this.#index.append(number),
+    };
+  }
+
   /**
    * Loads the records for these entries' keys into the CPU cache. One lookup has three dependent
    * cache misses, while these short loops let the CPU overlap many of them.
@@ -175,7 +191,7 @@ export class EntryStore {
       number = this.#places.take(probe.hash);
       this.records.create(number, probe, entry);
       this.#table.add(number);
-      if (this.isInKeyIndex(number)) this.#index.add(number);
+      if (this.loadOrder !== "version" && this.isInKeyIndex(number)) this.#index.add(number);
     } else {
       this.#reclaimer.work(this.records.replace(number, probe, entry));
     }

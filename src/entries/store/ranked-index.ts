@@ -120,6 +120,22 @@ export class RankedIndex {
   /** Adds the record that is the target. */
   add(number: number): void {
     this.#seek(this.#compare);
+    this.#insert(number);
+  }
+
+  /** Adds a record that sorts after all others. */
+  append(number: number): void {
+    this.#at = this.#blocks.length - 1;
+    this.#place = (this.#blocks[this.#at] as Block).count;
+    this.#insert(number);
+  }
+
+  /** An empty index with the same order. */
+  emptied(): RankedIndex {
+    return new RankedIndex(this.#compare);
+  }
+
+  #insert(number: number): void {
     if ((this.#blocks[this.#at] as Block).count === BLOCK) this.#split();
     const block = this.#blocks[this.#at] as Block;
     const { count } = block;

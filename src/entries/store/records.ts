@@ -30,6 +30,7 @@ import { ID_LENGTH, PACKED_MARK, parseMetadata } from "../collections/metadata.t
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX } from "../internal-keys.ts";
 import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
+import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
 import { difference } from "./ranked-index.ts";
@@ -214,6 +215,18 @@ export class Records {
       }
     }
     return difference(ownLength - length, shorter);
+  }
+
+  /** The word that starts at this byte of the key; see bulk-sort.ts. */
+  keyWord(number: number, from: number): number {
+    const { bytes } = this.#locate(number);
+    const start = this.#offset + HEADER + from;
+    const end = this.#bodyStart;
+    let word = 0;
+    for (let at = start; at < start + WORD_BYTES; at++) {
+      word = word * WORD_BASE + (at < end ? (bytes[at] as number) + 1 : 0);
+    }
+    return word;
   }
 
   /** Writes the first record for this number. The probe must hold its key. */

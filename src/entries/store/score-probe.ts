@@ -4,11 +4,13 @@
  */
 import { type BodyBytes, valueIn, valueStartAt } from "../body.ts";
 import {
+  DIGEST_LENGTH,
   INLINE_LENGTH,
   PREFIX_LENGTH,
   SCORE_LENGTH,
   SLOT_LENGTH,
 } from "../collections/member-entry.ts";
+import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
 import { difference } from "./ranked-index.ts";
 
 /** Where a sort key has the start of the name, and the rest of a long one. */
@@ -76,6 +78,27 @@ export class ScoreProbe {
     const rest = restIn(body);
     return rest < this.#rest ? -1 : rest === this.#rest ? 0 : 1;
   }
+}
+
+/**
+ * The word that starts at this byte of a stored member's sort key; see bulk-sort.ts. The part of
+ * the name that the key holds stays in UTF-8, which sorts the same.
+ */
+export function scoredWord(body: BodyBytes, keyBytes: number, from: number): number {
+  const { bytes, bodyStart, bodyEnd } = body;
+  const keyStart = bodyStart - keyBytes;
+  const nameStart = keyStart + PREFIX_LENGTH + SLOT_LENGTH;
+  const restStart = valueStartAt(bytes, bodyStart) + SCORE_LENGTH;
+  const restAt = NAME_AT + bodyStart - nameStart - (restStart < bodyEnd ? DIGEST_LENGTH : 0);
+  let word = 0;
+  for (let at = from; at < from + WORD_BYTES; at++) {
+    let place = restStart + at - restAt;
+    if (at < PREFIX_LENGTH) place = keyStart + at;
+    else if (at < NAME_AT) place = restStart + at - NAME_AT;
+    else if (at < restAt) place = nameStart + at - NAME_AT;
+    word = word * WORD_BASE + (place < bodyEnd ? (bytes[place] as number) + 1 : 0);
+  }
+  return word;
 }
 
 /** The byte above 127 that these two bytes of UTF-8 stand for. */

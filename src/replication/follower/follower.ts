@@ -220,8 +220,8 @@ export class Follower {
       incoming.horizon = Math.max(incoming.horizon, horizon);
     }
     this.#makeRoom();
-    if (incoming instanceof Snapshot && this.#room.stagesOnDisk) {
-      incoming.deferStaging(this.#room.stagingBytes);
+    if (incoming instanceof Snapshot) {
+      incoming.deferStaging(this.#room);
     }
     target.pagedTo = Math.max(target.pagedTo, page.upTo);
     if (page.last) {

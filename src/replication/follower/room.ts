@@ -7,7 +7,7 @@ export interface Room {
   readonly overlayBytes: number;
   /** The size of the divergent entries above which a snapshot replaces the comparison. */
   readonly divergentBytes: number;
-  /** A larger snapshot is staged in key order, this much in each turn; see SortedStaging. */
+  /** A larger snapshot is indexed in bulk, and this much is staged per turn; see SortedStaging. */
   readonly stagingBytes: number;
   /** Whether the process still has room, now that this replica keeps that many extra bytes. */
   fits(extraBytes: number): boolean;

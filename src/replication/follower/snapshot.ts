@@ -6,6 +6,7 @@
 import type { Entry } from "../../entries/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Changes } from "./changes.ts";
+import type { Room } from "./room.ts";
 import { SortedStaging } from "./sorted-staging.ts";
 import { type Jump, type Target, Watermark } from "./watermark.ts";
 
@@ -26,7 +27,7 @@ export class Snapshot implements Target {
    * they are only on disk, and are loaded once all have arrived.
    */
   place: "memory" | "disk" | "loading" = "memory";
-  /** Set while some of its entries are not staged on disk yet. */
+  /** Set while some of its entries are not indexed, or not staged on disk yet. */
   unstaged: SortedStaging | undefined;
   /** Staging is deferred only once, so that repeated catch-ups can't postpone the end forever. */
   #wasDeferred = false;
@@ -58,11 +59,11 @@ export class Snapshot implements Target {
     }
   }
 
-  /** Stops staging entries as they arrive, once there are more than this many bytes of them. */
-  deferStaging(bytes: number): void {
-    if (this.place === "memory" && !this.#wasDeferred && this.replica.bytes > bytes) {
+  /** Stops indexing and staging entries as they arrive, once there are many. */
+  deferStaging({ stagingBytes, stagesOnDisk }: Room): void {
+    if (this.place === "memory" && !this.#wasDeferred && this.replica.bytes > stagingBytes) {
       this.#wasDeferred = true;
-      this.unstaged = new SortedStaging(this.replica);
+      this.unstaged = new SortedStaging(this.replica, stagesOnDisk);
     }
   }
 

@@ -1,5 +1,6 @@
 /**
- * Stages a large snapshot on disk in key order, after it has been built in memory.
+ * Completes a large snapshot once its entries are in memory: builds its ordered indexes in bulk,
+ * and then stages it in key order if there is a disk.
  *
  * Pages arrive in sequence order. Once the disk's index of keys is large, each entry staged in that
  * order rewrites an index page of its own, which costs five times the CPU time and thirty times the
@@ -9,14 +10,22 @@ import type { Entry } from "../../entries/entry.ts";
 import { sizeOf } from "../../entries/packed-entry.ts";
 import { ENTRY_BYTES, type Replica } from "../../entries/replica.ts";
 
+/** A step of indexing takes about as long as staging this much. */
+const INDEXING_STEP_BYTES = 16 * 1024;
+
 export class SortedStaging {
   readonly replica: Replica;
   done = false;
+  readonly #indexing: Iterator<undefined>;
+  readonly #stagesOnDisk: boolean;
   /** Set by `start`. */
   #entries: Iterator<Entry | undefined> | undefined;
 
-  constructor(replica: Replica) {
+  constructor(replica: Replica, stagesOnDisk: boolean) {
+    replica.deferIndexes("version");
     this.replica = replica;
+    this.#indexing = replica.indexing();
+    this.#stagesOnDisk = stagesOnDisk;
   }
 
   /** Whether new entries are left to this. From `start` on they must be staged as they arrive. */
@@ -25,12 +34,16 @@ export class SortedStaging {
   }
 
   start(): void {
-    this.#entries ??= this.replica.sorted();
+    this.#entries ??= this.#stagesOnDisk ? this.replica.sorted() : [].values();
   }
 
   /** Passes about `bytesMax` of the next entries to `stage`. It always makes progress. */
   continue(bytesMax: number, stage: (entry: Entry) => void): void {
     for (let bytes = 0; this.#entries !== undefined && bytes <= bytesMax; ) {
+      if (this.#indexing.next().done !== true) {
+        bytes += INDEXING_STEP_BYTES;
+        continue;
+      }
       const next = this.#entries.next();
       if (next.done === true) {
         this.done = true;

@@ -13,6 +13,8 @@ const RANGE = { prefix: "", after: null };
 const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = {
   collections: (it: Replica) => it.collections.members,
   expiringKeys: (it) => it.expiringKeys,
+  deferIndexes: (it) => [it.deferIndexes("version"), it.bytes],
+  indexing: (it) => [it.deferIndexes("version"), ...it.indexing(), it.above(0, ALL, ALL)],
   stored: (it) => it.stored,
   bytes: (it) => it.bytes,
   keys: (it) => it.keys,

@@ -16,8 +16,8 @@ const keysOf = (changes: readonly Change[]) =>
   changes.flatMap(({ incoming = [] }) => incoming.map(({ key }) => key));
 
 /** An empty follower that has received all ten pages. Only the first was staged on arrival. */
-function pagedFollower(): Follower {
-  const room = { ...AMPLE_ROOM, stagesOnDisk: true, stagingBytes: 500 };
+function pagedFollower(stagesOnDisk = true): Follower {
+  const room = { ...AMPLE_ROOM, stagesOnDisk, stagingBytes: 500 };
   const follower = new Follower(() => new Replica(), undefined, room);
   follower.ledBy(1);
   for (let from = 0; from < 100; from += 10) {
@@ -56,9 +56,19 @@ test("stages in key order over several turns, and adopts in the last one", () =>
 
 test("also stages a new entry whose key it has passed", () => {
   const follower = pagedFollower();
-  follower.takeChange();
+  while (follower.takeChange() === undefined) expect(follower.busy).toBe(true);
   follower.takeEntries(1, [{ key: "a", value: "1", epoch: 1, sequence: 101 }]);
   expect(keysOf(finishStaging(follower))).toContain("a");
+});
+
+test.each([true, false])("keeps an entry that arrives during indexing (disk: %p)", (hasDisk) => {
+  const follower = pagedFollower(hasDisk);
+  expect(follower.takeChange()).toBeUndefined();
+  const entry = { key: "a", value: "1", epoch: 1, sequence: 101 };
+  follower.takeEntries(1, [entry]);
+  expect(keysOf(finishStaging(follower))).toContain("a");
+  expect(follower.takeAcknowledgement()).toMatchObject({ synced: true, watermark: 101 });
+  expect(follower.replica.above(0, 101, Number.POSITIVE_INFINITY)).toEqual([...ENTRIES, entry]);
 });
 
 test("waits while it has no leader, because it may have voted", () => {
