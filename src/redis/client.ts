@@ -49,8 +49,6 @@ export interface Plan {
   reply(results: readonly Found[], session: Session): Reply;
   /** Set if the reply is an array with an item for each result. It can then be built in slices. */
   readonly item?: ((found: Found, session: Session) => Reply) | undefined;
-  /** Builds the reply if the transaction failed. By default that is one error. */
-  replyToError?(error: unknown): Reply;
   /** Called if its MULTI fails. */
   failed?(error: unknown): void;
   /** The keys that it has created or deleted, if its operations do not name them. */
@@ -134,6 +132,8 @@ export interface NodeCommand extends Signature {
   readonly prepare?: (args: Args, client: Client) => Promise<void>;
   /** Replaces `run` inside EXEC, where commands must not block. */
   readonly runInMulti?: NodeCommand["run"];
+  /** It only sends a message, so a pipeline can merge the writes before and after it. */
+  readonly publishes?: true;
   /** It blocks, or delays its reply to a wrong password, so the slow log leaves it out. */
   readonly slowOnPurpose?: true;
 }
@@ -195,8 +195,6 @@ export class Client implements Session {
   ended = false;
   /** No reply can reach it any more, so only its writes are run. */
   closed = false;
-  /** How many of its next commands must not be merged, because they have failed together. */
-  unmerged = 0;
   /** Set while it is blocked on keys. Cancels the wait. */
   unblock: (() => void) | undefined;
   /** Set by its first SUBSCRIBE or related command. */

@@ -1,9 +1,9 @@
 /** Times one connection's commands, one at a time, and adds the slow ones to the slow log. */
 import { timedKeys } from "../api/slow-log.ts";
 import { toKey } from "./arguments.ts";
-import type { Client, NamedCommand, Plan } from "./client.ts";
+import type { Client, NamedCommand } from "./client.ts";
 import type { Args } from "./parser.ts";
-import { Pipeline } from "./pipeline.ts";
+import { type Part, Pipeline } from "./pipeline.ts";
 import { keysOf } from "./plans.ts";
 import type { Reply } from "./reply.ts";
 
@@ -15,7 +15,7 @@ export class CommandTimer {
   /** The command in progress. It is dropped when it ends, because it may be large. */
   #args: Args | Error | undefined;
   #startedAtMs = 0;
-  #isPipeline = false;
+  #pipeline: Pipeline | undefined;
 
   constructor(client: Client) {
     this.#client = client;
@@ -30,8 +30,8 @@ export class CommandTimer {
   }
 
   /** Called if the command runs as this plan, which may include the commands that follow it. */
-  planned(plan: Plan): void {
-    this.#isPipeline = plan instanceof Pipeline;
+  planned(plan: Part): void {
+    this.#pipeline = plan instanceof Pipeline ? plan : undefined;
   }
 
   /** Called if the command in progress blocks, so that its time says nothing. */
@@ -51,7 +51,7 @@ export class CommandTimer {
     }
     keyspace.timing.reset();
     this.#args = undefined;
-    this.#isPipeline = false;
+    this.#pipeline = undefined;
   }
 
   #add(command: NamedCommand, args: Args, reply: Reply, totalMs: number): void {
@@ -60,11 +60,11 @@ export class CommandTimer {
     server.slowLog.add(
       {
         protocol: "redis",
-        operation: this.#isPipeline ? "PIPELINE" : command.typed,
+        operation: this.#pipeline ? "PIPELINE" : command.typed,
         keys: timedKeys(timing) ?? keysOf(command, args).map((arg) => toKey(arg, this.#client)),
         client: address,
         clientName: labels.name || (token?.name ?? ""),
-        outcome: outcomeOf(reply),
+        outcome: outcomeOf(this.#pipeline?.failure ?? reply),
       },
       totalMs,
       timing,

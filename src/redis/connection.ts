@@ -8,7 +8,7 @@ import { systemClock } from "../base/clock.ts";
 import { InvariantError } from "../base/invariant.ts";
 import { Scheduler } from "../base/scheduler.ts";
 import type { TextBytes } from "../base/utf8.ts";
-import { Client, LEFTOVER_MS, type Plan, type Server } from "./client.ts";
+import { Client, LEFTOVER_MS, type Server } from "./client.ts";
 import { CommandTimer } from "./command-timer.ts";
 import { dispatch } from "./dispatch.ts";
 import { errorReply } from "./errors.ts";
@@ -18,7 +18,7 @@ import type { Waiter } from "./keyspace.ts";
 import { Outbox, type Output } from "./outbox.ts";
 import type { Overflow } from "./overflow.ts";
 import { Parser } from "./parser.ts";
-import { Pipeline } from "./pipeline.ts";
+import { type Part, Pipeline } from "./pipeline.ts";
 import { Mailbox } from "./pubsub/mailbox.ts";
 import type { Reply } from "./reply.ts";
 
@@ -72,7 +72,7 @@ export class Connection {
   /** The latest chunk of input, until it is passed to the parser. */
   #chunk: TextBytes | undefined;
   /** The command that `#waiter` is waiting for. */
-  #plan: Plan | undefined;
+  #plan: Part | undefined;
   #busy = false;
   #finished = false;
   #abandonAtMs = Number.POSITIVE_INFINITY;
@@ -282,14 +282,15 @@ export class Connection {
 
   readonly #waiter: Waiter = {
     resolve: (results) => {
-      let reply: Reply;
+      let reply: Reply | Promise<Reply>;
       try {
         reply = this.#takePlan().reply(results, this.client);
       } catch (error) {
         Promise.try(errorReply, error).then(this.#answered, this.#failed);
         return;
       }
-      this.#answered(reply);
+      if (reply instanceof Promise) reply.then(this.#answered, this.#failed);
+      else this.#answered(reply);
     },
     reject: (error) => {
       const plan = this.#takePlan();
@@ -299,8 +300,8 @@ export class Connection {
   };
 
   /** A finished plan is dropped, because it holds the command's arguments, which may be large. */
-  #takePlan(): Plan {
-    const plan = this.#plan as Plan;
+  #takePlan(): Part {
+    const plan = this.#plan as Part;
     this.#plan = undefined;
     return plan;
   }

@@ -4,24 +4,16 @@
  */
 
 import { isTouchesTooMuch } from "../api/transaction.ts";
-import { beyondPrefix, checkRole, checkScope } from "../security/scope.ts";
-import { toKey } from "./arguments.ts";
+import { admit, isPointless } from "./admit.ts";
 import { block } from "./blocked.ts";
-import {
-  type Client,
-  type Command,
-  type NamedCommand,
-  notAdmitted,
-  type Plan,
-  type ScriptCommand,
-} from "./client.ts";
-import { enqueue } from "./commands/multi.ts";
-import { checkWhileSubscribed } from "./commands/pubsub.ts";
+import type { Client, Command, NamedCommand, Plan, ScriptCommand } from "./client.ts";
+import { enqueue, QUEUED } from "./commands/multi.ts";
 import { commandOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
+import { merge } from "./merge.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
-import { Pipeline } from "./pipeline.ts";
-import { callOf, keysOf, planOf, planOfCall, replyTo } from "./plans.ts";
+import type { Part } from "./pipeline.ts";
+import { callOf, planOfCall, replyTo } from "./plans.ts";
 import { type Reply, ReplyError } from "./reply.ts";
 
 /** Detects an HTTP request, whose body a web page could fill with commands. */
@@ -40,7 +32,7 @@ export function dispatch(
   client: Client,
   following: Parser,
   resume: () => void,
-): Reply | Promise<Reply> | Plan | undefined {
+): Reply | Promise<Reply> | Part | undefined {
   client.server.counts.commands += 1;
   let command: NamedCommand;
   client.command = undefined;
@@ -49,9 +41,7 @@ export function dispatch(
     command = commandOf(args);
     client.command = command;
     admit(command, args, client);
-    if (client.onlyListens) checkWhileSubscribed(command);
-    if (command.kind === "node") command.check?.(args, client);
-    if (client.queue !== undefined && enqueue(client, command, args)) return "+QUEUED\r\n";
+    if (client.queue !== undefined && enqueue(client, command, args)) return QUEUED;
   } catch (error) {
     return refuse(args, client, error);
   }
@@ -86,6 +76,13 @@ export function dispatch(
         return merge(plan, args, client, following) ?? plan;
       }
       case "node": {
+        const begins = command.typed === "MULTI" && client.queue === undefined;
+        const pipeline = begins ? merge(undefined, args, client, following) : undefined;
+        if (pipeline !== undefined) {
+          // CLIENT LIST must not suggest that the transaction is still open.
+          client.command = commandOf(["EXEC"]);
+          return pipeline;
+        }
         const reply = command.run(args, client);
         return reply instanceof Promise ? reply.catch(errorReply) : reply;
       }
@@ -113,29 +110,11 @@ function dispatchWithRoom(args: Args, client: Client, following: Parser): Promis
   return client.room.grow().then(again, errorReply);
 }
 
-/** Whether it is a read whose reply nobody can receive. */
-function isPointless(command: Command, client: Client): boolean {
-  return client.closed && command.needs === "read" && command.kind !== "node";
-}
-
 function waitsForBarrier(client: Client, resume: () => void): boolean {
   const waits = client.reads.waits(resume);
   // The command is counted when it is dispatched again.
   if (waits) client.server.counts.commands -= 1;
   return waits;
-}
-
-/** Throws if the client may not run the command. */
-function admit(command: Command, args: Args, client: Client): void {
-  if (command.needs === "nothing") return;
-  if (!client.admitted) throw notAdmitted();
-  const { token } = client;
-  if (token === undefined) return;
-  checkRole(token, command.needs);
-  if (command.needs === "admin" && token.prefix !== "") throw beyondPrefix(token);
-  // The store checks keys too. Checking here fails only this command, before any of it runs.
-  if (token.prefix !== "")
-    for (const key of keysOf(command, args)) checkScope(token, toKey(key, client));
 }
 
 function refuse(args: Args | Error, client: Client, error: unknown): Reply {
@@ -151,39 +130,6 @@ function refuse(args: Args | Error, client: Client, error: unknown): Reply {
   client.discard();
   const why = error.message.replace(/^ERR /, "");
   return errorReply(new ReplyError(`EXECABORT Transaction discarded because of: ${why}`));
-}
-
-/** Merges this command with those that follow. Returns undefined if the next can't be merged. */
-function merge(first: Plan, args: Args, client: Client, following: Parser): Pipeline | undefined {
-  if (client.unmerged > 0) {
-    client.unmerged -= 1;
-    return undefined;
-  }
-  let pipeline: Pipeline | undefined;
-  let merged = 0;
-  for (let next = following.peek(); next && !(next instanceof Error); next = following.peek()) {
-    const plan = mergeablePlanOf(next, client);
-    if (plan === undefined) break;
-    pipeline ??= new Pipeline(client, following);
-    if ((merged === 0 && !pipeline.add(first, args)) || !pipeline.add(plan, next)) break;
-    following.take();
-    merged += 1;
-  }
-  client.server.counts.commands += merged;
-  return merged > 0 ? pipeline : undefined;
-}
-
-function mergeablePlanOf(args: Args, client: Client): Plan | undefined {
-  try {
-    const command = commandOf(args);
-    admit(command, args, client);
-    const blocks = command.kind === "view" && command.blocking?.timeoutMs(args) !== undefined;
-    if (command.kind === "node" || blocks || isPointless(command, client)) return undefined;
-    return planOf(command, args, client);
-  } catch {
-    // The command fails again when its turn comes, and gets its error reply then.
-    return undefined;
-  }
 }
 
 async function runAfter(

@@ -1,84 +1,154 @@
 /**
- * Merges consecutive pipelined commands on the same partition into one transaction, which saves a
- * replication round trip for each.
+ * Consecutive pipelined commands on the same partition, which run as one transaction and so share
+ * one round of replication.
  */
 
 import type { Operation } from "../api/operations.ts";
-import { runsScript } from "../api/transaction.ts";
+import { isTouchesTooMuch } from "../api/transaction.ts";
+import { systemClock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
-import type { Client, Plan } from "./client.ts";
+import { TimeSlice } from "../base/time-slice.ts";
+import type { Client } from "./client.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
 import type { Args, Parser } from "./parser.ts";
-import { bytesOf, replyOrError, sharesOf } from "./plans.ts";
+import { bytesOf, sharesOf } from "./plans.ts";
 import { joined, type Reply } from "./reply.ts";
 
 const COMMANDS_MAX = 1_000;
 const BYTES_MAX = 256 * 1024;
-/** More values would often exceed the room for replies, and would then be read one at a time. */
-const READS_MAX = 40;
 /**
  * Merged scripts share one time budget. If a backlog exceeded it, its scripts would run one per
  * round trip, which can be slower than new ones arrive, so that the backlog would never clear.
  */
-const SCRIPTS_MAX = 32;
+const SCRIPTS_MAX = 40;
+/** A pipeline that reads too many bytes is divided into this many. */
+const DIVISOR = 4;
 
-export class Pipeline implements Plan {
+/** For each command of a refused pipeline, how many parts one that starts with it may have. */
+const partsMaxFrom = new WeakMap<Args, number>();
+
+/** One command, or all from a MULTI to its EXEC. */
+export interface Part {
+  readonly operations: readonly Operation[];
+  /** Builds the reply from one result per operation, and sends its messages. May throw. */
+  reply(results: readonly Found[], client: Client): Reply | Promise<Reply>;
+  /** Builds the reply if the transaction failed. By default that is one error. */
+  replyToError?(error: unknown): Reply | Promise<Reply>;
+}
+
+export class Pipeline implements Part {
   readonly operations: Operation[] = [];
-  readonly #plans: Plan[] = [];
-  readonly #commands: Args[] = [];
+  /** The error that its commands were answered with, if it failed as a whole. */
+  failure: Reply | undefined;
+  readonly #parts: Part[] = [];
+  readonly #partsMax: number;
+  /** The commands that were taken from the parser. The first `#added` belong to its parts. */
+  readonly #commands: Args[];
   readonly #client: Client;
   readonly #parser: Parser;
+  #added = 0;
   #partition: number | undefined;
-  #bytes = 0;
-  /** How many operations read a value. */
-  #reads = 0;
+  #bytes: number;
   #scripts = 0;
+  /** How many rounds its parts would take separately. */
+  #rounds = 0;
 
-  constructor(client: Client, parser: Parser) {
+  constructor(first: Args, client: Client, parser: Parser) {
+    this.#commands = [first];
+    this.#bytes = bytesOf(first);
+    this.#partsMax = partsMaxFrom.get(first) ?? COMMANDS_MAX;
     this.#client = client;
     this.#parser = parser;
   }
 
-  /** Adds a command. Returns false, and must not be called again, if it does not fit. */
-  add(plan: Plan, args: Args): boolean {
+  /** Takes the next command from the parser, if it has arrived and fits. */
+  take(): Args | undefined {
+    const isFull = this.#commands.length === COMMANDS_MAX || this.#parts.length >= this.#partsMax;
+    const args = isFull ? undefined : this.#parser.peek();
+    if (args === undefined || args instanceof Error) return undefined;
+    this.#bytes += bytesOf(args);
+    if (this.#bytes > BYTES_MAX) return undefined;
+    this.#parser.take();
+    this.#commands.push(args);
+    return args;
+  }
+
+  /** Adds the commands taken since the last part. If it returns false, `close` must follow. */
+  add(part: Part): boolean {
     const { keyspace, server } = this.#client;
-    for (const operation of plan.operations) {
+    for (const operation of part.operations) {
       // The partition of a script without declared keys is not known yet.
       if (operation.key === "" && server.service.partitioned !== undefined) return false;
       const partition = keyspace.partitionOf(operation.key);
       this.#partition ??= partition;
       if (partition !== this.#partition) return false;
-      if (BRING_VALUES.has(operation.do)) this.#reads += 1;
+      if (operation.do === "call" && operation.script !== undefined) this.#scripts += 1;
     }
-    if (runsScript(plan.operations) && ++this.#scripts > SCRIPTS_MAX) return false;
-    this.#bytes += bytesOf(args);
-    const isSmall = this.#bytes <= BYTES_MAX && this.#reads <= READS_MAX;
-    if (!isSmall || this.#plans.length === COMMANDS_MAX) return false;
-    this.#plans.push(plan);
-    this.#commands.push(args);
-    for (const operation of plan.operations) this.operations.push(operation);
-    return true;
+    if (this.#scripts > SCRIPTS_MAX) return false;
+    if (part.operations.length > 0) this.#rounds += 1;
+    this.#parts.push(part);
+    this.#added = this.#commands.length;
+    for (const operation of part.operations) this.operations.push(operation);
+    // A message that follows no write has nothing to wait for.
+    return this.#rounds > 0;
   }
 
-  reply(results: readonly Found[]): Reply {
-    const shares = sharesOf(this.#plans, results);
-    return joined(
-      this.#plans.map((plan, at) => replyOrError(plan, shares[at] ?? [], this.#client)),
+  /** Returns whether it is worth running. If not, all commands but the first are put back. */
+  close(): boolean {
+    const savesRounds = this.#rounds > 1;
+    this.#putBack(savesRounds ? this.#added : 1);
+    this.#client.server.counts.commands += this.#commands.length - 1;
+    return savesRounds;
+  }
+
+  reply(results: readonly Found[]): Promise<Reply> {
+    const shares = sharesOf(this.#parts, results);
+    return this.#replyInOrder((part, at) => part.reply(shares[at] ?? [], this.#client));
+  }
+
+  replyToError(error: unknown): Reply | Promise<Reply> {
+    // A group with nodes of 0.1 rejects transactions, but still accepts plain writes. A full one
+    // still accepts reads and deletes. Replies that are too large together may fit separately.
+    const mayPassAlone =
+      error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
+    if (!mayPassAlone) return this.#fail(error);
+    // Dividing after any other refusal would run an endless script several more times.
+    const partsMax = isTouchesTooMuch(error) ? Math.ceil(this.#parts.length / DIVISOR) : 0;
+    for (const args of this.#commands) partsMaxFrom.set(args, partsMax);
+    this.#client.server.counts.commands -= this.#commands.length;
+    this.#putBack(0);
+    return "";
+  }
+
+  /** A part without operations, such as PUBLISH, does not depend on the writes around it. */
+  #fail(error: unknown): Promise<Reply> {
+    const failure = errorReply(error);
+    this.failure = failure;
+    return this.#replyInOrder((part) =>
+      part.operations.length === 0
+        ? part.reply([], this.#client)
+        : (part.replyToError?.(error) ?? failure),
     );
   }
 
-  replyToError(error: unknown): Reply {
-    // A group with nodes of 0.1 rejects transactions, but still accepts plain writes. A full one
-    // still accepts reads and deletes. Replies that are too large together may fit one at a time.
-    const mayPassAlone =
-      error instanceof KvError && (error.status < 500 || error.code === "out_of_memory");
-    if (!mayPassAlone) return joined(this.#plans.map(() => errorReply(error)));
-    for (const args of this.#commands.toReversed()) this.#parser.putBack(args);
-    this.#client.unmerged = this.#commands.length;
-    this.#client.server.counts.commands -= this.#commands.length;
-    return "";
+  /** A message may have many subscribers, and may have to wait for a slow node. */
+  async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
+    const slice = new TimeSlice(systemClock);
+    const replies: Reply[] = [];
+    for (const part of this.#parts) {
+      try {
+        const reply = replyOf(part, replies.length);
+        replies.push(reply instanceof Promise ? await reply : reply);
+      } catch (error) {
+        replies.push(errorReply(error));
+      }
+      if (slice.over) await slice.next();
+    }
+    return joined(replies);
+  }
+
+  #putBack(kept: number): void {
+    while (this.#commands.length > kept) this.#parser.putBack(this.#commands.pop() as Args);
   }
 }
-
-const BRING_VALUES: ReadonlySet<string> = new Set(["get", "inspect", "append", "renew"]);

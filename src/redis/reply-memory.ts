@@ -12,6 +12,8 @@ import { type Account, claimOf, type Wait } from "../base/scheduler.ts";
 import type { RedisParts } from "./parts.ts";
 
 const EQUAL_SHARE_BYTES_MIN = 128 * 1024;
+/** Commands that could run separately must not block the node for long together. */
+const MERGED_BYTES_MAX = 4 * 1024 * 1024;
 /** The first clients leave room for those that connect later. */
 const SHARES_MIN = 8;
 /** About this much of a large reply is built in a millisecond. */
@@ -105,7 +107,7 @@ export class ReplyMemory {
 export class ReplyRoom {
   /** Whether the current command has a reservation. */
   isReserved = false;
-  /** Set while a merged pipeline starts. If it needs more room, its commands run one at a time. */
+  /** Set while a merged pipeline starts. If it needs more room, it is divided instead. */
   isMerged = false;
   /** The client has stopped sending, and may have disconnected. */
   hasEnded = false;
@@ -123,6 +125,7 @@ export class ReplyRoom {
   }
 
   get bytesMax(): number {
+    if (this.isMerged) return Math.min(MERGED_BYTES_MAX, this.#memory.equalShareBytes);
     return this.isReserved ? this.#memory.reservationBytes : this.#memory.equalShareBytes;
   }
 

@@ -53,7 +53,8 @@ test("a full node refuses growth in every API, and nothing else", async () => {
   expect(await wire.pipelined(mixed)).toEqual([
     ...[expect.stringMatching(OOM), "$-1\r\n", `:${VALUE.length}\r\n`, ":1\r\n", OK],
   ]);
-  expect((await wire.pipelined(["MULTI", "SET a 1", "EXEC"]))[2]).toMatch(OOM);
+  const both = await wire.pipelined(["MULTI", "SET a 1", "EXEC", "MULTI", "EXISTS a", "EXEC"]);
+  expect([both[2], both[5]]).toEqual([expect.stringMatching(OOM), "*1\r\n:0\r\n"]);
   expect(await wire.ask("CONFIG GET maxmemory")).toEndWith(bulk(String(128 * MIB)));
 
   const body = { key: "a", value: 1 };

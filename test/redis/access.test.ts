@@ -64,6 +64,11 @@ test("a token with a prefix sees and changes only its own keys", async () => {
   const lines = ["SET app/a 1", "GET secret", "MSET app/b 1 secret 2", "DEL app/a secret"];
   const replies = await wire.pipelined([...lines, "MULTI", "GET secret", "EXEC"]);
   expect(replies.map((reply) => reply[0]).join("")).toBe("+---+--");
+  const merged = ["MULTI", "SET app/a 1", "EXEC", "PUBLISH secret 1", "SET app/a 1"];
+  const mixed = await wire.pipelined([...merged, "MULTI", "DEL app/a", "PUBLISH secret 1", "EXEC"]);
+  expect(mixed.map((reply) => reply[0]).join("")).toBe("++*-+++--");
+  const reads = await wire.pipelined(["GET app/a", "GET app/a", "GET secret", "GET app/a"]);
+  expect(reads.map((reply) => reply[0]).join("")).toBe("$$-$");
   const own = `*1\r\n${bulk("app/a")}`;
   expect(await wire.oneByOne(["KEYS *", "DBSIZE"])).toEqual([own, ":1\r\n"]);
   expect(await wire.ask("SCAN 0")).toEndWith(own);

@@ -116,6 +116,25 @@ export function randomLines(seed: number, count: number): string[] {
   return withKeys([...touching, "FLUSHALL"]);
 }
 
+/** Generates mostly transactions, writes and messages, and now and then what stops merging. */
+export function randomPipeline(seed: number, count: number): string[] {
+  const mostly = (usual: string, rare: string) =>
+    fc.oneof(
+      { weight: 12, arbitrary: fc.constantFrom(...usual.split("|")) },
+      { weight: 1, arbitrary: fc.constantFrom(...rare.split("|")) },
+    );
+  const script = "EVAL redis.call('PUBLISH','c','s#')return(redis.call('INCR',KEYS[1])) 1 @a";
+  const command = mostly(
+    `INCR @a|SET @a #|GET @a|GET @c|SET @c #|RPUSH @b #|LPOP @b|INCR @b|PUBLISH c #|${script}`,
+    "WATCH @a|UNWATCH|SELECT 0|SELECT 1|NOSUCH|GET|SET @a 1 EX x|MULTI|EXEC|PING|EVALSHA 0 0",
+  );
+  const commands = fc.array(command, { maxLength: 4 });
+  const transaction = fc.tuple(fc.constant("MULTI"), commands, mostly("EXEC", "DISCARD"));
+  const blocks = fc.sample(fc.oneof(commands, transaction), { seed, numRuns: count });
+  const lines = blocks.flat(2).map((line, at) => line.replace("#", String(at)));
+  return withKeys([...lines, "DISCARD", "FLUSHALL"]);
+}
+
 /**
  * Pairs each line with its reply. TTLs are in thousands of seconds, and KEYS replies are sorted.
  */

@@ -8,11 +8,11 @@ import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvno
 import { SEED } from "../support/seed.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { randomLines } from "./corpus.ts";
+import { randomLines, randomPipeline } from "./corpus.ts";
 import { dial, hasRedis70, portOf, redisNodes } from "./nodes.ts";
 import { play, playScript, RECORDED } from "./play.ts";
 import { playPubSub } from "./pubsub-corpus.ts";
-import { bulk, OK, times } from "./wire.ts";
+import { bulk, OK, times, Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
 const WAYS = ["oneByOne", "pipelined"] as const;
@@ -62,6 +62,18 @@ describe.each([...PLACES])("a %s", (place) => {
       const at = (port: number) => play(port, lines, 2 + (seed % 2), way);
       expect(await at(portOf(places[place]))).toEqual(await at(redisPort));
     }
+  });
+
+  test.if(hasRedis)("answers and publishes as Redis 7.0 does in a random pipeline", async () => {
+    const lines = randomPipeline(100 * SEED + PLACES.indexOf(place), 300);
+    async function at(port: number) {
+      using subscriber = new Wire(port);
+      await subscriber.ask("SUBSCRIBE c");
+      const replies = await play(port, lines, 2, "pipelined");
+      await subscriber.send("QUIT\r\n");
+      return [...replies, await subscriber.rest()];
+    }
+    expect(await at(portOf(places[place]))).toEqual(await at(redisPort));
   });
 });
 

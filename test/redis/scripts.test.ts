@@ -86,7 +86,7 @@ describe("in a group", () => {
   test("a long pipeline of scripts is split into transactions with their own budgets", async () => {
     using wire = dial(leader);
     await wire.pipelined(times(100, (index) => run(INCREMENT, `backlog${index}`)));
-    const keys = ["backlog0", "backlog32", "backlog64", "backlog96"];
+    const keys = ["backlog0", "backlog40", "backlog80"];
     const entries = await Promise.all(keys.map((key) => nodes.ask(leader, `GET /kv/${key}`)));
     expect(new Set(entries.map(({ body }) => body.version)).size).toBe(keys.length);
   });

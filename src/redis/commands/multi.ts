@@ -9,11 +9,15 @@ import { toKey } from "../arguments.ts";
 import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
 import { errorReply, exceedsLimit } from "../errors.ts";
 import { refuseSize } from "../input-limits.ts";
+import type { Found } from "../keyspace.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../parser.ts";
+import type { Part } from "../pipeline.ts";
 import { bytesOf, planOf, replyOrError, sharesOf } from "../plans.ts";
-import { joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import { joined, joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import { type Change, Rewind, tested } from "../rewind.ts";
 import { atNode } from "./shapes.ts";
+
+export const QUEUED = "+QUEUED\r\n";
 
 const IMMEDIATE = { inMulti: "immediate" } as const;
 
@@ -76,6 +80,9 @@ async function watch(args: Args, client: Client): Promise<Reply> {
 
 const NEVER_GIVEN = "0.0";
 const NO_CHANGES: readonly Change[] = [];
+const NO_PLAN: Plan = { operations: [], reply: () => "" };
+
+type Steps = ReturnType<typeof stepsOf>;
 
 async function execute(_: Args, client: Client): Promise<Reply> {
   const { queue } = client;
@@ -91,7 +98,25 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   }
   const steps = stepsOf(queue, client);
   const results = await transact(steps, conditions, client);
-  if (results === undefined) return nil(client.protocol, "*");
+  return results === undefined ? nil(client.protocol, "*") : finish(steps, results, client);
+}
+
+/** Plans a whole transaction for a pipeline. Throws if one of its commands can't be planned. */
+export function partOfTransaction(commands: Queue["commands"], client: Client): Part {
+  const steps = commands.map(({ command, args }) => {
+    const plan = command.kind === "node" ? NO_PLAN : planOf(command, args, client);
+    return { command, args, plan, tests: undefined, operations: plan.operations };
+  });
+  const queued = OK + QUEUED.repeat(steps.length);
+  return {
+    operations: steps.flatMap((step) => step.operations),
+    reply: async (results) => joined([queued, await finish(steps, results, client)]),
+    replyToError: (error) => joined([queued, errorReply(error)]),
+  };
+}
+
+/** After the commit, runs the commands that belong to this node, and builds the reply to EXEC. */
+async function finish(steps: Steps, results: readonly Found[], client: Client): Promise<Reply> {
   const shares = sharesOf(steps, results);
   const changes = steps.map(
     ({ plan, tests }, index) => (tests ?? plan).changesIn?.(shares[index] ?? []) ?? NO_CHANGES,
@@ -139,7 +164,7 @@ function planOfQueued(command: Command, args: Args, client: Client, isListed: bo
   try {
     if (command.kind !== "node") return planOf(command, args, client);
     if (command.inMulti === "selects") command.run(args, client);
-    return command.planInMulti?.(args, client, isListed) ?? { operations: [], reply: () => "" };
+    return command.planInMulti?.(args, client, isListed) ?? NO_PLAN;
   } catch (error) {
     if (exceedsLimit(error)) throw error;
     return { operations: [], reply: () => errorReply(error) };
@@ -148,7 +173,7 @@ function planOfQueued(command: Command, args: Args, client: Client, isListed: bo
 
 /** Returns undefined if a watched key has changed. */
 async function transact(
-  steps: ReturnType<typeof stepsOf>,
+  steps: Steps,
   conditions: readonly Condition[],
   client: Client,
 ) {

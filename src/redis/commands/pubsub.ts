@@ -11,7 +11,7 @@ import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "
 import { atNode } from "./shapes.ts";
 
 export const PUBSUB: Commands = {
-  publish: atNode(3, publish, { needs: "write", check: checkChannel }),
+  publish: atNode(3, publish, { needs: "write", check: checkChannel, publishes: true }),
   subscribe: changing("subscribe", "channel"),
   psubscribe: changing("subscribe", "pattern"),
   unsubscribe: changing("unsubscribe", "channel"),

@@ -28,12 +28,16 @@ export const SCRIPTS: Commands = {
   "script|kill": atNode(2, kill, { needs: "write" }),
 };
 
+/** The commands that added their script to the cache. A pipeline may plan them more than once. */
+const introducing = new WeakSet<Args>();
+
 function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
   const { cache } = session.server.scripts;
   const script = scriptOf(args[1] ?? "");
-  const isNew = cache.get(script.sha) === undefined;
+  const isNew = cache.get(script.sha) === undefined || introducing.has(args);
   const plan = scriptPlan({ ...script, sendsSource: isNew }, args, session, mayWrite);
   if (!isNew) return plan;
+  introducing.add(args);
   // An EVALSHA in the same pipeline or MULTI is planned before this one has run.
   cache.add(script, "eval", prefixOf(session.token));
   function reply(results: readonly Found[], session: Session): Reply {

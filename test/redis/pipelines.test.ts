@@ -1,0 +1,133 @@
+/** Pipelined commands share rounds of replication, and behave as if they ran one at a time. */
+import { beforeAll, describe, expect, test } from "bun:test";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { dial, redisNodes } from "./nodes.ts";
+import { bulk, encode, type Line, OK, times, type Wire } from "./wire.ts";
+
+const { nodes, directory } = redisNodes();
+const PLACES = ["leader", "follower", "worker"] as const;
+const QUEUED = "+QUEUED\r\n";
+let places: Record<(typeof PLACES)[number], GroupNode>;
+
+beforeAll(async () => {
+  const [pair, { workers }] = await Promise.all([nodes.pair(), nodes.cluster(directory(), {})]);
+  places = { ...pair, worker: workers[0] };
+});
+
+const multi = (...lines: Line[]) => ["MULTI", ...lines, "EXEC"];
+
+/** The writes of one round have the same version. */
+async function roundsOf(node: GroupNode, keys: readonly string[]): Promise<number> {
+  const versions = new Set<string>();
+  for (const key of keys) {
+    const { body } = await nodes.ask(node, `GET /kv/${encodeURIComponent(key)}?level=linearizable`);
+    expect(body.version).toBeString();
+    versions.add(body.version);
+  }
+  return versions.size;
+}
+
+/** Returns all messages that `publisher` has sent to the channel `c`. */
+async function messagesOf(publisher: Wire, subscriber: Wire): Promise<string[]> {
+  await publisher.ask("PUBLISH c end");
+  const messages: string[] = [];
+  for (;;) {
+    const message = (await subscriber.reply()).split("\r\n").at(-2) ?? "end";
+    if (message === "end") return messages;
+    messages.push(message);
+  }
+}
+
+const SCRIPT = "redis.call('SET',KEYS[1],1)redis.call('PUBLISH','c',KEYS[1])";
+const SHAPES: Record<string, (key: string) => Line[]> = {
+  transactions: (key) => multi(`GET ${key}`, `INCR ${key}`, `EXPIRE ${key} 900`, `GET ${key}`),
+  scripts: (key) => [`EVAL ${SCRIPT} 1 ${key}`],
+  "writes with messages": (key) => [`SET ${key} 1`, `PUBLISH c ${key}`],
+  "transactions with messages": (key) => multi(`SET ${key} 1`, `PUBLISH c ${key}`),
+};
+
+describe.each([...PLACES])("at a %s", (place) => {
+  test.each(Object.entries(SHAPES))("200 %s take at most 8 rounds", async (name, linesOf) => {
+    using wire = dial(places[place]);
+    using subscriber = dial(places[place]);
+    await subscriber.ask("SUBSCRIBE c");
+    const keys = times(200, (at) => `{${place}}${name.replaceAll(" ", "-")}${at}`);
+    const replies = await wire.pipelined(keys.flatMap(linesOf));
+    expect(replies.join("")).not.toMatch(/^-/m);
+    expect(await roundsOf(places[place], keys)).toBeLessThanOrEqual(8);
+    expect(await messagesOf(wire, subscriber)).toEqual(name === "transactions" ? [] : keys);
+  });
+
+  test("transactions that read too much together still share rounds", async () => {
+    using wire = dial(places[place]);
+    const value = "v".repeat(150_000);
+    await wire.ask(`SET {r}large ${value}`);
+    const keys = times(40, (at) => `{r}${place}${at}`);
+    const lines = keys.flatMap((key) => multi(`INCR ${key}`, "GET {r}large"));
+    const replies = new Set(await wire.pipelined(lines));
+    expect(replies).toEqual(new Set([OK, QUEUED, `*2\r\n:1\r\n${bulk(value)}`]));
+    expect(await roundsOf(places[place], keys)).toBeWithin(2, 9);
+  });
+
+  test("a limit fails only its transaction, and other messages are sent once", async () => {
+    using wire = dial(places[place]);
+    using subscriber = dial(places[place]);
+    await subscriber.ask("SUBSCRIBE c");
+    const count = `INCR {l}${place}`;
+    const replies = await wire.pipelined([
+      ...multi(count, "PUBLISH c first"),
+      "PUBLISH c second",
+      ...multi(count, "PUBLISH c never", "SETRANGE {l}long 400000000 x"),
+      ...multi(count, "PUBLISH c third"),
+    ]);
+    expect(replies[9]).toMatch(/^-ERR .*limit/);
+    expect(replies.at(-1)).toBe("*2\r\n:2\r\n:1\r\n");
+    expect(await messagesOf(wire, subscriber)).toEqual(["first", "second", "third"]);
+  });
+});
+
+test("a transaction across partitions fails alone", async () => {
+  using wire = dial(places.worker);
+  const spread = multi("INCR n", ...times(20, (at) => `SET spread${at} 1`));
+  const replies = await wire.pipelined([...multi("INCR n"), "INCR n", ...spread, "INCR n"]);
+  expect(replies.slice(-2)).toEqual([expect.stringMatching(/^-CROSSSLOT /), ":3\r\n"]);
+});
+
+test("a transaction whose EXEC has not arrived waits, and the earlier ones do not", async () => {
+  using wire = dial(places.leader);
+  await wire.pipelined([...multi("INCR open"), ...multi("INCR open"), "MULTI", "INCR open"]);
+  expect(await wire.pipelined(["DISCARD", "GET open"])).toEqual([OK, bulk("2")]);
+});
+
+test("a script that does not compile is forgotten, even if it was planned twice", async () => {
+  using wire = dial(places.leader);
+  const exists = `SCRIPT EXISTS ${Bun.SHA1.hash("((", "hex")}`;
+  expect((await wire.pipelined([...multi("EVAL (( 0"), exists])).at(-1)).toBe("*1\r\n:0\r\n");
+});
+
+test("messages wait for the outcome, and an indeterminate one answers every command", async () => {
+  const { leader, follower } = await nodes.pair({ REPLICATION_TIMEOUT: "700ms" });
+  using wire = dial(leader);
+  using subscriber = dial(leader);
+  await subscriber.ask("SUBSCRIBE c");
+  await wire.ask("INCR ready");
+  follower.kill("SIGSTOP");
+  const lines = [
+    ...multi("SET a 1", "PUBLISH c never"),
+    ...["SET b 1", "PUBLISH c plain"],
+    ...multi("PUBLISH c alone"),
+    ...multi("SET c 1"),
+  ];
+  const replies = wire.pipelined(lines);
+  expect(await subscriber.reply()).toBe(encode("message c plain"));
+  expect((await nodes.ask(leader, "GET /metrics")).text).toMatch(/"indeterminate".* 1$/m);
+  const lost = expect.stringMatching(/^-INDETERMINATE /);
+  expect(await replies).toEqual([
+    ...[OK, QUEUED, QUEUED, lost],
+    ...[lost, ":1\r\n"],
+    ...[OK, QUEUED, "*1\r\n:1\r\n"],
+    ...[OK, QUEUED, lost],
+  ]);
+  expect(await messagesOf(wire, subscriber)).toEqual(["alone"]);
+  expect((await nodes.ask(leader, "GET /slowlog")).text).toMatch(/PIPELINE.*INDETERMINATE/);
+});
