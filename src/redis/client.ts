@@ -12,7 +12,7 @@ import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
 import type { InputMemory } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
-import type { Args } from "./parser.ts";
+import type { Args, Parser } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
 import type { Mailbox } from "./pubsub/mailbox.ts";
 import { Subscriber } from "./pubsub/subscriber.ts";
@@ -78,8 +78,8 @@ export interface PlannedCommand extends Signature {
   readonly local?: boolean;
   /** Its keys may be in several partitions. */
   readonly divisible?: true;
-  /** Returns the same reply as the plan, if there is a faster way to produce it. */
-  readonly fastPath?: (args: Args, client: Client) => Reply | undefined;
+  /** Returns the plan's reply if there is a faster way. It may also answer following commands. */
+  readonly fastPath?: (args: Args, client: Client, following: Parser) => Reply | undefined;
 }
 
 /** A function over the engine's view. */

@@ -51,7 +51,7 @@ export function dispatch(
     switch (command.kind) {
       case "plan": {
         if (command.local && waitsForBarrier(client, resume)) return undefined;
-        const quick = command.fastPath?.(args, client);
+        const quick = command.fastPath?.(args, client, following);
         if (quick !== undefined) return quick;
         const plan = command.plan(args, client);
         const found = command.local ? client.keyspace.readHere(plan.operations) : undefined;

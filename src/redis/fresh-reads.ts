@@ -55,15 +55,17 @@ export class FreshReads {
    * `resume` is called when it may run.
    */
   waits(resume: () => void): boolean {
-    const input = this.#input;
-    if (!this.#usesBarriers || this.mayBeStale || input.parsedBytes <= this.#coveredBytes) {
-      return false;
-    }
-    this.#coveredBytes = input.receivedBytes;
+    if (!this.needsBarrier) return false;
+    this.#coveredBytes = this.#input.receivedBytes;
     const freshness = this.#service.readBarrier?.(this.#passed);
     if (freshness === undefined) this.#resume = resume;
     else this.#record(freshness);
     return freshness === undefined;
+  }
+
+  /** Whether the command that was parsed last needs a new barrier before it reads locally. */
+  get needsBarrier(): boolean {
+    return this.#usesBarriers && !this.mayBeStale && this.#input.parsedBytes > this.#coveredBytes;
   }
 
   /** Whether the last barrier found this node too far behind its leader. */

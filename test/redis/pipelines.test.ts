@@ -86,6 +86,26 @@ describe.each([...PLACES])("at a %s", (place) => {
   });
 });
 
+test("consecutive GETs of any value are answered and counted like single ones", async () => {
+  using wire = dial(places.follower);
+  const sizes = [0, 1, 65, 9_000, 9_001, 20_000];
+  await wire.pipelined([...sizes.map((size) => `SET g${size} ${"é".repeat(size)}`), "SADD gset a"]);
+  await nodes.ask(places.leader, "PUT /kv/gjson", { body: { value: "plain" } });
+  await nodes.ask(places.leader, "PUT /kv/gescaped", { body: { value: "a\nb" } });
+  const names = [...sizes, 1, "json", "escaped", 1, "set", 1, "absent", 1, "1 extra"];
+  const lines = [...names, ...times(70, () => 1)].map((name) => `GET g${name}`);
+  const counts = async () =>
+    (await wire.ask("INFO stats")).match(/(?<=(_hits|_misses|commands_processed):)\d+/g) ?? [];
+  async function run(way: "oneByOne" | "pipelined") {
+    const before = await counts();
+    const replies = await wire[way](lines);
+    return [replies, (await counts()).map((count, at) => Number(count) - Number(before[at]))];
+  }
+  const single = await run("oneByOne");
+  expect(single[1]).toHaveLength(3);
+  expect(await run("pipelined")).toEqual(single);
+});
+
 test("a transaction across partitions fails alone", async () => {
   using wire = dial(places.worker);
   const spread = multi("INCR n", ...times(20, (at) => `SET spread${at} 1`));

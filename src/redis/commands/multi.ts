@@ -172,11 +172,7 @@ function planOfQueued(command: Command, args: Args, client: Client, isListed: bo
 }
 
 /** Returns undefined if a watched key has changed. */
-async function transact(
-  steps: Steps,
-  conditions: readonly Condition[],
-  client: Client,
-) {
+async function transact(steps: Steps, conditions: readonly Condition[], client: Client) {
   const operations = steps.flatMap((step) => step.operations);
   if (operations.length + conditions.length === 0) return [];
   try {

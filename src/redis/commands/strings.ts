@@ -13,12 +13,12 @@ import {
   toTtlMs,
   toValue,
 } from "../arguments.ts";
-import type { Client, Command, Commands, Plan, Session } from "../client.ts";
+import type { Command, Commands, Plan, Session } from "../client.ts";
 import { exceedsLimit, syntaxError, WRONG_TYPE, wrongArity } from "../errors.ts";
 import type { Found } from "../keyspace.ts";
 import type { Args } from "../parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
-import { storedBulk } from "../stored-reply.ts";
+import { getStored } from "./get-stored.ts";
 import {
   counted,
   guarded,
@@ -76,13 +76,6 @@ export const STRINGS: Commands = {
 
 function readValue(found: Found, session: Session): Reply {
   return valueOrNil(isCollection(counted(found, session).type) ? {} : found, session);
-}
-
-function getStored(args: Args, client: Client): Reply | undefined {
-  const stored = client.keyspace.peek(toKey(args[1], client));
-  const reply = stored && storedBulk(stored);
-  if (reply !== undefined) client.server.counts.hits += 1;
-  return reply;
 }
 
 function range(args: Args, session: Session): Plan {
