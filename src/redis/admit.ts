@@ -28,5 +28,9 @@ function checkToken(command: Command, args: Args, client: Client): void {
 
 /** Whether it is a read whose reply nobody can receive. */
 export function isPointless(command: Command, client: Client): boolean {
-  return client.closed && command.needs === "read" && command.kind !== "node";
+  return (
+    client.closed &&
+    command.needs === "read" &&
+    (command.kind === "plan" || command.kind === "view")
+  );
 }

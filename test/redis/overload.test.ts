@@ -131,7 +131,8 @@ test("of the commands that a client left behind, only the writes run", async () 
   {
     using gone = dialMany(pair.leader, 1);
     gone[0]?.socket.pause();
-    await gone[0]?.send(encode("GET page").repeat(1_000) + encode("SET left 1"));
+    const script = encode(["EVAL", "redis.call('rename', 'written', 'left')", "0"]);
+    await gone[0]?.send(encode("GET page").repeat(1_000) + encode("SET written 1") + script);
     const hasBegun = async () => (await figure(wire, "keyspace_hits")) > hitsBefore;
     await waitUntil(hasBegun, { what: "the first read" });
   }
