@@ -128,8 +128,11 @@ export function runsScript(operations: readonly Operation[]): boolean {
   return operations.some((operation) => operation.do === "call" && operation.script !== undefined);
 }
 
+const SEARCHED_OPERATIONS_MAX = 5_000;
+
 /** Names the script, command or operation that decides what these operations cost. */
 export function kindOf(operations: readonly Operation[]): string {
+  if (operations.length > SEARCHED_OPERATIONS_MAX) return "very many";
   const last = operations.findLast((operation) => operation.do === "call");
   if (last !== undefined) return last.script?.sha ?? last.args[0] ?? "";
   return operations.length > 1 ? "several" : (operations[0]?.do ?? "");

@@ -158,10 +158,13 @@ class LeaderEngine implements Engine {
   }
 
   #isReady(request: Request, batch: Batch): boolean {
-    if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
     const { expensive } = request;
-    if (expensive && this.#parts.cleanup.holdsBack(expensive)) return false;
-    return !expensive || (this.#parts.interpreter.admits?.(expensive, this.#advance) ?? true);
+    // This comes first, because checking very many keys would use up every slice that it is given.
+    if (expensive && this.#parts.interpreter.admits?.(expensive, this.#advance) === false) {
+      return false;
+    }
+    if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
+    return !expensive || !this.#parts.cleanup.holdsBack(expensive);
   }
 
   #isFlooded({ request: { expensive }, queuedAtMs }: Ticket): boolean {

@@ -1,10 +1,11 @@
 /** The limits of one request, and the time that a script earns. */
 import { expect, test } from "bun:test";
 import { List } from "../../../src/engine/types/lists.ts";
-import { View } from "../../../src/engine/view.ts";
+import { NO_INTERPRETER, View } from "../../../src/engine/view.ts";
 import { Work } from "../../../src/engine/work.ts";
 import { takeAllowanceMs } from "../../../src/redis/interpreter/allowance.ts";
 import { times } from "../../redis/wire.ts";
+import { ManualLeader } from "./manual-leader.ts";
 import { ViewLeader } from "./view-leader.ts";
 
 const ELEMENTS = times(4_000, String);
@@ -63,4 +64,16 @@ test.each<[string, (view: View) => unknown]>([
     return takeAllowanceMs(view, 500, 0);
   });
   expect([earned[0]! > 0, earned[2]]).toEqual([true, 0]);
+});
+
+test("a request runs although checking its keys uses up the scheduler's slice", async () => {
+  let hasTime = true;
+  const leader = new ManualLeader(undefined, { ...NO_INTERPRETER, admits: () => hasTime });
+  leader.isCommitted = () => {
+    hasTime = false;
+    return true;
+  };
+  const reading = leader.redis({ do: "get", key: "a" }, { do: "get", key: "b" });
+  expect(leader.engine.busy).toBe(false);
+  await reading;
 });
