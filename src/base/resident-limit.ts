@@ -12,6 +12,8 @@
 const CEILING = 1.1;
 /** If a collection frees too little, the next one waits until memory has grown by this factor. */
 const GROWTH = 1.08;
+/** A check is a system call, so one is skipped for each such distance from the limit. */
+const BYTES_PER_CHECK_MAX = 64 * 1024 * 1024;
 
 export interface ResidentLimitParts {
   readonly limitBytes: number;
@@ -23,6 +25,7 @@ export class ResidentLimit {
   readonly #parts: ResidentLimitParts;
   /** The lowest resident memory since the last collection. */
   #lowestBytes = 0;
+  #checksToSkip = 0;
 
   constructor(parts: ResidentLimitParts) {
     this.#parts = parts;
@@ -30,8 +33,10 @@ export class ResidentLimit {
 
   /** Call this every few megabytes of garbage. */
   check(): void {
+    if (this.#checksToSkip-- > 0) return;
     const { limitBytes, residentBytes = process.memoryUsage.rss } = this.#parts;
     const bytes = residentBytes();
+    this.#checksToSkip = Math.floor((limitBytes - bytes) / BYTES_PER_CHECK_MAX);
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     if (bytes <= Math.max(CEILING * limitBytes, GROWTH * this.#lowestBytes)) return;
     (this.#parts.collect ?? collect)();
