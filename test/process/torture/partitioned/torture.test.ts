@@ -98,12 +98,25 @@ describe("the acknowledgement check", () => {
   };
   const bodyOf = (node: string, version: string) => JSON.stringify({ node, version });
 
-  test("requires one worker per generation and unique versions", () => {
+  test("requires unique versions", () => {
     const acknowledgers = new Acknowledgers(1);
     expect(acknowledgers.note(answer("w1", "1.1", "x"))).toBeUndefined();
     expect(acknowledgers.note(answer("w2", "2.2", "y"))).toBeUndefined();
     expect(acknowledgers.note(answer("w2", "2.2", "z"))).toContain("two writes of version 2.2");
-    expect(acknowledgers.note(answer("w2", "1.3", "z"))).toContain("w1 and w2");
+  });
+
+  test("lets a successor answer only the writes that were in flight", () => {
+    const acknowledgers = new Acknowledgers(1);
+    const note = (node: string, version: string, invokedAtMs: number) => {
+      const { operation, ...rest } = answer(node, version, "x");
+      const times = { invokedAtMs, returnedAtMs: invokedAtMs + 5 };
+      return acknowledgers.note({ ...rest, operation: { ...operation, ...times } });
+    };
+    expect(note("w1", "1.1", 0)).toBeUndefined();
+    expect(note("w1", "1.2", 10)).toBeUndefined();
+    expect(note("w2", "1.3", 20)).toBeUndefined();
+    expect(note("w2", "1.4", 21)).toBeUndefined();
+    expect(note("w2", "1.5", 30)).toContain("w1 and w2");
   });
 });
 
