@@ -137,8 +137,9 @@ describe("a failover scenario", () => {
       expect(read.body.value).toBe("demo-value");
       expect(read.body.node).not.toBe(primary.id);
     }
-    const { body } = await call("GET", `${controller}/health`);
-    expect(body.workers_count).toBe(3);
+    // Its keys can move before the controller counts the worker as down.
+    const count = async () => (await call("GET", `${controller}/health`)).body.workers_count;
+    await waitUntil(async () => (await count()) === 3, { what: "a count of three workers" });
     // Wait until each partition has three replicas again.
     for (const worker of living) await waitUntilReady(worker);
     const written = await put(living[0]!, "demo-key", "after");
