@@ -1,5 +1,4 @@
 /** A list that inserts and removes anywhere without moving all later items, as `splice` would. */
-import { countWhile } from "./arrays.ts";
 
 const BLOCK_MAX = 2_048;
 
@@ -16,17 +15,22 @@ export class BlockList<T> {
 
   /** A binary search. The test must hold up to some item, and fail from there on. */
   countWhile(holds: (item: T, index: number) => boolean): number {
-    const [blocks, starts] = [this.#blocks, this.#starts];
-    const isBefore = (at: number) => holds(blocks[at + 1]?.[0] as T, starts[at + 1] as number);
-    const block = countWhile(blocks.length - 1, isBefore);
-    const [items, start] = [blocks[block] as T[], starts[block] as number];
-    return start + countWhile(items.length, (at) => holds(items[at] as T, start + at));
+    let low = 0;
+    let high = this.length;
+    // Most searches end at one of the ends.
+    if (high === 0 || !holds(this.at(0) as T, 0)) return 0;
+    for (let middle = high - 1; low < high; middle = (low + high) >> 1) {
+      if (holds(this.at(middle) as T, middle)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   insert(index: number, item: T): void {
     const block = this.#blockOf(index);
     const [items, start] = [this.#blocks[block] as T[], this.#starts[block] as number];
-    items.splice(index - start, 0, item);
+    if (index === this.length) items.push(item);
+    else items.splice(index - start, 0, item);
     this.#resize(block, 1);
     if (items.length < BLOCK_MAX) return;
     this.#blocks.splice(block + 1, 0, items.splice(BLOCK_MAX / 2));
@@ -45,7 +49,13 @@ export class BlockList<T> {
 
   #blockOf(index: number): number {
     const starts = this.#starts;
-    return countWhile(starts.length - 1, (at) => (starts[at + 1] as number) <= index);
+    let low = 0;
+    for (let high = starts.length - 1; low < high; ) {
+      const middle = (low + high + 1) >> 1;
+      if ((starts[middle] as number) <= index) low = middle;
+      else high = middle - 1;
+    }
+    return low;
   }
 
   #resize(block: number, change: number): void {

@@ -29,10 +29,13 @@ export class MemberOrder {
   /** The ranks of the stored members that were removed or replaced, ascending. */
   readonly #removed = new BlockList<number>();
   readonly #added = new BlockList<Added>();
+  /** The rank in the index of the stored member that was read last. */
+  #lastRead: number;
 
   constructor(index: CollectionIndex, prefix: string) {
     this.#index = index;
     this.#start = index.rank(prefix);
+    this.#lastRead = this.#start;
     this.#stored = index.rank(prefix + AFTER_ALL) - this.#start;
   }
 
@@ -49,7 +52,9 @@ export class MemberOrder {
   /** The member with this rank, which must be below `size`. */
   at(rank: number, values = true): CollectionMember {
     const found = this.#find(rank);
-    return typeof found === "number" ? this.#index.memberAt(found, values) : found;
+    if (typeof found !== "number") return found;
+    this.#lastRead = found;
+    return this.#index.memberAt(found, values);
   }
 
   /** Whether the element of a list with this rank has this value. It copies nothing. */
@@ -66,9 +71,11 @@ export class MemberOrder {
       else known.member = member;
       return;
     }
-    const storedBefore = this.#index.rank(sortKey) - this.#start;
+    const start = this.#start;
+    const found = this.#index.find(sortKey, start, start + this.#stored, this.#lastRead);
+    const storedBefore = (found < 0 ? ~found : found) - start;
     if (member !== undefined) this.#added.insert(at, { sortKey, member, storedBefore });
-    if (!this.#index.isAt(this.#start + storedBefore, sortKey)) return;
+    if (found < 0) return;
     const place = this.#removedBefore(storedBefore);
     if (this.#removed.at(place) !== storedBefore) this.#removed.insert(place, storedBefore);
   }

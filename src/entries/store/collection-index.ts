@@ -23,6 +23,7 @@ import type { EntryStore } from "./entry-store.ts";
 import { difference, RankedIndex } from "./ranked-index.ts";
 import type { Records } from "./records.ts";
 import { ScoreProbe, scoredWord } from "./score-probe.ts";
+import { Unindexed } from "./unindexed.ts";
 
 /** Sorts after every byte. */
 export const AFTER_ALL = "\u0100";
@@ -36,6 +37,11 @@ export class CollectionIndex {
   readonly #store: EntryStore;
   readonly #records: Records;
   #members = new RankedIndex((number, from) => this.#compareMember(number, from));
+  /**
+   * New members wait here until a read needs the order. On a follower, most queued jobs and scores
+   * are gone before that, which saves two searches each.
+   */
+  readonly #unindexed = new Unindexed();
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
   /** Whether the target among the members is `scoreProbe`. Otherwise it is the store's probe. */
@@ -52,7 +58,7 @@ export class CollectionIndex {
 
   /** The number of members in all collections, including those that await cleanup. */
   get members(): number {
-    return this.#members.size;
+    return this.#members.size + this.#unindexed.size;
   }
 
   /** The number of keys that hold a collection. */
@@ -65,13 +71,24 @@ export class CollectionIndex {
     return this.#membersAt(sortKey).rank();
   }
 
-  /** Whether the member with this rank has this sort key. */
-  isAt(rank: number, sortKey: string): boolean {
-    return rank < this.members && this.#compareMember(this.#membersAt(sortKey).at(rank), 0) === 0;
+  /**
+   * The rank of the member with this sort key. If there is none, the result is `~rank`, which is
+   * negative. Its collection has the ranks from `start` to below `end`. Queues and streams change
+   * at their ends or at the member that was just read, `likely`, which needs no search.
+   */
+  find(sortKey: string, start: number, end: number, likely: number): number {
+    const members = this.#membersAt(sortKey);
+    if (start === end) return ~start;
+    const order = this.#compareMember(members.at(likely), 0);
+    if (order === 0) return likely;
+    if (order > 0 && this.#compareMember(members.at(start), 0) > 0) return ~start;
+    if (order < 0 && this.#compareMember(members.at(end - 1), 0) < 0) return ~end;
+    const rank = members.rank();
+    return this.#compareMember(members.at(rank), 0) === 0 ? rank : ~rank;
   }
 
   keyAt(rank: number): string {
-    return this.#records.key(this.#members.at(rank));
+    return this.#records.key(this.#ordered().at(rank));
   }
 
   /**
@@ -93,7 +110,7 @@ export class CollectionIndex {
   }
 
   memberAt(rank: number, values = true): CollectionMember {
-    const number = this.#members.at(rank);
+    const number = this.#ordered().at(rank);
     const key = this.#records.key(number);
     const stored = values || !isNamedByKey(key) ? valueIn(this.#records.body(number)) : "";
     return memberOf(key, stored as string);
@@ -101,7 +118,7 @@ export class CollectionIndex {
 
   /** Whether the member with this rank stores exactly this byte string. */
   hasValueAt(rank: number, value: string): boolean {
-    const { bytes, bodyStart, bodyEnd } = this.#records.body(this.#members.at(rank));
+    const { bytes, bodyStart, bodyEnd } = this.#records.body(this.#ordered().at(rank));
     const start = valueStartAt(bytes, bodyStart);
     if (bodyEnd - start !== value.length) return false;
     let at = 0;
@@ -145,7 +162,7 @@ export class CollectionIndex {
   /** Call this right after any entry is stored, while the store's probe holds its key. */
   add(number: number): void {
     if (!this.#records.isCollection(number)) {
-      if (this.#targetsMember(number)) this.#members.add(number);
+      if (this.#isMember(number)) this.#addMember(number);
     } else if (this.#records.isPacked(number)) this.#packed += 1;
     else this.#ownersAt(this.#idIn(number)).add(number);
   }
@@ -153,7 +170,9 @@ export class CollectionIndex {
   /** Call this after an entry was looked up, and before it is removed or replaced. */
   remove(number: number): void {
     if (!this.#records.isCollection(number)) {
-      if (this.#targetsMember(number)) this.#members.remove(number);
+      if (this.#isMember(number) && !this.#unindexed.remove(number)) {
+        this.#target(number).remove(number);
+      }
     } else if (this.#records.isPacked(number)) this.#packed -= 1;
     else {
       const id = this.#idIn(number);
@@ -165,14 +184,19 @@ export class CollectionIndex {
   /** Call this right after the store has given a record another number. */
   renumber(from: number, to: number): void {
     if (!this.#records.isCollection(to)) {
-      if (this.#targetsMember(to)) this.#members.renumber(from, to);
+      if (!this.#isMember(to)) return;
+      if (this.#unindexed.remove(from)) this.#target(to).add(to);
+      else this.#target(to).renumber(from, to);
     } else if (!this.#records.isPacked(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
   }
 
   /** The members that a load has deferred. Sorted sets can be appended to all others. */
   deferredIndex(): BulkIndex {
     const records = this.#records;
-    if (this.#store.loadOrder === "version") this.#members = this.#members.emptied();
+    if (this.#store.loadOrder === "version") {
+      this.#members = this.#members.emptied();
+      this.#unindexed.drain();
+    }
     return {
       includes: (number) =>
         this.#defers(records.memberKind(number)) &&
@@ -199,20 +223,41 @@ export class CollectionIndex {
   }
 
   #membersAt(sortKey: string): RankedIndex {
+    this.#ordered();
     this.#isScored = isScored(sortKey);
     if (this.#isScored) scoreProbe.set(sortKey);
     else this.#store.setProbe(sortKey);
     return this.#members;
   }
 
-  /** If the record that the probe names belongs in the index, targets it and returns true. */
-  #targetsMember(number: number): boolean {
+  #isMember(number: number): boolean {
     const kind = this.#records.memberKind(number);
-    if (kind === 0 || this.#defers(kind) || this.#records.isTombstone(number)) return false;
-    this.#isScored = kind === SCORED_KIND;
+    return kind !== 0 && !this.#defers(kind) && !this.#records.isTombstone(number);
+  }
+
+  #addMember(number: number): void {
+    if (this.#store.loadOrder === undefined && this.#unindexed.add(number)) return;
+    this.#target(number).add(number);
+    if (this.#unindexed.isCrowded) this.#ordered();
+  }
+
+  /** The index with all members. This may change the store's probe. */
+  #ordered(): RankedIndex {
+    if (this.#unindexed.size > 0) this.#unindexed.drain(this.#index);
+    return this.#members;
+  }
+
+  readonly #index = (number: number): void => {
+    this.#store.setProbeOf(number);
+    this.#target(number).add(number);
+  };
+
+  /** Targets the member whose key is in the store's probe. */
+  #target(number: number): RankedIndex {
+    this.#isScored = this.#records.memberKind(number) === SCORED_KIND;
     if (this.#isScored)
       scoreProbe.setOf(this.#records.body(number), this.#records.keyBytes(number));
-    return true;
+    return this.#members;
   }
 
   #idIn(number: number): string {

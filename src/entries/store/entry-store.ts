@@ -118,6 +118,13 @@ export class EntryStore {
     probe.set(key.slice(0, LONGEST_FIRST));
   }
 
+  /** Like `setProbe`, for a record's key. */
+  setProbeOf(number: number): void {
+    const { bytes, bodyStart } = this.records.body(number);
+    const length = this.records.keyBytes(number);
+    probe.setBytes(bytes, bodyStart - length, length);
+  }
+
   /** Compares a record with the key that was last looked up or renumbered; see `Compare`. */
   compareKey(number: number, from: number): number {
     return this.records.compareKey(number, probe, from);
@@ -254,7 +261,7 @@ export class EntryStore {
     // This record has a number above `size`, so one up to `size` is free.
     const to = places.nextFree(size);
     if (to !== NO_RECORD) {
-      probe.set(this.records.key(highest));
+      this.setProbeOf(highest);
       this.#table.remove(highest);
       this.records.renumber(highest, to);
       this.#table.add(to);

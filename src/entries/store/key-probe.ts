@@ -51,13 +51,13 @@ export class KeyProbe {
 
   setOf(entry: Entry): void {
     if (entry instanceof PackedEntry) {
-      this.#setBytes(entry);
+      this.setBytes(entry.bytes, entry.keyStart, entry.keyLength);
     } else {
       this.set(entry.key);
     }
   }
 
-  #setBytes({ bytes: from, keyStart, keyLength }: PackedEntry): void {
+  setBytes(from: Uint8Array, keyStart: number, keyLength: number): void {
     const { bytes } = this;
     if (keyLength > LONGEST_KEY_BYTES) {
       this.length = TOO_LONG;
