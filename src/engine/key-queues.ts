@@ -8,7 +8,7 @@ import type { Request } from "./request.ts";
 
 export interface Ticket {
   readonly request: Request;
-  readonly keys: ReadonlySet<string>;
+  readonly keys: string[];
   readonly deadlineMs: number;
   readonly queuedAtMs: number;
   /** In how many queues it is not first. */
@@ -28,12 +28,12 @@ export class KeyQueues {
   }
 
   add(request: Request, deadlineMs: number, queuedAtMs: number): Ticket {
-    const ticket = { request, keys: new Set<string>(), deadlineMs, queuedAtMs, behind: 0 };
+    const ticket: Ticket = { request, keys: [], deadlineMs, queuedAtMs, behind: 0 };
     for (const key of request.keys()) {
       madeProgress();
-      if (ticket.keys.has(key)) continue;
-      ticket.keys.add(key);
       const queue = this.#queues.get(key);
+      if (queue?.at(-1) === ticket) continue;
+      ticket.keys.push(key);
       if (queue === undefined) {
         this.#queues.set(key, [ticket]);
       } else {

@@ -20,10 +20,10 @@ import type { Entry } from "../entry.ts";
 import { isCollection } from "../value.ts";
 import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import type { EntryStore } from "./entry-store.ts";
+import { LazyIndex } from "./lazy-index.ts";
 import { difference, RankedIndex } from "./ranked-index.ts";
 import type { Records } from "./records.ts";
 import { ScoreProbe, scoredWord } from "./score-probe.ts";
-import { Unindexed } from "./unindexed.ts";
 
 /** Sorts after every byte. */
 export const AFTER_ALL = "\u0100";
@@ -36,12 +36,10 @@ export class CollectionIndex {
   onReleased: ((id: string) => void) | undefined;
   readonly #store: EntryStore;
   readonly #records: Records;
-  #members = new RankedIndex((number, from) => this.#compareMember(number, from));
-  /**
-   * New members wait here until a read needs the order. On a follower, most queued jobs and scores
-   * are gone before that, which saves two searches each.
-   */
-  readonly #unindexed = new Unindexed();
+  #members = new LazyIndex(
+    (number, from) => this.#compareMember(number, from),
+    (number) => this.#target(number),
+  );
   /** The metadata entries by ID. During a rename, two have the same. */
   readonly #owners = new RankedIndex((number, from) => this.#compareOwner(number, from));
   /** Whether the target among the members is `scoreProbe`. Otherwise it is the store's probe. */
@@ -58,7 +56,7 @@ export class CollectionIndex {
 
   /** The number of members in all collections, including those that await cleanup. */
   get members(): number {
-    return this.#members.size + this.#unindexed.size;
+    return this.#members.size;
   }
 
   /** The number of keys that hold a collection. */
@@ -88,7 +86,7 @@ export class CollectionIndex {
   }
 
   keyAt(rank: number): string {
-    return this.#records.key(this.#ordered().at(rank));
+    return this.#records.key(this.#members.ordered().at(rank));
   }
 
   /**
@@ -110,7 +108,7 @@ export class CollectionIndex {
   }
 
   memberAt(rank: number, values = true): CollectionMember {
-    const number = this.#ordered().at(rank);
+    const number = this.#members.ordered().at(rank);
     const key = this.#records.key(number);
     const stored = values || !isNamedByKey(key) ? valueIn(this.#records.body(number)) : "";
     return memberOf(key, stored as string);
@@ -118,7 +116,7 @@ export class CollectionIndex {
 
   /** Whether the member with this rank stores exactly this byte string. */
   hasValueAt(rank: number, value: string): boolean {
-    const { bytes, bodyStart, bodyEnd } = this.#records.body(this.#ordered().at(rank));
+    const { bytes, bodyStart, bodyEnd } = this.#records.body(this.#members.ordered().at(rank));
     const start = valueStartAt(bytes, bodyStart);
     if (bodyEnd - start !== value.length) return false;
     let at = 0;
@@ -159,7 +157,7 @@ export class CollectionIndex {
     );
   }
 
-  /** Call this right after any entry is stored, while the store's probe holds its key. */
+  /** Call this right after any entry is stored. */
   add(number: number): void {
     if (!this.#records.isCollection(number)) {
       if (this.#isMember(number)) this.#addMember(number);
@@ -170,9 +168,7 @@ export class CollectionIndex {
   /** Call this after an entry was looked up, and before it is removed or replaced. */
   remove(number: number): void {
     if (!this.#records.isCollection(number)) {
-      if (this.#isMember(number) && !this.#unindexed.remove(number)) {
-        this.#target(number).remove(number);
-      }
+      if (this.#isMember(number)) this.#members.remove(number);
     } else if (this.#records.isPacked(number)) this.#packed -= 1;
     else {
       const id = this.#idIn(number);
@@ -184,19 +180,15 @@ export class CollectionIndex {
   /** Call this right after the store has given a record another number. */
   renumber(from: number, to: number): void {
     if (!this.#records.isCollection(to)) {
-      if (!this.#isMember(to)) return;
-      if (this.#unindexed.remove(from)) this.#target(to).add(to);
-      else this.#target(to).renumber(from, to);
+      if (this.#isMember(to)) this.#members.renumber(from, to);
     } else if (!this.#records.isPacked(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
   }
 
   /** The members that a load has deferred. Sorted sets can be appended to all others. */
   deferredIndex(): BulkIndex {
     const records = this.#records;
-    if (this.#store.loadOrder === "version") {
-      this.#members = this.#members.emptied();
-      this.#unindexed.drain();
-    }
+    if (this.#store.loadOrder === "version") this.#members = this.#members.emptied();
+    const members = this.#members.ordered();
     return {
       includes: (number) =>
         this.#defers(records.memberKind(number)) &&
@@ -208,7 +200,7 @@ export class CollectionIndex {
           ? scoredWord(records.body(number), records.keyBytes(number), from)
           : records.keyWord(number, from);
       },
-      append: (number) => this.#members.append(number),
+      append: (number) => members.append(number),
     };
   }
 
@@ -223,11 +215,11 @@ export class CollectionIndex {
   }
 
   #membersAt(sortKey: string): RankedIndex {
-    this.#ordered();
+    const members = this.#members.ordered();
     this.#isScored = isScored(sortKey);
     if (this.#isScored) scoreProbe.set(sortKey);
     else this.#store.setProbe(sortKey);
-    return this.#members;
+    return members;
   }
 
   #isMember(number: number): boolean {
@@ -236,28 +228,16 @@ export class CollectionIndex {
   }
 
   #addMember(number: number): void {
-    if (this.#store.loadOrder === undefined && this.#unindexed.add(number)) return;
-    this.#target(number).add(number);
-    if (this.#unindexed.isCrowded) this.#ordered();
+    this.#members.add(number);
+    // A load in key order only appends, as long as no member waits.
+    if (this.#store.loadOrder === "key") this.#members.ordered();
   }
 
-  /** The index with all members. This may change the store's probe. */
-  #ordered(): RankedIndex {
-    if (this.#unindexed.size > 0) this.#unindexed.drain(this.#index);
-    return this.#members;
-  }
-
-  readonly #index = (number: number): void => {
-    this.#store.setProbeOf(number);
-    this.#target(number).add(number);
-  };
-
-  /** Targets the member whose key is in the store's probe. */
-  #target(number: number): RankedIndex {
-    this.#isScored = this.#records.memberKind(number) === SCORED_KIND;
-    if (this.#isScored)
-      scoreProbe.setOf(this.#records.body(number), this.#records.keyBytes(number));
-    return this.#members;
+  #target(number: number): void {
+    const records = this.#records;
+    this.#isScored = records.memberKind(number) === SCORED_KIND;
+    if (this.#isScored) scoreProbe.setOf(records.body(number), records.keyBytes(number));
+    else this.#store.setProbeOf(number);
   }
 
   #idIn(number: number): string {

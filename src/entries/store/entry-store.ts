@@ -16,8 +16,9 @@ import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyRun } from "./key-run.ts";
 import { KeyTable } from "./key-table.ts";
+import { LazyIndex } from "./lazy-index.ts";
 import { NO_RECORD, Places } from "./places.ts";
-import { RankedIndex } from "./ranked-index.ts";
+import type { RankedIndex } from "./ranked-index.ts";
 import { Reclaimer } from "./reclaimer.ts";
 import { Records } from "./records.ts";
 import { Segments } from "./segments.ts";
@@ -55,7 +56,10 @@ export class EntryStore {
   readonly records = new Records(this.#places, this.#segments);
   readonly #table = new KeyTable(this.#places);
   /** The numbers in key order. Updating an existing key does not touch it. */
-  #index = new RankedIndex((number, from) => this.records.compareKey(number, probe, from));
+  #index = new LazyIndex(
+    (number, from) => this.records.compareKey(number, probe, from),
+    (number) => this.setProbeOf(number),
+  );
   readonly #reclaimer = new Reclaimer(this.#segments, this.records);
   /** How many iterations by number are in progress. Renumbering would make them miss records. */
   #iterations = 0;
@@ -125,7 +129,7 @@ export class EntryStore {
     probe.setBytes(bytes, bodyStart - length, length);
   }
 
-  /** Compares a record with the key that was last looked up or renumbered; see `Compare`. */
+  /** Compares a record with the key that was last looked up; see `Compare`. */
   compareKey(number: number, from: number): number {
     return this.records.compareKey(number, probe, from);
   }
@@ -154,7 +158,7 @@ export class EntryStore {
     return {
       includes: (number) => this.isInKeyIndex(number),
       wordOf: (number, depth) => this.records.keyWord(number, depth * WORD_BYTES),
-      append: (number) => this.#index.append(number),
+      append: (number) => this.#index.ordered().append(number),
     };
   }
 
@@ -198,7 +202,11 @@ export class EntryStore {
       number = this.#places.take(probe.hash);
       this.records.create(number, probe, entry);
       this.#table.add(number);
-      if (this.loadOrder !== "version" && this.isInKeyIndex(number)) this.#index.add(number);
+      if (this.loadOrder !== "version" && this.isInKeyIndex(number)) {
+        // A load in key order only appends, as long as no key waits.
+        if (this.loadOrder === "key") this.#index.ordered().add(number);
+        else this.#index.add(number);
+      }
     } else {
       this.#reclaimer.work(this.records.replace(number, probe, entry));
     }
@@ -261,7 +269,6 @@ export class EntryStore {
     // This record has a number above `size`, so one up to `size` is free.
     const to = places.nextFree(size);
     if (to !== NO_RECORD) {
-      this.setProbeOf(highest);
       this.#table.remove(highest);
       this.records.renumber(highest, to);
       this.#table.add(to);
@@ -273,10 +280,15 @@ export class EntryStore {
 
   /** The first `count` records with the prefix. `after` must be null or one of its keys. */
   run({ prefix, after }: RunStart, count: number, nowMs: number): KeyRun {
-    probe.set(after ?? prefix);
-    const next = this.#index.numbersFrom(after !== null, count);
+    const next = this.#indexAt(after ?? prefix).numbersFrom(after !== null, count);
     const numbers = INTERNAL_PREFIX.startsWith(prefix) ? this.#skipReserved(next, count) : next;
     return new KeyRun(this.records, { numbers, prefix, nowMs });
+  }
+
+  #indexAt(key: string): RankedIndex {
+    const index = this.#index.ordered();
+    probe.set(key);
+    return index;
   }
 
   /** Makes a run of database 0 jump over the internal keys and the other databases. */
@@ -286,8 +298,7 @@ export class EntryStore {
     if (numbers.length === 0 || !records.mayBeInternal(numbers[0] as number)) return numbers;
     const first = numbers.findIndex((n) => records.mayBeInternal(n) && isReserved(records.key(n)));
     if (first === -1) return numbers;
-    probe.set(LAST_INTERNAL_KEY);
-    const rest = this.#index.numbersFrom(true, count - first);
+    const rest = this.#indexAt(LAST_INTERNAL_KEY).numbersFrom(true, count - first);
     return Int32Array.from([...numbers.subarray(0, first), ...rest]);
   }
 
@@ -304,18 +315,16 @@ export class EntryStore {
    * during the iteration, and each key is still greater than the previous one.
    */
   *#from(first: string, values: boolean): Generator<WalkedEntry> {
-    probe.set(first);
-    let slices = this.#index.slices(false);
+    let slices = this.#indexAt(first).slices(false);
     for (let next = slices.next(); next.done !== true; next = slices.next()) {
       const numbers = next.value;
       for (let at = 0; at < numbers.length; at++) {
         const number = numbers[at] as number;
         const entry = values ? this.records.entry(number) : this.records.withoutValue(number);
-        const { changes } = this.#index;
+        const { changes } = this.#index.ordered();
         yield entry;
-        if (changes === this.#index.changes) continue;
-        probe.set(entry.key);
-        slices = this.#index.slices(true);
+        if (changes === this.#index.ordered().changes) continue;
+        slices = this.#indexAt(entry.key).slices(true);
         break;
       }
     }

@@ -130,11 +130,6 @@ export class RankedIndex {
     this.#insert(number);
   }
 
-  /** An empty index with the same order. */
-  emptied(): RankedIndex {
-    return new RankedIndex(this.#compare);
-  }
-
   #insert(number: number): void {
     if ((this.#blocks[this.#at] as Block).count === BLOCK) this.#split();
     const block = this.#blocks[this.#at] as Block;
