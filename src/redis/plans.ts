@@ -46,9 +46,9 @@ function evaluated([found]: readonly Found[]): Reply {
 
 /** The stored names of the keys that the command uses. */
 export function keysUsedBy(command: ViewCommand, args: Args, session: Session): readonly string[] {
-  return (
-    command.keysUsed?.(args, session) ?? keysOf(command, args).map((arg) => toKey(arg, session))
-  );
+  if (command.keysUsed !== undefined) return command.keysUsed(args, session);
+  if (command.keys?.[1] === 1) return [toKey(args[1], session)];
+  return keysOf(command, args).map((arg) => toKey(arg, session));
 }
 
 export function keysOf({ keys }: Command, args: Args): Args {

@@ -7,9 +7,12 @@ import type { CollectionType } from "../../base/collection-types.ts";
 import { madeProgress } from "../../base/progress.ts";
 import { collectionId } from "../../entries/collections/metadata.ts";
 import type { CollectionIndex } from "../../entries/store/collection-index.ts";
+import { ByKey } from "../by-key.ts";
 import { type MemberChange, MemberOrder } from "./member-order.ts";
 
 interface Changes {
+  /** The prefix of the collection's members. */
+  readonly key: string;
   readonly list: MemberChange[];
   order: MemberOrder | undefined;
   /** How many of them are in `order`. */
@@ -22,7 +25,7 @@ export class PendingMembers {
   /** The IDs of the collections whose members have become separate entries in this batch. */
   readonly created: string[] = [];
   readonly #sequence: number;
-  readonly #byPrefix = new Map<string, Changes>();
+  readonly #byPrefix = new ByKey<Changes>();
   /** For each change of the current request, where it was recorded. */
   readonly #undo: Changes[] = [];
   #ids = 0;
@@ -75,8 +78,8 @@ export class PendingMembers {
   #changesOf(prefix: string): Changes {
     let changes = this.#byPrefix.get(prefix);
     if (changes === undefined) {
-      changes = { list: [], order: undefined, ordered: 0, stores: false };
-      this.#byPrefix.set(prefix, changes);
+      changes = { key: prefix, list: [], order: undefined, ordered: 0, stores: false };
+      this.#byPrefix.set(changes);
     }
     return changes;
   }
