@@ -21,6 +21,8 @@ interface Added {
   readonly storedBefore: number;
 }
 
+const NO_RUN = { from: 0, to: 0, offset: 0 };
+
 export class MemberOrder {
   readonly #index: CollectionIndex;
   /** The rank of its first stored member among those of all collections. */
@@ -31,6 +33,8 @@ export class MemberOrder {
   readonly #added = new BlockList<Added>();
   /** The rank in the index of the stored member that was read last. */
   #lastRead: number;
+  /** The ranks around the last one found, up to the nearest changes. Most reads are consecutive. */
+  #run = NO_RUN;
 
   constructor(index: CollectionIndex, prefix: string) {
     this.#index = index;
@@ -64,6 +68,7 @@ export class MemberOrder {
   }
 
   apply({ sortKey, member }: MemberChange): void {
+    this.#run = NO_RUN;
     const at = this.#addedBefore(sortKey);
     const known = this.#added.at(at);
     if (known?.sortKey === sortKey) {
@@ -82,22 +87,34 @@ export class MemberOrder {
 
   /** Returns a member that the batch has added, or the rank of a stored one in the index. */
   #find(rank: number): CollectionMember | number {
-    let kept = rank;
-    if (this.#added.length > 0) {
-      const before = this.#added.countWhile((added, at) => this.#rankOf(added, at) < rank);
-      const next = this.#added.at(before);
-      if (next !== undefined && this.#rankOf(next, before) === rank) return next.member;
-      kept -= before;
-    }
-    return this.#start + kept + (this.#removed.length && this.#removedAmong(kept));
+    const { from, to, offset } = this.#run;
+    return rank >= from && rank < to ? rank + offset : this.#findRun(rank);
   }
 
-  /** How many members were removed before the stored one that has this many kept before it. */
-  #removedAmong(kept: number): number {
-    return this.#removed.countWhile((removed, at) => removed - at <= kept);
+  #findRun(rank: number): CollectionMember | number {
+    const added = this.#added.countWhile((_, at) => this.#rankOfAdded(at) < rank);
+    const nextAdded = this.#rankOfAdded(added);
+    if (nextAdded === rank) return (this.#added.at(added) as Added).member;
+    const removed = this.#removed.countWhile((_, at) => this.#keptBefore(at) <= rank - added);
+    this.#run = {
+      from: Math.max(
+        added && this.#rankOfAdded(added - 1) + 1,
+        removed && this.#keptBefore(removed - 1) + added,
+      ),
+      to: Math.min(nextAdded, this.#keptBefore(removed) + added),
+      offset: this.#start - added + removed,
+    };
+    return rank + this.#run.offset;
   }
 
-  #rankOf({ storedBefore }: Added, at: number): number {
+  /** How many stored members remain before this removed one, or before the end. */
+  #keptBefore(at: number): number {
+    return (this.#removed.at(at) ?? this.#stored) - at;
+  }
+
+  /** The rank of this added member, or of the end. */
+  #rankOfAdded(at: number): number {
+    const storedBefore = this.#added.at(at)?.storedBefore ?? this.#stored;
     return storedBefore - this.#removedBefore(storedBefore) + at;
   }
 

@@ -119,9 +119,10 @@ export class CollectionIndex {
     const { bytes, bodyStart, bodyEnd } = this.#records.body(this.#members.ordered().at(rank));
     const start = valueStartAt(bytes, bodyStart);
     if (bodyEnd - start !== value.length) return false;
-    let at = 0;
-    while (at < value.length && bytes[start + at] === value.charCodeAt(at)) at++;
-    return at === value.length;
+    // The IDs of jobs often differ only at their end.
+    let at = value.length - 1;
+    while (at >= 0 && bytes[start + at] === value.charCodeAt(at)) at--;
+    return at < 0;
   }
 
   /** The lowest ID from this one on that has members. */
