@@ -5,11 +5,11 @@
 import type { ReadSource } from "../api/proposer.ts";
 import { roundBytes } from "../base/bytes.ts";
 import { type KvError, refusal } from "../base/errors.ts";
-import { HASH_FACTOR, HASH_SEED, mixBits } from "../base/hash.ts";
 import { madeProgress } from "../base/progress.ts";
 import { utf8Length } from "../base/utf8.ts";
 import { bodyLength } from "../entries/body.ts";
 import type { Write } from "../entries/entry.ts";
+import { SeenSet } from "./seen-set.ts";
 
 export const MEMBERS_READ_MAX = 5_000_000;
 
@@ -34,8 +34,6 @@ const FRAMING_BYTES = 24;
 const MEMORY = { perRead: 160, perMember: 1_024, perKey: 640, perWrittenByte: 3 };
 /** Memory is checked after this many steps. */
 const STEPS = 256;
-/** A set of hashes with this many bits misses about 7% of the most members that may be read. */
-const SEEN_BITS = 2 ** 25;
 
 export class Work {
   /** The size of the keys and values that were written, however often they were replaced. */
@@ -50,7 +48,7 @@ export class Work {
   #keysWritten = 0;
   #membersChanged = 0;
   #steps = 0;
-  #seen: Uint8Array | undefined;
+  #seen: SeenSet | undefined;
 
   constructor(source: ReadSource) {
     this.#source = source;
@@ -131,21 +129,9 @@ export class Work {
   }
 
   #see(what: "members" | "keys", id: string, name: string | number): void {
-    const start = hashOf(id, HASH_SEED);
-    const hash = typeof name === "string" ? mixBits(hashOf(name, start)) : mixBits(start) + name;
-    const [at, bit] = [(hash & (SEEN_BITS - 1)) >> 3, 1 << (hash & 7)];
-    this.#seen ??= new Uint8Array(SEEN_BITS / 8);
-    const byte = this.#seen[at] as number;
-    this.#seen[at] = byte | bit;
-    if ((byte & bit) === 0 && this.found) this.found[what] += 1;
+    this.#seen ??= SeenSet.take();
+    if (this.#seen.add(id, name) && this.found) this.found[what] += 1;
   }
-}
-
-function hashOf(text: string, seed: number): number {
-  let hash = seed;
-  for (let at = 0; at < text.length; at++)
-    hash = Math.imul(hash ^ text.charCodeAt(at), HASH_FACTOR);
-  return hash;
 }
 
 export function tooMany(what: keyof typeof LIMITS, count: number, isOld = false): KvError {
