@@ -42,12 +42,11 @@ export function commandOf(args: Args): NamedCommand {
 
 /** Like `commandOf`, but returns what is wrong instead of throwing. */
 export function findCommand(args: Args): NamedCommand | "unknown" | "arity" {
-  const [first = "", second = ""] = args;
-  const name = () => first.toLowerCase();
+  const first = args[0] ?? "";
   const command =
     AS_WRITTEN.get(first) ??
-    BY_NAME.get(`${name()}|${second.toLowerCase()}`) ??
-    BY_NAME.get(name());
+    BY_NAME.get(`${first}|${args[1] ?? ""}`.toLowerCase()) ??
+    BY_NAME.get(first.toLowerCase());
   if (command === undefined) return "unknown";
   return fitsArity(command, args) ? command : "arity";
 }

@@ -32,6 +32,7 @@ export const FUNCTIONS = {
   lua_enablereadonlytable: 106,
   lua_getstack: 137,
   lua_getinfo: 138,
+  luaS_newlstr: 217,
   luaH_get: 221,
   luaH_getstr: 223,
   luaL_argerror: 241,
@@ -73,20 +74,19 @@ export const WASM_GLOBALS = { stackPointer: 0, fuel: 2, temporary: 3 } as const;
 /** The import that metered code calls. Only the package's `redis.setresp` used it. */
 export const INTERRUPT = { name: "host_redis_setresp", index: 3 } as const;
 
-/**
- * Replacements in the code of `string.format`, in hexadecimal. C's `long` has 32 bits here, so `%d`
- * would cut off a time in milliseconds.
- */
-export const FORMAT_PATCH = {
-  function: 323,
-  replacements: [
+/** Replacements in the code of functions, by index and in hexadecimal. */
+export const PATCHES: Readonly<Record<number, readonly (readonly [string, string])[]>> = {
+  // A store of one byte becomes one of two, which also clears `isCopied` in a new string.
+  [FUNCTIONS.luaS_newlstr]: [["41003a0006", "41003b0006"]],
+  // `string.format`. C's `long` has 32 bits here, so `%d` would cut off a time in milliseconds.
+  323: [
     // The length modifier `l` becomes `j`, which stands for 64 bits.
     ["41ec003b", "41ea003b"],
     // The argument of `%d` and `%i`, and then of `%o`, `%u` and `%x`, is stored as an i64.
     ["fc02360220", "fc06370320"],
     ["fc03360230", "fc06370330"],
   ],
-} as const;
+};
 
 /** The number of entries in the table of function pointers. */
 export const TABLE_SIZE = 157;
@@ -112,7 +112,8 @@ export const GLOBALS = -10_002;
 
 /** Field offsets in `TValue`, `TString`, `Table`, `Node`, `Udata`, `CClosure` and `lua_Debug`. */
 export const VALUE = { type: 8, size: 16 } as const;
-export const STRING = { length: 12, bytes: 16 } as const;
+/** `isCopied` is a byte of padding, which only `Machine.stringAt` sets. */
+export const STRING = { isCopied: 7, length: 12, bytes: 16 } as const;
 export const TABLE = { log2Nodes: 12, array: 20, nodes: 24, arraySize: 36 } as const;
 export const NODE = { key: 16, size: 32 } as const;
 export const USERDATA = { bytes: 24 } as const;

@@ -154,11 +154,7 @@ export class Interpreter {
   #setGlobalArray(name: number, values: readonly string[]): void {
     const machine = this.#machine;
     const { api, main } = machine;
-    api.lua_createtable(main, values.length, 0);
-    for (let i = 0; i < values.length; i++) {
-      machine.pushString(main, values[i] as string);
-      api.lua_rawseti(main, -2, i + 1);
-    }
+    machine.pushStrings(main, values);
     api.lua_setfield(main, GLOBALS, name);
   }
 

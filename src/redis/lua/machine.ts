@@ -15,6 +15,8 @@ import {
   STACK_TOP,
   STATE,
   STRING,
+  TABLE,
+  TYPE,
   VALUE,
 } from "./abi.ts";
 import { OUT_OF_STACK } from "./metering.ts";
@@ -40,11 +42,13 @@ const ADDRESS_SPACE = 2 ** 31 - PAGE_BYTES;
 /** The heap may grow to this percentage of the live data before garbage is collected. */
 const GC_PAUSE = 200;
 const GC_PAUSE_NEAR_LIMIT = 115;
+/** A small heap waits for this much more garbage, since a collection also frees recurring keys. */
+const GC_SLACK_BYTES = 512 * 1024;
 
 /** Up to this length, a loop copies a string faster than a native call. */
 const SHORT_STRING = 24;
 
-const RECENT_STRINGS = 1_024;
+const RECENT = { strings: 2_048, lengthMax: 128 };
 
 /** Beyond this length, copying a string takes much longer than reading the clock. */
 const LONG_STRING = 1024;
@@ -72,7 +76,8 @@ export class Machine {
   #doubles!: Float64Array;
   readonly #global: number;
   /** Short strings by address. Commands and fields repeat, and a copy must be hashed again. */
-  readonly #recent = new Array<string>(RECENT_STRINGS).fill("");
+  readonly #recent = new Array<string>(RECENT.strings).fill("");
+  readonly #recentAddresses = new Int32Array(RECENT.strings);
   #deadlineMs = Number.POSITIVE_INFINITY;
   /** See ScriptHost. */
   #extend: ((lateMs: number) => number) | undefined;
@@ -123,7 +128,8 @@ export class Machine {
     this.setInt(global + GC.pause, GC_PAUSE);
     // Collect in one step. Incremental steps fall behind a script that allocates large strings.
     this.setInt(global + GC.step, 0);
-    this.#collectAt((this.int(global + GC.liveBytes) * GC_PAUSE) / 100);
+    const liveBytes = this.int(global + GC.liveBytes);
+    this.setInt(global + GC.threshold, (liveBytes * GC_PAUSE) / 100 + GC_SLACK_BYTES);
   }
 
   /** Throws if the script's time is up. */
@@ -184,15 +190,15 @@ export class Machine {
   /** Copies the string in a slot. */
   stringAt(slot: number): string {
     const string = this.int(slot);
-    const [start, length] = [string + STRING.bytes, this.int(string + STRING.length)];
-    if (length > SHORT_STRING) return this.text(start, length);
-    const index = (string >> 3) % RECENT_STRINGS;
-    const recent = this.#recent[index] as string;
-    let same = recent.length === length ? 0 : -1;
-    while (same >= 0 && same < length && recent.charCodeAt(same) === this.#bytes[start + same]) {
-      same++;
+    const index = (string >> 4) & (RECENT.strings - 1);
+    // A new string at the address of a collected one is not marked.
+    if (this.#recentAddresses[index] !== string || this.#bytes[string + STRING.isCopied] === 0) {
+      const text = this.text(string + STRING.bytes, this.int(string + STRING.length));
+      if (text.length > RECENT.lengthMax) return text;
+      this.#recent[index] = text;
+      this.#recentAddresses[index] = string;
+      this.#bytes[string + STRING.isCopied] = 1;
     }
-    if (same !== length) this.#recent[index] = this.text(start, length);
     return this.#recent[index] as string;
   }
 
@@ -232,17 +238,32 @@ export class Machine {
 
   /** Pushes `text.slice(start, end)`. */
   pushString(thread: number, text: string, start = 0, end = text.length): void {
-    const length = end - start;
-    if (length > SCRATCH_BYTES) {
-      const address = this.allocate(text.slice(start, end));
-      this.api.lua_pushlstring(thread, address, length);
-      this.api.free_mem(address);
-      return;
+    const address = this.#stage(text, start, end);
+    this.api.lua_pushlstring(thread, address, end - start);
+    if (address !== SCRATCH) this.api.free_mem(address);
+  }
+
+  /** Pushes an array. The collector does not run while it is filled, so it needs no barrier. */
+  pushStrings(thread: number, texts: readonly string[]): void {
+    this.api.lua_createtable(thread, texts.length, 0);
+    let slot = this.int(this.int(this.slot(thread, -1)) + TABLE.array);
+    for (const text of texts) {
+      const address = this.#stage(text, 0, text.length);
+      this.setInt(slot, this.api.luaS_newlstr(thread, address, text.length));
+      this.setInt(slot + VALUE.type, TYPE.string);
+      if (address !== SCRATCH) this.api.free_mem(address);
+      slot += VALUE.size;
     }
+  }
+
+  /** Copies text to the scratch space, or else to the heap, where the caller must free it. */
+  #stage(text: string, start: number, end: number): number {
+    const length = end - start;
+    if (length > SCRATCH_BYTES) return this.allocate(text.slice(start, end));
     const bytes = this.#bytes;
     if (length > SHORT_STRING) bytes.latin1Write(text.slice(start, end), SCRATCH);
     else for (let i = 0; i < length; i++) bytes[SCRATCH + i] = text.charCodeAt(start + i);
-    this.api.lua_pushlstring(thread, SCRATCH, length);
+    return SCRATCH;
   }
 
   pushFunction(thread: number, f: HostFunction): void {
@@ -330,15 +351,9 @@ export class Machine {
     // Lua 5.1 cannot collect garbage when an allocation fails, so it must do so before.
     if (bytes > limit / 2) {
       this.setInt(this.#global + GC.pause, GC_PAUSE_NEAR_LIMIT);
-      this.#collectAt(0);
+      this.setInt(this.#global + GC.threshold, 0);
     }
     return 1;
-  }
-
-  /** Makes the next collection start at this heap size, or earlier. */
-  #collectAt(bytes: number): void {
-    const threshold = this.#global + GC.threshold;
-    if (this.int(threshold) >>> 0 > bytes) this.setInt(threshold, bytes);
   }
 
   #viewMemory(): void {

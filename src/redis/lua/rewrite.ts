@@ -3,11 +3,11 @@
 import { createHash } from "node:crypto";
 import { invariant } from "../../base/invariant.ts";
 import {
-  FORMAT_PATCH,
   FUNCTIONS,
   IMPORTS,
   INITIAL_PAGES,
   INTERRUPT,
+  PATCHES,
   STACK_LIMIT,
   TABLE_SIZE,
   WASM_GLOBALS,
@@ -60,16 +60,16 @@ export function rewrite(original: Uint8Array): Uint8Array<ArrayBuffer> {
   });
   replace(SECTION.code, (reader) => {
     const bodies = Array.from({ length: reader.number() }, (_, i) =>
-      metered(IMPORTS + i === FORMAT_PATCH.function ? patched(reader.sized()) : reader.sized()),
+      metered(patched(reader.sized(), IMPORTS + i)),
     );
     return [leb(bodies.length), ...bodies.flatMap((body) => [leb(body.length), body])];
   });
   return moduleOf(sections);
 }
 
-function patched(body: Uint8Array): Uint8Array {
+function patched(body: Uint8Array, index: number): Uint8Array {
   const copy = Buffer.from(body);
-  for (const [from, to] of FORMAT_PATCH.replacements) {
+  for (const [from, to] of PATCHES[index] ?? []) {
     for (let at = copy.indexOf(from, "hex"); at >= 0; at = copy.indexOf(from, at, "hex")) {
       copy.write(to, at, "hex");
     }
