@@ -66,6 +66,15 @@ test.each<[string, (view: View) => unknown]>([
   expect([earned[0]! > 0, earned[2]]).toEqual([true, 0]);
 });
 
+test.each([3_000, 30_000])("%d keys count again in the next request", (count) => {
+  const [first, second] = times(2, () => {
+    const work = Object.assign(new Work(new ViewLeader()), { found: { keys: 0, members: 0 } });
+    for (let key = 0; key < count; key++) work.foundKey(`${count}:${key}`);
+    return work.found.keys;
+  });
+  expect([first! > 0, second]).toEqual([true, first]);
+});
+
 test("a request runs although checking its keys uses up the scheduler's slice", async () => {
   let hasTime = true;
   const leader = new ManualLeader(undefined, { ...NO_INTERPRETER, admits: () => hasTime });

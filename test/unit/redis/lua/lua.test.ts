@@ -32,6 +32,13 @@ describe("compiling", () => {
 });
 
 describe("the host", () => {
+  test("receives a new string that has the address of a collected one", () => {
+    const seen: string[] = [];
+    const host = { ...OK_HOST, call: (args: string[]) => `:${seen.push(...args)}\r\n` };
+    run(lua, "for i = 100, 199 do redis.call('key:' .. i) collectgarbage() end", { host });
+    expect(seen).toEqual(Array.from({ length: 100 }, (_, i) => `key:${100 + i}`));
+  });
+
   test("receives commands with the script's protocol, and log messages", () => {
     const seen: unknown[] = [];
     const host = {
