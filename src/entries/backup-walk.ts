@@ -1,4 +1,5 @@
 /** Reads a replica for a backup that does not wait for a leader to say what is committed. */
+import { refusal } from "../base/errors.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
@@ -23,11 +24,15 @@ export function* walkForBackup(
     return isData ? readEntry(entry, clockMs) : undefined;
   };
   let position = replica.newest;
+  const forgottenAtStart = replica.forgottenWithMembers;
   for (const entry of replica.all()) {
     const shown = entry.value === undefined ? undefined : read(entry);
     yield shown?.ttlMs === 0 ? undefined : shown;
   }
   for (;;) {
+    if (replica.forgottenWithMembers > Math.max(position, forgottenAtStart)) {
+      throw refusal("overloaded", "Too many keys were deleted during the backup; start it again.");
+    }
     const page = replica.above(position, Number.POSITIVE_INFINITY, PAGE_BUDGET);
     const end = page.at(-1)?.sequence ?? replica.newest;
     const entries = [...replica.removedWithMembers(position, end), ...page];

@@ -107,3 +107,11 @@ test("a backup without a leader ends with what changed while it was read", () =>
   }
   expect(store.saved).toEqual(new Set(["set", keyOf(99)]));
 });
+
+test("a backup without a leader fails if deletes were forgotten while it was read", () => {
+  const store = new Store(12_000);
+  const walk = walkForBackup(store.replica, () => 0);
+  walk.next();
+  store.remove(11_999);
+  expect(() => [...walk]).toThrow("deleted during the backup");
+});
