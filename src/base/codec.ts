@@ -247,9 +247,14 @@ export class ByteWriter {
     return this.#buffer as TextBytes;
   }
 
-  /** Returns a copy of the written bytes and empties the writer. */
-  take(): Uint8Array<ArrayBuffer> {
-    const taken = copyOf(this.#buffer, 0, this.#length);
+  /**
+   * Returns the written bytes and empties the writer. More than `copiedBytesMax` are not copied,
+   * and are valid only until the next write.
+   */
+  take(copiedBytesMax = Number.POSITIVE_INFINITY): Uint8Array<ArrayBuffer> {
+    const end = this.#length;
+    const taken =
+      end > copiedBytesMax ? this.#buffer.subarray(0, end) : copyOf(this.#buffer, 0, end);
     this.#length = 0;
     if (this.#buffer.length > KEPT_SIZE_MAX) {
       this.#buffer = Buffer.allocUnsafe(FIRST_SIZE);

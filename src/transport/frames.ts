@@ -283,7 +283,12 @@ export class FrameEncoder {
   #lastMessage: PeerMessage | undefined;
   #lastFrame = new Uint8Array();
 
-  encode(message: PeerMessage, protocol: Protocol = PROTOCOL): Uint8Array<ArrayBuffer> {
+  /** A frame above `copiedBytesMax` is valid only until another one is encoded. */
+  encode(
+    message: PeerMessage,
+    protocol: Protocol = PROTOCOL,
+    copiedBytesMax?: number,
+  ): Uint8Array<ArrayBuffer> {
     if (message !== this.#lastMessage || protocol !== this.#lastFrame[0]) {
       const kind = KIND_BYTES.get(message.type) as number;
       const codec = (protocol === PROTOCOL ? CODECS : OLD_CODECS)[kind];
@@ -291,7 +296,7 @@ export class FrameEncoder {
       this.#writer.byte(protocol);
       this.#writer.byte(kind);
       codec.write(this.#writer, message);
-      this.#lastFrame = this.#writer.take();
+      this.#lastFrame = this.#writer.take(copiedBytesMax);
       this.#lastMessage = message;
     }
     return this.#lastFrame;

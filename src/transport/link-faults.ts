@@ -106,7 +106,8 @@ class FaultySocket implements Socket {
   }
 
   send(frame: Uint8Array<ArrayBuffer>): void {
-    this.#put(frame.length, () => this.#socket.send(frame));
+    const copy = new Uint8Array(frame);
+    this.#put(copy.length, () => this.#socket.send(copy));
     if (this.#bytes <= FRAME_BYTES_MAX) return;
     this.#forget();
     this.#socket.terminate();

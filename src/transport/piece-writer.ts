@@ -19,6 +19,11 @@ export class PieceWriter {
     this.#onPiece = onPiece;
   }
 
+  /** Whether it or the socket still needs the bytes of some frame. */
+  get holdsFrames(): boolean {
+    return this.#queue !== undefined || this.#socket.writableLength > 0;
+  }
+
   write(frame: Uint8Array): void {
     if (this.#queue !== undefined) {
       this.#queue.push(frame);

@@ -1,6 +1,7 @@
 /** What a link needs from its underlying socket, at either end. */
 export interface Socket {
   readonly readyState: number;
+  /** The caller may overwrite the frame afterward. */
   send(frame: Uint8Array<ArrayBuffer>): unknown;
   close(code: number, reason: string): void;
   terminate(): void;

@@ -20,6 +20,7 @@ const FINAL = 0x80;
 const MASKED = 0x80;
 const MASK_BYTES = 4;
 const COPIED_BYTES_MAX = 128;
+const REUSED_BYTES_MIN = 16 * 1024;
 /** How long the peer has to receive a close frame. */
 const CLOSE_MS = 1_000;
 
@@ -95,7 +96,10 @@ export class WebSocketClient implements Socket {
 
   #write(opcode: number, payload: Uint8Array): void {
     if (this.readyState !== WebSocket.OPEN) return;
-    this.#writer.write(framed(opcode, payload));
+    // Each frame in a long queue could otherwise keep a far larger buffer alive.
+    const mayReuse = payload.length >= REUSED_BYTES_MIN && !this.#writer.holdsFrames;
+    this.#writer.write(framed(opcode, payload, mayReuse));
+    if (mayReuse && this.#writer.holdsFrames) spare = undefined;
   }
 
   #take(piece: Buffer): void {
@@ -193,21 +197,31 @@ function partOf(bytes: Buffer, start: number, length: number): Buffer {
 }
 
 /** Caches the last frame, because a leader sends the same payload to several followers in a row. */
-let last: { readonly payload: Uint8Array; readonly frame: Buffer } | undefined;
+let last: Readonly<{ payload: Uint8Array; frame: Buffer; reuses: boolean }> | undefined;
+
+/** The memory of an earlier frame that every socket has written. */
+let spare: Buffer | undefined;
+
+/** The page faults and the collection of a new large buffer cost more than filling it. */
+function spareOf(bytes: number): Buffer {
+  if (spare === undefined || spare.length < bytes) spare = Buffer.allocUnsafe(bytes);
+  return spare.subarray(0, bytes);
+}
 
 /** Builds the frame as one buffer. Writing the header separately would wake the peer needlessly. */
-function framed(opcode: number, payload: Uint8Array): Buffer {
-  if (last?.payload === payload) return last.frame;
+function framed(opcode: number, payload: Uint8Array, mayReuse: boolean): Buffer {
+  const reuses = mayReuse && payload.length <= LARGE_FRAME_BYTES;
+  if (last?.payload === payload && (reuses || !last.reuses)) return last.frame;
   const { length } = payload;
   const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
   const start = 2 + lengthBytes + MASK_BYTES;
-  const frame = Buffer.allocUnsafe(start + length);
+  const frame = reuses ? spareOf(start + length) : Buffer.allocUnsafe(start + length);
   frame[0] = FINAL | opcode;
   frame[1] = MASKED | (lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127);
   if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
   if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
   frame.writeUInt32BE(0, start - MASK_BYTES);
   frame.set(payload, start);
-  last = { payload, frame };
+  last = { payload, frame, reuses };
   return frame;
 }

@@ -86,7 +86,7 @@ class SocketLink implements Link {
     if (this.#closed || this.#socket.readyState !== WebSocket.OPEN) {
       return 0;
     }
-    const frame = this.#encoder.encode(message, this.protocol);
+    const frame = this.#encoder.encode(message, this.protocol, HELD_BYTES_MAX);
     if (holding === undefined || frame.length > HELD_BYTES_MAX) {
       this.flush();
       this.#put(frame);

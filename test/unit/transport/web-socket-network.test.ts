@@ -18,6 +18,7 @@ import { openingAnswer, openingRequest } from "../../fuzz/web-socket-bytes.ts";
 import { openBlackHole } from "../../support/black-hole.ts";
 import { freePort } from "../../support/free-port.ts";
 import { createMovingName } from "../../support/moving-name.ts";
+import { unpackedMessage } from "../../support/unpacked-message.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { describeNetwork, RecordingEnd } from "./network-contract.ts";
 
@@ -80,6 +81,31 @@ test("the bytes sent by one end equal those received by the other, also for bund
   expect(near.sentBytes).toBeGreaterThan(0);
   expect(near.sentBytes).toBe(far.receivedBytes);
   expect(near.receivedBytes).toBe(far.sentBytes);
+  await server.stop(true);
+});
+
+test("large messages arrive intact at both ends, also when the sockets are full", async () => {
+  const accepted: RecordingEnd[] = [];
+  const server = serve((link) => {
+    const end = Object.assign(new RecordingEnd(), { link });
+    accepted.push(end);
+    return end;
+  });
+  const network = createWebSocketNetwork();
+  const dialed = [new RecordingEnd(), new RecordingEnd()];
+  for (const end of dialed) network.connect(`http://127.0.0.1:${server.port}`, end);
+  await waitUntil(() => dialed.every(({ opens }) => opens === 1), { what: "the links to open" });
+  const ends = [...dialed, ...accepted];
+  const sent = Array.from({ length: 40 }, (_, sequence) => {
+    const value = `${sequence + 10}`.repeat(sequence % 3 === 0 ? 500_000 : 40_000);
+    const entries = [{ key: "key", value, epoch: 1, sequence }];
+    return { type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries } as const;
+  });
+  for (const message of sent) for (const { link } of ends) link?.send(message);
+  for (const { messages } of ends) {
+    await waitUntil(() => messages.length === sent.length, { what: "all messages" });
+    expect(Bun.deepEquals(messages.map(unpackedMessage), sent)).toBe(true);
+  }
   await server.stop(true);
 });
 
