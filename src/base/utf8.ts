@@ -33,6 +33,10 @@ export function toByteString(text: string): string {
   return isAscii(text) ? text : Buffer.from(text).toString("latin1");
 }
 
+export function holdsUtf8(byteString: string): boolean {
+  return isAscii(byteString) || isUtf8(Buffer.from(byteString, "latin1"));
+}
+
 /** Decodes a byte string. Returns undefined if it is not well-formed UTF-8. */
 export function fromByteString(byteString: string): string | undefined {
   if (isAscii(byteString)) return byteString;

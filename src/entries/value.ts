@@ -13,8 +13,8 @@
  */
 
 import type { CollectionType } from "../base/collection-types.ts";
-import { toByteString, utf8Length } from "../base/utf8.ts";
-import { type JsonValue, textIn, toBytes } from "../base/value-bytes.ts";
+import { holdsUtf8, toByteString, utf8Length } from "../base/utf8.ts";
+import { hasManyControls, type JsonValue, textIn, toBytes } from "../base/value-bytes.ts";
 import { parseMetadata } from "./collections/metadata.ts";
 
 /** A collection's value is its metadata; see collections/metadata.ts. */
@@ -70,7 +70,8 @@ export function bytesOf({ value = "", type }: Partial<Value>): string {
 /** Whether HTTP shows the value as JSON rather than as base64. */
 export function isText({ value = "", type }: Value): boolean {
   if (type !== "string") return type === undefined;
-  return textIn(value) !== undefined;
+  // Every plain SET asks, so the text is not decoded.
+  return holdsUtf8(value) && !hasManyControls(value);
 }
 
 /** The size that MAX_VALUE_BYTES limits: that of the value as Redis shows it. */
