@@ -30,6 +30,7 @@ const ARG_BYTES_MAX = 512 * 1024 * 1024;
 export const ARG_OVERHEAD_BYTES = 64;
 /** Commands up to this size skip the size check. */
 const SMALL_BYTES = 16 * 1024;
+const WHOLE_BYTES_MAX = SMALL_BYTES - 9 * ARG_OVERHEAD_BYTES;
 const OPTIONS_MAX = 5;
 const READ_BYTES_KEPT_MAX = 256 * 1024;
 const STAR = 0x2a;
@@ -98,7 +99,7 @@ export class Parser {
   /** Returns the next command or its error. Undefined if the command is incomplete. */
   peek(): Args | Error | undefined {
     try {
-      this.#next ??= this.#returned.pop() ?? this.#read();
+      this.#next ??= this.#returned.pop() ?? this.#readWhole() ?? this.#read();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#next = error;
@@ -117,6 +118,35 @@ export class Parser {
   putBack(command: Args | Error): void {
     if (this.#next !== undefined) this.#returned.push(this.#next);
     this.#next = command;
+  }
+
+  /** The fast path, for a small command of up to nine nonempty arguments that has arrived whole. */
+  #readWhole(): Args | undefined {
+    if (this.#argsLeft > 0) return undefined;
+    const text = this.#text;
+    const limit = Math.min(text.length, this.#at + WHOLE_BYTES_MAX);
+    let at = this.#at + 4;
+    if (at >= limit || text.charCodeAt(at - 4) !== STAR) return undefined;
+    const count = text.charCodeAt(at - 3) - ZERO;
+    if (count < 1 || count > 9 || text.charCodeAt(at - 2) !== RETURN) return undefined;
+    const args = new Array<string>(count);
+    for (let index = 0; index < count; index++) {
+      if (at >= limit || text.charCodeAt(at) !== DOLLAR) return undefined;
+      let length = 0;
+      for (at++; at < limit; at++) {
+        const digit = text.charCodeAt(at) - ZERO;
+        if (digit === RETURN - ZERO && length > 0) break;
+        length = length * 10 + digit;
+        if (digit < 0 || digit > 9 || length === 0) return undefined;
+      }
+      const start = at + 2;
+      at = start + length + 2;
+      if (at > limit) return undefined;
+      args[index] = argAt(text, start, at - 2);
+    }
+    madeProgress(count);
+    this.#at = at;
+    return args;
   }
 
   #read(): Args | Error | undefined {

@@ -43,7 +43,8 @@ export function getStored(args: Args, client: Client, following: Parser): Reply 
 
 function nextGet(first: Args, { reads, server }: Client, following: Parser): Args | undefined {
   const next = following.peek();
-  if (!Array.isArray(next) || next.length !== 2 || next[0] !== first[0]) return undefined;
+  if (next === undefined || next instanceof Error || next.length !== 2 || next[0] !== first[0])
+    return undefined;
   // With a threshold of 0, the slow log lists every command.
   return reads.needsBarrier || server.slowLog.thresholdMs === 0 ? undefined : next;
 }

@@ -62,12 +62,12 @@ export class GroupTopology implements Topology {
       const message = `${journal.failure.message} Read from another node until that is fixed.`;
       throw new KvError({ code: "storage_failed", message });
     }
-    const { leader, blank, replica, showsHalf } = this.#group;
-    if (this.#group.rolledBack) throw new KvError({ code: "recovering", message: ROLLED_BACK });
-    if (leader === undefined && blank && replica.keys === 0) {
+    const group = this.#group;
+    if (group.rolledBack) throw new KvError({ code: "recovering", message: ROLLED_BACK });
+    if (group.leader === undefined && group.replica.keys === 0 && group.blank) {
       throw new KvError({ code: "recovering", message: notMember ?? NO_DATA });
     }
-    if (showsHalf) throw new KvError({ code: "recovering", message: HALF_A_BATCH });
+    if (group.showsHalf) throw new KvError({ code: "recovering", message: HALF_A_BATCH });
   }
 
   admitWrite(): undefined {
