@@ -35,8 +35,11 @@ describe("the host", () => {
   test("receives a new string that has the address of a collected one", () => {
     const seen: string[] = [];
     const host = { ...OK_HOST, call: (args: string[]) => `:${seen.push(...args)}\r\n` };
-    run(lua, "for i = 100, 199 do redis.call('key:' .. i) collectgarbage() end", { host });
-    expect(seen).toEqual(Array.from({ length: 100 }, (_, i) => `key:${100 + i}`));
+    // Freeing a single string would overwrite its mark, but adjacent ones are merged.
+    const source = `for i = 1000, 2999 do
+      redis.call('key:' .. i) if i % 200 == 0 then collectgarbage() end end`;
+    run(lua, source, { host });
+    expect(seen).toEqual(Array.from({ length: 2_000 }, (_, i) => `key:${1_000 + i}`));
   });
 
   test("receives commands with the script's protocol, and log messages", () => {
