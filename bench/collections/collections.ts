@@ -11,6 +11,7 @@ import type { Deployment, DeployOptions } from "../systems/deployment.ts";
 import { startKvnode } from "../systems/kvnode.ts";
 import { startRedis } from "../systems/redis.ts";
 import { isInstalled } from "../systems/systems.ts";
+import { measureLaggingFailover } from "./lagging-failover.ts";
 import { compareRecovery } from "./recovery.ts";
 import { measureUsedQueue, USED_QUEUE } from "./used-queue.ts";
 
@@ -33,22 +34,33 @@ export const collections = defineSuite({
   about:
     "Measures the cost of commands on a large collection relative to a small one, the memory per " +
     "member beside Redis, and a queue that many jobs have passed through relative to a new one. " +
-    "Also compares the cost of a restart and of filling an empty follower with Redis.",
+    "Also compares the cost of a restart and of filling an empty follower with Redis, and " +
+    "measures a failover while a follower is far behind.",
   options: {
-    only: common.only(["size", "memory", "queue", "recovery"] as const),
+    only: common.only([
+      "size",
+      "memory",
+      "queue",
+      "recovery",
+      "failover",
+      "disk-failover",
+    ] as const),
     members: integer("--members <count>", "size of a large collection", [1_000, 1e7], [1e6, 32e3]),
     jobs: integer("--jobs <count>", "jobs that pass through the queue", [1e3, 1e9], [1e7, 1e5]),
     keys: integer("--keys <count>", "strings or members for recovery", [1_000, 1e7], [5e5, 2e4]),
+    behind: integer("--behind <count>", "keys that a follower lacks", [1_000, 1e7], [1e6, 2e4]),
     rounds: common.rounds("rounds per case", 4, 1),
     quick: flag("--quick", "use fewer members, jobs, keys and rounds"),
     disk: common.disk(),
     out: common.out("output directory", "bench/out/collections"),
   },
-  async measure(session, { only, members, jobs, keys, rounds }) {
+  async measure(session, { only, members, jobs, keys, behind, rounds }) {
     if (only.includes("size")) await compareSizes(session, members, rounds);
     if (only.includes("memory")) await compareMemory(session, members);
     if (only.includes("queue")) await measureUsedQueue(session, jobs, rounds);
     if (only.includes("recovery")) await compareRecovery(session, keys);
+    if (only.includes("failover")) await measureLaggingFailover(session, behind, false);
+    if (only.includes("disk-failover")) await measureLaggingFailover(session, behind, true);
   },
   analyze: (series) => ({
     figures: series.flatMap((each) =>
