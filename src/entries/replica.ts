@@ -218,6 +218,13 @@ export class Replica {
     return number === NO_RECORD ? undefined : this.#records.entry(number, key);
   }
 
+  /** Like `get` for this entry's key, without decoding either. It is valid until the next write. */
+  currentFor(entry: Entry): Entry | undefined {
+    this.flush();
+    const number = this.#store.findFor(entry);
+    return number === NO_RECORD ? undefined : this.#records.packed(number);
+  }
+
   /** Like `get`, but a value other than metadata is empty, so its size costs no time. */
   outline(key: string): WalkedEntry | undefined {
     this.flush();
@@ -237,6 +244,11 @@ export class Replica {
     this.flush();
     const number = this.#store.find(key);
     return number === NO_RECORD ? 0 : this.#records.sequence(number);
+  }
+
+  /** Speeds up the lookups of these entries' keys; see EntryStore.prefetch. */
+  prefetch(entries: readonly Entry[]): void {
+    this.#store.prefetch(entries);
   }
 
   /**

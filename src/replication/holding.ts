@@ -43,18 +43,26 @@ class LoadedEntries implements Iterable<Entry> {
 export function* loadInSteps(stored: Iterable<Entry>): Generator<LoadStep, LoadedEntries> {
   const replica = new Replica();
   replica.deferIndexes("key");
-  let [entries, bytes] = [0, 0];
-  for (const entry of stored) {
-    replica.apply(entry);
-    entries += 1;
-    bytes += sizeOf(entry);
-    if (entries < STEP.entries && bytes < STEP.bytes) continue;
-    yield { entries, bytes };
-    [entries, bytes] = [0, 0];
+  const rest = stored[Symbol.iterator]();
+  for (let step = loadStep(rest, replica); step.entries > 0; step = loadStep(rest, replica)) {
+    yield step;
   }
-  yield { entries, bytes };
   for (const _ of replica.indexing()) yield { entries: 0, bytes: 0 };
   return new LoadedEntries(replica);
+}
+
+function loadStep(rest: Iterator<Entry>, replica: Replica): LoadStep {
+  const entries: Entry[] = [];
+  let bytes = 0;
+  while (entries.length < STEP.entries && bytes < STEP.bytes) {
+    const next = rest.next();
+    if (next.done) break;
+    entries.push(next.value);
+    bytes += sizeOf(next.value);
+  }
+  replica.prefetch(entries);
+  for (const entry of entries) replica.apply(entry);
+  return { entries: entries.length, bytes };
 }
 
 function replicaOf(stored: Iterable<Entry>): Replica {

@@ -13,6 +13,8 @@ import type { RowFormat } from "./entry-table.ts";
 const KEY_START = 24;
 /** Larger rows get a buffer of their own. */
 const SHARED = Buffer.allocUnsafeSlow(256 * 1024) as TextBytes;
+/** Views of the start of SHARED, by length. Creating one costs more than a small row's checksum. */
+const PREFIXES = new Array<Uint8Array | undefined>(2_048);
 
 export const BODY_ROWS: RowFormat<Uint8Array> = {
   table: "entries",
@@ -21,7 +23,7 @@ export const BODY_ROWS: RowFormat<Uint8Array> = {
     const bytes = bufferFor(key, bodyLengthMaxOf(entry));
     const bodyStart = writeHead(bytes, side, key, entry);
     const bodyEnd = writeBodyOf(entry, bytes, bodyStart);
-    return { content: view(bytes, bodyStart, bodyEnd), checksum: crc32(view(bytes, 0, bodyEnd)) };
+    return { content: view(bytes, bodyStart, bodyEnd), checksum: checksumOf(bytes, bodyEnd) };
   },
   decode(side, { key, content: body, epoch, sequence, checksum }) {
     const version = { epoch, sequence };
@@ -29,7 +31,7 @@ export const BODY_ROWS: RowFormat<Uint8Array> = {
     const bodyStart = writeHead(bytes, side, key, version);
     const bodyEnd = bodyStart + body.length;
     bytes.set(body, bodyStart);
-    if (crc32(view(bytes, 0, bodyEnd)) !== checksum) return undefined;
+    if (checksumOf(bytes, bodyEnd) !== checksum) return undefined;
     return readBody({ bytes, bodyStart, bodyEnd }, key, version);
   },
 };
@@ -47,6 +49,12 @@ function writeHead(to: TextBytes, side: number, key: string, version: Version): 
   to.writeDoubleLE(version.epoch, 8);
   to.writeDoubleLE(version.sequence, 16);
   return KEY_START + writeKey(key, to, KEY_START);
+}
+
+function checksumOf(bytes: TextBytes, end: number): number {
+  if (bytes !== SHARED || end >= PREFIXES.length) return crc32(view(bytes, 0, end));
+  PREFIXES[end] ??= view(bytes, 0, end);
+  return crc32(PREFIXES[end]);
 }
 
 function view(bytes: TextBytes, start: number, end: number): Uint8Array {

@@ -29,7 +29,7 @@ const LONGEST_FIRST = Math.floor(LONGEST_KEY_BYTES / 3);
 /** The key being looked up. All stores share it, because lookups are synchronous. */
 const probe = new KeyProbe();
 
-const PREFETCHED_MAX = 512;
+const PREFETCHED_MAX = 2_048;
 const hashes = new Int32Array(PREFETCHED_MAX);
 const found = new Int32Array(PREFETCHED_MAX);
 /** Never read. It keeps the compiler from eliminating the prefetching reads. */

@@ -13,6 +13,8 @@ import { NO_RECORD, type Places } from "./places.ts";
 const CHUNK_BITS = 12;
 const CHUNK = 1 << CHUNK_BITS;
 const FIRST_BUCKETS = 16;
+/** The records that the next splits will read. Writing them keeps the reads from being removed. */
+const upcoming = new Int32Array(64);
 
 export class KeyTable {
   readonly #places: Places;
@@ -105,6 +107,7 @@ export class KeyTable {
 
   #splitNext(): void {
     const old = this.#split;
+    if (old % upcoming.length === 0 && this.#base >= CHUNK) this.#prefetch(old);
     this.#makeRoom(this.#base + old);
     let number = this.#firstOf(old);
     this.#setFirst(old, NO_RECORD);
@@ -118,6 +121,16 @@ export class KeyTable {
     if (this.#split === this.#base) {
       this.#base *= 2;
       this.#split = 0;
+    }
+  }
+
+  /** Reads the chains of many buckets side by side, so that their cache misses overlap. */
+  #prefetch(from: number): void {
+    for (let at = 0; at < upcoming.length; at++) upcoming[at] = this.#firstOf(from + at);
+    for (let depth = 0; depth < 3; depth++) {
+      for (let at = 0; at < upcoming.length; at++) {
+        upcoming[at] = this.#places.next(upcoming[at] as number);
+      }
     }
   }
 

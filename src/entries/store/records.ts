@@ -29,7 +29,7 @@ import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entr
 import { ID_LENGTH, PACKED_MARK, parseMetadata } from "../collections/metadata.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX } from "../internal-keys.ts";
-import { bodyLengthOf, writeBodyOf } from "../packed-entry.ts";
+import { bodyLengthOf, PackedEntry, writeBodyOf } from "../packed-entry.ts";
 import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
 import type { KeyProbe } from "./key-probe.ts";
 import { ALIGNMENT, NO_RECORD, type Places } from "./places.ts";
@@ -143,6 +143,14 @@ export class Records {
   entry(number: number, key = this.key(number)): Entry {
     const version = { epoch: this.epoch(number), sequence: this.sequence(number) };
     return readBody(this.body(number), key, version);
+  }
+
+  /** The record in place, which is valid until the next write. */
+  packed(number: number): PackedEntry {
+    const { bytes, bodyStart, bodyEnd } = this.body(number);
+    const keyLength = this.#keyLength;
+    const packed = { bytes, keyStart: bodyStart - keyLength, keyLength, bodyStart, bodyEnd };
+    return new PackedEntry(packed, this.epoch(number), this.sequence(number));
   }
 
   /** Decodes the record with an empty value, unless that is a collection's metadata. */

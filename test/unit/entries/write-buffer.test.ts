@@ -12,6 +12,8 @@ const RANGE = { prefix: "", after: null };
 /** The type forces a row here for every new member of Replica. */
 const USES: Record<Exclude<keyof Replica, "flush">, (it: Replica) => unknown> = {
   collections: (it: Replica) => it.collections.members,
+  currentFor: (it) => it.currentFor({ key: "a", value: "1", epoch: 1, sequence: 1 })?.sequence,
+  prefetch: (it) => [it.prefetch([]), it.keys],
   expiringKeys: (it) => it.expiringKeys,
   deferIndexes: (it) => [it.deferIndexes("version"), it.bytes],
   indexing: (it) => [it.deferIndexes("version"), ...it.indexing(), it.above(0, ALL, ALL)],
