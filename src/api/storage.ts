@@ -24,6 +24,8 @@ export interface GroupChange {
   /** Each replaces its key's entry in the live state, in order. */
   readonly entries?: readonly Entry[];
   readonly record?: GroupRecord;
+  /** Part of a burst that the group may be waiting for, so the storage should put off upkeep. */
+  readonly urgent?: boolean;
 }
 
 export type Change = Omit<GroupChange, "group" | "record">;

@@ -26,6 +26,8 @@ import type { Tables } from "./tables.ts";
 /** A span is half the size of the database, within these limits; see `#measure`. */
 const SPAN_BYTES_MIN = 8 * 1024 * 1024;
 const SPAN_BYTES_MAX = 32 * 1024 * 1024;
+/** Urgent commits do no checkpoint work until their span has this size. */
+const URGENT_SPAN_BYTES = 256 * 1024 * 1024;
 /** Two spans are in memory, where small entries take several times their size. */
 const SPAN_MEMORY_SHARE = 1 / 64;
 /** A checkpoint should finish by the time the current span is this full. */
@@ -35,7 +37,7 @@ const CATCH_UP = 2;
 
 /** The maximum size of a span in a process with this memory limit. */
 export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY): number {
-  return Math.min(SPAN_BYTES_MAX, Math.floor(SPAN_MEMORY_SHARE * maxMemoryBytes));
+  return Math.min(URGENT_SPAN_BYTES, Math.floor(SPAN_MEMORY_SHARE * maxMemoryBytes));
 }
 
 /** The checkpoint of the previous span. */
@@ -52,7 +54,7 @@ interface Checkpoint {
 
 export class LoggedCommits {
   readonly #databasePath: string;
-  /** The upper limit of `#spanBytesMax`. 0 disables the log. */
+  /** The upper limit of `#spanBytesMax`, and of a span of urgent commits. 0 disables the log. */
   readonly #spanBytesLimit: number;
   #tables: Tables;
   /** Created at the first commit. */
@@ -68,6 +70,8 @@ export class LoggedCommits {
    */
   #failed = false;
   #appendedBytes = 0;
+  /** Whether a commit has put off its checkpoint work since the last `catchingUp`. */
+  #postponed = false;
 
   constructor(tables: Tables, databasePath: string, spanBytesLimit: number) {
     this.#tables = tables;
@@ -110,15 +114,19 @@ export class LoggedCommits {
   }
 
   /** Returns false if the commit must go to the tables, because the log is unusable. */
-  append(changes: readonly LoggedChange[]): boolean {
+  append(changes: readonly LoggedChange[], isUrgent: boolean): boolean {
     if (this.#spanBytesLimit === 0 || this.#failed) return false;
     this.#log ??= this.#begin();
     const log = this.#log;
     const record = log.encode(changes, this.#tables.version < BODY_VERSION);
-    // Checkpoint before appending, so that a failure is attributed to this commit.
-    this.#checkpointShare(log, record.length);
-    const isFull = log.spanBytes > 0 && log.spanBytes + record.length > this.#spanBytesMax;
-    if (isFull && this.#checkpointing === undefined) this.#turn(log);
+    if (isUrgent && log.spanBytes + record.length <= this.#spanBytesLimit) {
+      this.#postponed = true;
+    } else {
+      // Checkpoint before appending, so that a failure is attributed to this commit.
+      this.#checkpointShare(log, record.length);
+      const isFull = log.spanBytes > 0 && log.spanBytes + record.length > this.#spanBytesMax;
+      if (isFull && this.#checkpointing === undefined) this.#turn(log);
+    }
     log.reserve(record.length);
     this.#failed = true;
     log.append(record);
@@ -174,7 +182,9 @@ export class LoggedCommits {
    */
   *catchingUp(): Generator<undefined> {
     const log = this.#log;
-    if (log === undefined) return;
+    const postponed = this.#postponed;
+    this.#postponed = false;
+    if (log === undefined || postponed) return;
     const isOversized = () => log.spanBytes > this.#spanBytesMax;
     if (isOversized() || this.#checkpointing?.isOversized) yield* this.#finishing(log);
     if (!isOversized() || this.#failed || this.#checkpointing !== undefined) return;
@@ -274,7 +284,7 @@ export class LoggedCommits {
    */
   #measure(): void {
     const bytes = Math.max(SPAN_BYTES_MIN, this.#tables.bytes / 2);
-    this.#spanBytesMax = Math.min(bytes, this.#spanBytesLimit);
+    this.#spanBytesMax = Math.min(bytes, SPAN_BYTES_MAX, this.#spanBytesLimit);
   }
 
   /** Advances the checkpoint for the span's earlier records, in proportion to the next one. */

@@ -153,7 +153,8 @@ class SqliteStorage implements Storage {
       }
       const raises = tables.version < BATCH_VERSION && needsBatchFormat(changes);
       const logged = raises ? undefined : toLogged(changes, sides);
-      if (logged === undefined || !this.#logged.append(logged)) {
+      const isUrgent = changes.some(({ urgent }) => urgent);
+      if (logged === undefined || !this.#logged.append(logged, isUrgent)) {
         this.#commitToTables(connected, changes, raises ? BATCH_VERSION : undefined);
       }
     } catch (error) {

@@ -56,3 +56,30 @@ test("commits keep up with table work in proportion to their size, and survive a
   }
   expect(keptIn(copyTo(newDirectory(), directory))).toEqual(model.kept());
 });
+
+test("urgent commits leave their rows until the burst ends, and survive a crash", () => {
+  storage.close();
+  storage = open(directory);
+  // Twelve of these exceed an ordinary span.
+  const value = JSON.stringify("x".repeat(2 ** 20));
+  put.mockClear();
+  for (const entry of entriesOf("urgent", 12)) {
+    const changes = [{ ...changeOf([{ ...entry, value }]), urgent: true }];
+    storage.commit(changes);
+    model.commit(changes);
+    runAtOnce(storage.compacting(undefined));
+  }
+  expect(put).not.toHaveBeenCalled();
+  const crashed = copyTo(newDirectory(), directory);
+  runAtOnce(storage.compacting(undefined));
+  expect(put).toHaveBeenCalledTimes(12);
+  expect(keptIn(crashed)).toEqual(model.kept());
+});
+
+test("urgent commits do their share of a checkpoint once memory is short", () => {
+  put.mockClear();
+  for (let each = 0; each < 100; each++) {
+    storage.commit([{ ...changeOf(entriesOf(`urgent${each}-`, 5)), urgent: true }]);
+  }
+  expect(put.mock.calls.length).toBeGreaterThan(300);
+});
