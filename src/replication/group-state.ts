@@ -292,6 +292,7 @@ export class GroupState {
 
   /** Replaces the follower with one that has this state and no leader. */
   resetFollower(holding: Holding): void {
+    this.#follower.core.retire();
     this.#follower = this.#createFollower(holding);
   }
 
@@ -319,7 +320,9 @@ export class GroupState {
     const { core } = this.#follower;
     const change = this.leader?.takeChange() ?? core.takeChange();
     if (this.options.durable) {
-      this.stage(change);
+      // In a worker, another partition's snapshot would make up for all upkeep in one long pause.
+      const urgent = this.leader === undefined && !core.synced && this.assigned === undefined;
+      this.stage(urgent && change ? { ...change, urgent } : change);
     }
     if (core.busy) {
       this.schedule();

@@ -109,6 +109,7 @@ export class CandidateRole {
     won.candidate?.leaderClock.elected();
     state.expect({ epoch, history });
     state.update({ ...state.record, ...known });
+    state.follower.core.retire();
     this.#inherit(epoch, stateMerge.finish(), false);
   }
 

@@ -3,16 +3,22 @@
  * is complete. Pages contain only the newest entry of each key, so a client that read between two
  * pages could see half of a batch.
  *
- * Only the keys that have changed are kept, so the memory cost is similar to that of a new leader's
- * state that is still being built (incoming.ts).
+ * Only the entries that were replaced are kept, and without ordered indexes. A new key normally
+ * costs nothing, because its sequence number shows that it is new. Listings follow the replica's
+ * keys, so tombstones above the view's watermark must not be dropped.
  */
 import type { Entry } from "../../entries/entry.ts";
-import { compareKeys } from "../../entries/key-order.ts";
 import type { KeyRange } from "../../entries/key-walk.ts";
 import type { Replica } from "../../entries/replica.ts";
+import { EntryStore } from "../../entries/store/entry-store.ts";
+import { NO_RECORD } from "../../entries/store/places.ts";
+import { compareVersions } from "../../entries/version.ts";
 
 /** The part of a replica that reads use. */
 export type Shown = Pick<Replica, "get" | "walk"> & Partial<Pick<Replica, "peek">>;
+
+/** What a store takes to find a record by its key. */
+const LOOKUP_BYTES = 20;
 
 export class Before implements Shown {
   /** The view contains everything up to this sequence number. */
@@ -20,57 +26,67 @@ export class Before implements Shown {
   /** Whether the replica has changed since the view was created. */
   differs = false;
   readonly #replica: Replica;
-  /**
-   * The old entries of the changed keys. A key that did not exist has a tombstone with version 0.0.
-   */
-  readonly #changed: Replica;
+  /** A key with a higher sequence number did not exist, unless it is in `#replaced`. */
+  #newest: number;
+  readonly #replaced = new EntryStore();
 
-  /** `changed` must be an empty replica. */
-  constructor(replica: Replica, changed: Replica, watermark: number) {
+  constructor(replica: Replica, watermark: number) {
     this.#replica = replica;
-    this.#changed = changed;
+    this.#newest = replica.newest;
+    this.#replaced.loadOrder = "version";
     this.watermark = watermark;
   }
 
   /** The memory of the old entries; see Replica.bytes. */
   get bytes(): number {
-    return this.#changed.bytes;
+    return this.#replaced.liveBytes + LOOKUP_BYTES * this.#replaced.size;
   }
 
-  /** Saves the key's current entry before it is overwritten. */
-  keep(key: string): void {
+  /** Call this before the entry is applied to the replica. */
+  keep(entry: Entry): void {
     this.differs = true;
-    if (this.#changed.get(key) === undefined) {
-      const nothing = { key, value: undefined, epoch: 0, sequence: 0 };
-      this.#changed.apply(this.#replica.get(key) ?? nothing);
+    const current = this.#replica.currentFor(entry);
+    const existed = current !== undefined && !this.#isNew(current);
+    if ((existed || !this.#isNew(entry)) && this.#replaced.findFor(entry) === NO_RECORD) {
+      this.#replaced.put(existed ? current : absent(entry.key), NO_RECORD);
     }
+  }
+
+  /** Call this once `keep` is no longer called, or a listing in progress would miss keys. */
+  end(): void {
+    this.#newest = Number.POSITIVE_INFINITY;
   }
 
   /** Makes a manually inserted entry visible immediately. */
   putManually(entry: Entry): void {
-    if (this.#changed.get(entry.key) !== undefined) {
-      this.#changed.apply(entry);
+    const shown = this.get(entry.key);
+    if (shown === undefined || compareVersions(entry, shown) > 0) {
+      this.#replaced.put(entry, this.#replaced.findFor(entry));
     }
   }
 
   get(key: string): Entry | undefined {
-    const entry = this.#changed.get(key) ?? this.#replica.get(key);
-    return entry?.epoch === 0 && entry.value === undefined ? undefined : entry;
+    const entry = this.#old(this.#replica.get(key) ?? absent(key));
+    return entry.epoch === 0 && entry.value === undefined ? undefined : entry;
   }
 
   *walk(range: KeyRange): Generator<Entry> {
-    const changed = this.#changed.walk(range);
-    let next = changed.next();
-    for (const entry of this.#replica.walk(range)) {
-      for (; !next.done && compareKeys(next.value.key, entry.key) < 0; next = changed.next()) {
-        yield next.value;
-      }
-      if (next.done || next.value.key !== entry.key) {
-        yield entry;
-      }
-    }
-    for (; !next.done; next = changed.next()) {
-      yield next.value;
-    }
+    for (const entry of this.#replica.walk(range)) yield this.#old(entry, range.values);
   }
+
+  #old(current: Entry, values = true): Entry {
+    const { key } = current;
+    const number = this.#replaced.find(key);
+    if (number === NO_RECORD) return this.#isNew(current) ? absent(key) : current;
+    const { records } = this.#replaced;
+    return values ? records.entry(number, key) : records.withoutValue(number, key);
+  }
+
+  #isNew({ epoch, sequence }: Entry): boolean {
+    return epoch > 0 && sequence > this.#newest;
+  }
+}
+
+function absent(key: string): Entry {
+  return { key, value: undefined, epoch: 0, sequence: 0 };
 }

@@ -178,6 +178,11 @@ export class Follower {
     this.#dropper.allow(undefined);
   }
 
+  /** Call this when a leader or another follower takes over the replica. */
+  retire(): void {
+    this.#own.endView();
+  }
+
   takePage(epoch: number, page: CatchUpPage): void {
     if (page.reset && this.blank && this.#incoming?.epoch !== epoch) {
       this.#beginSnapshot(epoch, page);
@@ -212,6 +217,7 @@ export class Follower {
     target.commitWatermark = Math.max(target.commitWatermark, commitWatermark);
     // At or below the watermark, a late page could revive a key whose tombstone was dropped.
     const entries = page.entries.filter(({ sequence }) => sequence > target.watermark.value);
+    if (!this.rebuilding) this.replica.prefetch(entries);
     for (const entry of this.#withoutTail(target, entries)) {
       const isOwn = bypasses && entry.sequence <= commitWatermark && incoming.mayBypass(entry);
       this.#apply(isOwn ? this.#own.target : target, entry);
@@ -274,7 +280,8 @@ export class Follower {
     target.commitWatermark = Math.max(target.commitWatermark, heartbeat.commitWatermark);
     if (target === this.#own.target) {
       // Stay at or below the own watermark: above it, an older entry for the key may still arrive.
-      const stableWatermark = Math.min(heartbeat.stableWatermark, target.watermark.value);
+      // A view's watermark may be lower still; see before.ts.
+      const stableWatermark = Math.min(heartbeat.stableWatermark, this.#own.shownUpTo);
       this.#dropper.allow({ ...heartbeat, stableWatermark });
       this.#changes.forget(this.#dropper.drop(this.replica));
     } else {

@@ -79,7 +79,7 @@ export class OwnState {
 
   apply(entry: Entry): void {
     if (entry.epoch > 0) {
-      this.#before?.keep(entry.key);
+      this.#before?.keep(entry);
     } else {
       this.#before?.putManually(entry);
     }
@@ -92,7 +92,7 @@ export class OwnState {
   keepView(): void {
     const { replica, watermark } = this.target;
     if (!this.showsHalf) {
-      this.#before ??= new Before(replica, this.#createReplica(), watermark.value);
+      this.#before ??= new Before(replica, watermark.value);
     }
   }
 
@@ -100,7 +100,7 @@ export class OwnState {
   expectPage({ last, upTo, needs }: CatchUpPage): void {
     const isWhole = last && this.target.watermark.wouldReach(upTo, needs);
     if (isWhole && this.#before?.differs !== true) {
-      this.#before = undefined;
+      this.endView();
     } else {
       this.keepView();
     }
@@ -110,13 +110,13 @@ export class OwnState {
   /** Frees the view's memory, at the cost of local reads. */
   dropView(): void {
     if (this.#before?.differs === true) {
-      this.#before = undefined;
+      this.endView();
       this.showsHalf = true;
     }
   }
 
   caughtUp(): void {
-    this.#before = undefined;
+    this.endView();
     this.showsHalf = false;
   }
 
@@ -131,7 +131,7 @@ export class OwnState {
     }
     replica.raiseHorizon(old.horizon);
     this.target = { ...this.target, replica };
-    this.#before = undefined;
+    this.endView();
   }
 
   /** Switches to a snapshot. Manually inserted entries are kept, below all of the group's. */
@@ -155,13 +155,19 @@ export class OwnState {
     this.#switchTo(overlay.over(replica), overlay.horizon);
   }
 
+  /** Must also be called before anything else writes to the replica. */
+  endView(): void {
+    this.#before?.end();
+    this.#before = undefined;
+  }
+
   #switchTo(target: Target, horizon: number): void {
     this.target = target;
     if (INJECTED_BUG !== "horizon-forgotten") {
       target.replica.raiseHorizon(horizon);
     }
     this.compactedTo = 0;
-    this.#before = undefined;
+    this.endView();
     // Another catch-up may have begun while a snapshot was loading.
     this.showsHalf = !target.jumped;
   }

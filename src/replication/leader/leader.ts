@@ -366,9 +366,9 @@ export class Leader<Waiter> {
    * Returns the next page to send to this follower, if any. Each page is returned once.
    * It may grow to `budgetMax` if it must gain on new entries.
    */
-  nextPage(follower: number, budgetMax = 0): CatchUpPage | undefined {
+  nextPage(follower: number, budgetMax = 0, hasRoom = false): CatchUpPage | undefined {
     const progress = this.#progress(follower);
-    const range = progress.nextRange(this.#sequence);
+    const range = progress.nextRange(this.#sequence, hasRoom);
     if (range === undefined) {
       return undefined;
     }

@@ -1,5 +1,5 @@
 /**
- * Sends catch-up pages, with at most one in flight to each follower. Pages to learners share the
+ * Sends catch-up pages, with at most two in flight to each follower. Pages to learners share the
  * node's rate limit.
  */
 import type { CatchUpPage } from "../../api/replica-state.ts";
@@ -45,7 +45,7 @@ export class PageSender {
   #send(follower: number): void {
     const { leader, pace } = this.#parts;
     if (leader.followers[follower]?.learner !== true) {
-      this.#sendNow(follower);
+      if (this.#sendNow(follower) > 0) this.#sendNow(follower);
     } else if (pace.waitMs === 0) {
       pace.sent(this.#sendNow(follower));
     } else {
@@ -69,8 +69,9 @@ export class PageSender {
 
   /** Returns the approximate number of bytes sent. */
   #sendNow(follower: number): number {
-    const { group, leader, links, host, linkQueueBytes } = this.#parts;
-    const page = leader.nextPage(follower, Math.min(linkQueueBytes / 4, MESSAGE_UNITS_MAX));
+    const { group, leader, links, host, sender, linkQueueBytes } = this.#parts;
+    const budget = Math.min(linkQueueBytes / 4, MESSAGE_UNITS_MAX);
+    const page = leader.nextPage(follower, budget, sender.queueBytes(follower) <= budget);
     if (page === undefined) {
       return 0;
     }

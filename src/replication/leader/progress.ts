@@ -46,8 +46,8 @@ interface CatchingUp {
   next: number;
   /** The pages end here. Higher sequence numbers are sent as new entries. */
   until: number;
-  /** The end of the page in flight, if any. */
-  awaited: number | undefined;
+  /** The ends of the pages in flight. */
+  awaited: number[];
   /**
    * Set to send only pages until one reaches the newest entry. The follower cannot keep up with
    * both pages and new entries, so it would otherwise never complete catch-up.
@@ -205,7 +205,7 @@ export class Progress {
     }
     const next = Math.max(this.watermark, this.#pagedTo);
     const alone = !this.learner && this.#falls > FALLS_MAX;
-    this.#state = { name: "catching up", next, until: newest, awaited: undefined, alone };
+    this.#state = { name: "catching up", next, until: newest, awaited: [], alone };
   }
 
   remove(): void {
@@ -240,10 +240,17 @@ export class Progress {
     return counted;
   }
 
-  /** Returns the range of the next page, or undefined if none is due or one is in flight. */
-  nextRange(newest: number): PageRange | undefined {
+  /**
+   * Returns the range of the next page, or undefined if none is due. Writes may be waiting for a
+   * voter that is not synced, so if its link `hasRoom`, a page is built while it stores another.
+   */
+  nextRange(newest: number, hasRoom = false): PageRange | undefined {
     const state = this.#state;
-    if (state.name !== "catching up" || state.awaited !== undefined) {
+    if (state.name !== "catching up") {
+      return undefined;
+    }
+    const hurries = hasRoom && this.#replica === "building" && !this.learner && !state.alone;
+    if (state.awaited.length > (hurries && state.next < state.until ? 1 : 0)) {
       return undefined;
     }
     const reset = this.#replica === "blank" && state.next === 0;
@@ -258,22 +265,18 @@ export class Progress {
   pageSent(upTo: number): void {
     const state = this.#state;
     if (state.name === "catching up") {
-      state.awaited = upTo;
+      state.awaited.push(upTo);
+      state.next = upTo;
       state.alone &&= upTo < state.until;
     }
   }
 
   #takePaged(pages: CatchingUp, pagedTo: number): void {
-    const { awaited, until } = pages;
-    if (awaited === undefined || pagedTo < awaited) {
-      return;
-    }
-    if (awaited >= until) {
+    if (pages.awaited.some((end) => end <= pagedTo && end >= pages.until)) {
       this.#state = STREAMING;
       this.#falls = 0;
     } else {
-      pages.next = awaited;
-      pages.awaited = undefined;
+      pages.awaited = pages.awaited.filter((end) => end > pagedTo);
     }
   }
 }

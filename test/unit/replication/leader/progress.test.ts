@@ -31,6 +31,22 @@ describe("a follower's progress", () => {
     expect(progress.nextRange(12)).toBeUndefined();
   });
 
+  test("has two pages in flight to a voter that is not synced, if its link has room", () => {
+    const progress = new Progress({ learner: false });
+    progress.join({ ...SYNCED, synced: false }, 9);
+    progress.pageSent(6);
+    expect(progress.nextRange(9, false)).toBeUndefined();
+    expect(progress.nextRange(9, true)?.from).toBe(6);
+    progress.pageSent(7);
+    expect(progress.nextRange(9, true)).toBeUndefined();
+    progress.acknowledge({ ...ackOf(7), synced: false });
+    expect(progress.nextRange(9, true)?.from).toBe(7);
+    progress.pageSent(9);
+    expect(progress.nextRange(9, true)).toBeUndefined();
+    progress.acknowledge(ackOf(9));
+    expect(progress.streaming).toBe(true);
+  });
+
   test("gets no pages while its queue is full, and then the entries that it lacks", () => {
     const progress = new Progress({ learner: false });
     progress.join(SYNCED, 7);
