@@ -23,12 +23,12 @@ export function forgottenTombstone(stage: Stage): void {
   stage.until("2 is back", () => stage.isFollowed(0, [1, 2]));
 }
 
-/** Node 0 copies node 1's state in two pages. A write in between is not in its live state yet. */
+/** Node 0 copies node 1's state in three pages. A write before the last is not in its state yet. */
 export function halfWayThere(stage: Stage): void {
   const apart = stage.cut([0], [1, 2]);
   stage.promote(1);
   stage.until("1 leads", () => stage.isFollowed(1, [2]));
-  for (const key of ["k0", "k1", "k2", "k3"]) {
+  for (const key of ["k0", "k1", "k2", "k3", "k4", "k5", "k6"]) {
     stage.until("the write is acknowledged", stage.ask(1, "write", key));
   }
   stage.cut([1], [2]);

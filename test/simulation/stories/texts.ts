@@ -135,7 +135,7 @@ export const STORY_TEXTS: Partial<Record<ScheduleName, StoryText>> = {
   "half-way-there": {
     title: "Confirmed before catching up",
     about:
-      "Node 0 is catching up in two pages. If it confirms new writes after the first page, " +
+      "Node 0 is catching up in three pages. If it confirms new writes before the last one, " +
       "it counts toward the quorum, although its data would not survive an election.",
     slip: "Node 0 confirms a write while it is still missing older ones.",
     slipAt: "Node 0 confirms receipt",
