@@ -146,6 +146,31 @@ export class Collection {
     return old === undefined;
   }
 
+  /** Sets a hash's names and values, which alternate from `start` on. Returns how many are new. */
+  setPairs(pairs: readonly string[], start: number): number {
+    let at = start;
+    if (this.#id === "") {
+      // A new hash is built in one pass, as far as its names are distinct and fit.
+      this.#create();
+      for (const names: string[] = []; this.#packed && at < pairs.length; at += 2) {
+        const name = pairs[at] as string;
+        const value = pairs[at + 1] as string;
+        const bytes = this.#bytes + name.length + value.length;
+        if (names.includes(name) || !PackedMembers.fits(name, this.#size + 1, bytes)) break;
+        this.#packed.append(name, value);
+        this.#view.countPacked(this.#id, name, value);
+        this.#size = names.push(name);
+        this.#bytes = bytes;
+      }
+      if (at > start) this.#save();
+    }
+    let added = (at - start) / 2;
+    for (; at < pairs.length; at += 2) {
+      if (this.set(pairs[at] as string, pairs[at + 1] as string)) added += 1;
+    }
+    return added;
+  }
+
   /** Returns true if the member existed. The last one takes the key with it, except in a stream. */
   delete(name: string): boolean {
     if (this.#packed !== undefined) return this.#deletePacked(this.#packed, name);

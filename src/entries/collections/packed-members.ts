@@ -55,6 +55,11 @@ export class PackedMembers {
     this.#splice(lengthOf(name) + name + lengthOf(value) + value);
   }
 
+  /** Adds a member that is known to be new. Not for sorted sets. */
+  append(name: string, value: string): void {
+    this.text += lengthOf(name) + name + lengthOf(value) + value;
+  }
+
   remove(): void {
     this.#splice("");
   }

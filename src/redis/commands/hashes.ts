@@ -79,11 +79,7 @@ function setAll(args: Args, session: Session, view: View): number {
   if (args.length % 2 === 1) throw wrongArity((args[0] ?? "").toLowerCase());
   const hash = open(args[1], session, view);
   for (let at = 2; at < args.length; at++) toValue(args[at], session.server.maxValueBytes);
-  let added = 0;
-  for (let at = 2; at < args.length; at += 2) {
-    if (hash.set(args[at] as string, args[at + 1] as string)) added += 1;
-  }
-  return added;
+  return hash.setPairs(args, 2);
 }
 
 function increment(args: Args, session: Session, view: View): Reply {
