@@ -4,6 +4,7 @@
  */
 import type { Cancel } from "../base/clock.ts";
 import { addOrReject, Batch, type BatchParts } from "./batch.ts";
+import type { WaitRequest } from "./blocking/wait-request.ts";
 import type { ReadyKey } from "./blocking/waiters.ts";
 import type { Request } from "./request.ts";
 
@@ -57,9 +58,9 @@ export class Serving {
   /** Returns false if the key must be held. */
   #serveKey(ready: ReadyKey, batch: Batch, untilMs: number): boolean {
     const { leader } = this.#parts;
-    const { key, type, untried } = ready;
+    const { key, type } = ready;
     while ((batch.writes?.get(key) ?? leader.replica.outline(key))?.type === type) {
-      const request = ready.next?.isParked ? ready.next : untried.next().value;
+      const request = ready.next?.isParked ? ready.next : nextToTry(ready);
       if (request === undefined) break;
       ready.next = request;
       request.readyKey = key;
@@ -71,6 +72,9 @@ export class Serving {
       }
       ready.next = undefined;
       addOrReject(batch, request);
+      if (request.isParked && request.group !== undefined) {
+        ready.drained = (ready.drained ?? new Set<string>()).add(request.group);
+      }
     }
     return true;
   }
@@ -81,4 +85,13 @@ export class Serving {
       this.#advance();
     });
   }
+}
+
+/** A consumer is tried whatever the key holds, so that it learns when its stream is gone. */
+function nextToTry({ type, untried, drained }: ReadyKey): WaitRequest | undefined {
+  for (let next = untried.next(); !next.done; next = untried.next()) {
+    const { group, wait } = next.value;
+    if (group === undefined ? wait.type === type : !drained?.has(group)) return next.value;
+  }
+  return undefined;
 }

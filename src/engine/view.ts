@@ -76,6 +76,8 @@ export interface Interpreted {
   readonly messages: readonly string[] | undefined;
   /** Whether the reply is nil, which makes a blocking command wait. */
   readonly isNil?: boolean;
+  /** With nil, the consumer group that has no new entries. */
+  readonly group?: string | undefined;
 }
 
 /** Beyond this many undeclared keys, only those that the request may have to wait for are kept. */

@@ -102,6 +102,8 @@ export interface Blocking {
   readonly keyCount?: number;
   /** Returns 0 for no timeout, or undefined if these arguments do not block. May throw. */
   readonly timeoutMs: (args: Args) => number | undefined;
+  /** The consumer group that it reads from. */
+  readonly group?: (args: Args) => string | undefined;
   /** Returns the arguments for the attempts after the first, with each `$` replaced by an ID. */
   readonly pinned?: (args: Args, session: Session, view: View) => Args;
 }

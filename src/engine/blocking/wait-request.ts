@@ -27,6 +27,11 @@ export interface WaitLists {
   ended(request: WaitRequest): void;
 }
 
+/** Such a wait fails when its stream is gone, whereas any other goes on. */
+function readsGroup({ type, call }: Wait): boolean {
+  return type === "stream" && call.writes;
+}
+
 export class WaitRequest implements Request, Waiting {
   readonly timing = undefined;
   readonly mayJoin = true;
@@ -34,6 +39,8 @@ export class WaitRequest implements Request, Waiting {
   readonly wait: Wait;
   /** The key from which it is being served. Its other awaited keys are ignored, as in Redis. */
   readyKey: string | undefined;
+  /** The consumer group in which it has found nothing. */
+  group: string | undefined;
   readonly #leader: Proposer;
   readonly #lists: WaitLists;
   readonly #answer = Promise.withResolvers<WaitAnswer>();
@@ -170,10 +177,11 @@ export class WaitRequest implements Request, Waiting {
     const { call, awaited, type, attempt } = this.wait;
     if (this.readyKey !== undefined) {
       if (awaited.length > 1) view.hidden = new Set(awaited.filter((key) => key !== this.readyKey));
-    } else if (attempt?.resumes) {
+    } else if (attempt?.resumes && !readsGroup(this.wait)) {
       view.hidden = new Set(awaited.filter((key) => view.live(view.outline(key))?.type !== type));
     }
-    const { reply, isNil } = view.interpreter.run(call, view);
+    const { reply, isNil, group } = view.interpreter.run(call, view);
+    this.group = group;
     view.touchedBytes += reply.length;
     return isNil ? undefined : reply;
   }

@@ -1,7 +1,6 @@
 /** The blocked requests of one leadership, in order of arrival for each key. */
 import type { Proposer } from "../../api/proposer.ts";
 import type { Wait, Waiting } from "../../api/wait.ts";
-import type { CollectionType } from "../../base/collection-types.ts";
 import type { KvError } from "../../base/errors.ts";
 import type { Write } from "../../entries/entry.ts";
 import { isCollection } from "../../entries/value.ts";
@@ -11,11 +10,13 @@ import { type WaitLists, WaitRequest } from "./wait-request.ts";
 /** A key that was written while requests waited for it. No other request may use it yet. */
 export interface ReadyKey {
   readonly key: string;
-  readonly type: CollectionType;
+  readonly type: Write["type"];
   /** The requests that have not been tried since the write, apart from `next`. */
   readonly untried: Iterator<WaitRequest, undefined>;
   /** The one whose turn it is, if it had to wait for a commit. */
   next: WaitRequest | undefined;
+  /** The consumer groups without new entries, whose other consumers need not try. */
+  drained?: Set<string>;
 }
 
 export class Waiters implements WaitLists {
@@ -23,7 +24,7 @@ export class Waiters implements WaitLists {
   readonly ready = new Map<string, ReadyKey>();
   readonly #leader: Proposer;
   readonly #submit: (request: Request) => void;
-  /** By `listOf`. */
+  /** By key. */
   readonly #lists = new Map<string, Set<WaitRequest>>();
   /** The latest request of each slot, until it ends. */
   readonly #slots = new Map<string, WaitRequest>();
@@ -52,11 +53,11 @@ export class Waiters implements WaitLists {
   written(writes: readonly Write[]): void {
     if (this.#lists.size === 0) return;
     for (const { key, type } of writes) {
-      if (!isCollection(type)) continue;
-      const list = this.#lists.get(listOf(type, key));
+      const list = this.#lists.get(key);
       if (list === undefined) continue;
       // Its own waiters' pops write a key too, which must not restart its turn.
-      if (this.ready.get(key)?.type === type) continue;
+      const ready = this.ready.get(key);
+      if (ready !== undefined && (ready.type === type || !isCollection(type))) continue;
       this.ready.set(key, { key, type, untried: list.values(), next: undefined });
     }
   }
@@ -77,20 +78,18 @@ export class Waiters implements WaitLists {
   }
 
   park(request: WaitRequest): void {
-    const { type, awaited } = request.wait;
-    for (const key of awaited) {
-      const list = this.#lists.get(listOf(type, key));
-      if (list === undefined) this.#lists.set(listOf(type, key), new Set([request]));
+    for (const key of request.wait.awaited) {
+      const list = this.#lists.get(key);
+      if (list === undefined) this.#lists.set(key, new Set([request]));
       else list.add(request);
     }
   }
 
   unpark(request: WaitRequest): void {
-    const { type, awaited } = request.wait;
-    for (const key of awaited) {
-      const list = this.#lists.get(listOf(type, key));
+    for (const key of request.wait.awaited) {
+      const list = this.#lists.get(key);
       list?.delete(request);
-      if (list?.size === 0) this.#lists.delete(listOf(type, key));
+      if (list?.size === 0) this.#lists.delete(key);
     }
   }
 
@@ -98,8 +97,4 @@ export class Waiters implements WaitLists {
     const slot = request.wait.attempt?.slot;
     if (slot !== undefined && this.#slots.get(slot) === request) this.#slots.delete(slot);
   }
-}
-
-function listOf(type: CollectionType, key: string): string {
-  return `${type} ${key}`;
 }

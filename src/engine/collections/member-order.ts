@@ -4,7 +4,8 @@
  */
 
 import { BlockList } from "../../base/block-list.ts";
-import type { CollectionMember } from "../../entries/collections/member-entry.ts";
+import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import { type CollectionMember, isGroupRecord } from "../../entries/collections/member-entry.ts";
 import { AFTER_ALL, type CollectionIndex } from "../../entries/store/collection-index.ts";
 
 /** A member was written, or with `member` undefined, removed from this place in the order. */
@@ -40,7 +41,9 @@ export class MemberOrder {
     this.#index = index;
     this.#start = index.rank(prefix);
     this.#lastRead = this.#start;
-    this.#stored = index.rank(prefix + AFTER_ALL) - this.#start;
+    // A stream's entries end where its group records begin.
+    const isStream = !isGroupRecord(prefix) && isGroupRecord(prefix + GROUP_MARK);
+    this.#stored = index.rank(prefix + (isStream ? GROUP_MARK : AFTER_ALL)) - this.#start;
   }
 
   get size(): number {

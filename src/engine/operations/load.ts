@@ -55,5 +55,9 @@ function addEntries({ key, type, members, lastId = "" }: Load, view: View): void
   const stream = new Stream(view, key, type);
   for (const { name, value } of members) stream.set(name, value);
   const names = [nameOfId(stream.lastId), lastId, ...members.map(({ name }) => name)];
-  stream.lastId = idOfName(names.reduce((highest, name) => (name > highest ? name : highest)));
+  const highest = names.reduce((highest, name) => (name > highest ? name : highest));
+  stream.update({
+    lastId: idOfName(highest),
+    entriesAdded: Math.max(stream.history.entriesAdded, stream.size),
+  });
 }

@@ -17,6 +17,7 @@ import {
 import { memberToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
+import { formatId, parseHistory } from "../../entries/collections/stream-entry.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import { absent } from "../results.ts";
@@ -85,7 +86,7 @@ function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
       next = formatCursor({ position: start, skip: rank - collection.rank(start) });
     }
   }
-  const lastId = hasIds(item.type) ? extra : undefined;
+  const lastId = hasIds(item.type) ? formatId(parseHistory(extra).lastId) : undefined;
   return JSON.stringify({ lastId, offset, members, next });
 }
 

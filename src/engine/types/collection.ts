@@ -13,8 +13,10 @@ import {
   hasScores,
   mayBePacked,
 } from "../../base/collection-types.ts";
+import { GROUP_MARK } from "../../entries/collections/group-records.ts";
 import {
   type CollectionMember,
+  isGroupRecord,
   isNamedByKey,
   isScored,
   type MemberOutline,
@@ -30,6 +32,7 @@ import {
 import {
   formatMetadata,
   fromDigits,
+  MEMBER_BYTES,
   parseMetadata,
   toDigits,
 } from "../../entries/collections/metadata.ts";
@@ -140,7 +143,8 @@ export class Collection {
     const member = { name, value };
     this.#view.putMember(key, storedValue(this.#prefix, member));
     this.#record(key, member, member);
-    if (old === undefined) this.#size += 1;
+    if (old === undefined && isGroupRecord(key)) this.#bytes += MEMBER_BYTES;
+    else if (old === undefined) this.#size += 1;
     this.#bytes += value.length + (old === undefined ? name.length : -valueLengthOf(old));
     this.#save();
     return old === undefined;
@@ -191,7 +195,8 @@ export class Collection {
     const { name } = old;
     this.#view.putMember(key, undefined);
     this.#record(key, old, undefined);
-    this.#size = this.#size > 1 ? this.#size - 1 : this.length;
+    if (isGroupRecord(key)) this.#bytes -= MEMBER_BYTES;
+    else this.#size = this.#size > 1 ? this.#size - 1 : this.length;
     this.#bytes = Math.max(0, this.#bytes - name.length - valueLengthOf(old));
     this.#save();
   }
@@ -211,6 +216,17 @@ export class Collection {
     this.#view.work.membersHeld += 1;
     this.#view.countRead(this.#id, member);
     return member;
+  }
+
+  /** Like `rank`, among a stream's group records. They count toward neither `size` nor `length`. */
+  protected recordRank(name: string): number {
+    return this.#records?.rank(this.#prefix + name) ?? 0;
+  }
+
+  protected recordAt(rank: number): CollectionMember {
+    const record = this.#records?.at(rank) as CollectionMember;
+    this.#view.work.readMember(this.#id, record.name);
+    return record;
   }
 
   /** Yields the ranks of a list's elements with this value, among `searched` from one end. */
@@ -245,7 +261,7 @@ export class Collection {
   /** Removes the members of `slice(start, end)`, or if that is less work, copies the others. */
   deleteSlice(start: number, end: number): void {
     const { length } = this;
-    if (end - start <= Math.max(COPIED_ABOVE, length / 2)) {
+    if (end - start <= COPIED_ABOVE || end - start <= (length + (this.#records?.size ?? 0)) / 2) {
       for (const { name } of this.slice(start, end, false)) this.delete(name);
     } else this.replace([...this.slice(0, start), ...this.slice(end, length)]);
   }
@@ -273,11 +289,15 @@ export class Collection {
     return end === "first" ? members : members.reverse();
   }
 
-  /** Replaces all members, and keeps the TTL. The old ones are removed in the background. */
+  /** Keeps only the TTL and any groups. The old members are removed in the background. */
   replace(members: Iterable<CollectionMember>): void {
+    const length = this.#records?.size ?? 0;
+    this.#view.work.expectReads(length);
+    const records = Array.from({ length }, (_, rank) => this.recordAt(rank));
     [this.#id, this.#prefix, this.#size, this.#bytes] = ["", "", 0, 0];
     this.#packed = undefined;
     for (const { name, value } of members) this.set(name, value);
+    for (const { name, value } of records) this.set(name, value);
     if (this.#size === 0 && this.#exists) this.#save();
   }
 
@@ -312,6 +332,11 @@ export class Collection {
     return this.#view.orderOf(this.#prefix);
   }
 
+  get #records(): MemberOrder | undefined {
+    const mayHave = hasIds(this.type) && this.#prefix !== "";
+    return mayHave ? this.#view.orderOf(this.#prefix + GROUP_MARK) : undefined;
+  }
+
   #read(key: string): CollectionMember | undefined {
     const stored = this.#view.getMember(key);
     const member = stored === undefined ? undefined : memberOf(key, stored);
@@ -328,7 +353,8 @@ export class Collection {
   }
 
   #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {
-    this.#view.pending.record(this.#prefix, { key, sortKey: sortKeyOf(key, place), member });
+    const prefix = isGroupRecord(key) ? this.#prefix + GROUP_MARK : this.#prefix;
+    this.#view.pending.record(prefix, { key, sortKey: sortKeyOf(key, place), member });
   }
 
   #create(): void {

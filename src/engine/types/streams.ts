@@ -1,16 +1,18 @@
 /** Streams: a member's name is its ID. The last ID is in the metadata, so it outlives its entry. */
 
 import type { CollectionType } from "../../base/collection-types.ts";
+import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import {
   compareIds,
+  formatHistory,
   formatId,
   idOfName,
   joinFields,
-  MIN_ID,
   nameOfId,
   nextId,
-  parseId,
+  parseHistory,
   type StreamEntry,
+  type StreamHistory,
   type StreamId,
   splitFields,
 } from "../../entries/collections/stream-entry.ts";
@@ -25,22 +27,31 @@ export type Retention = { readonly maxLength: number } | { readonly minId: Strea
 const TRIMMED_BYTES_MAX = 1024 * 1024;
 
 export class Stream extends Collection {
-  #lastId: StreamId | undefined;
+  readonly #view: View;
+  #history: StreamHistory | undefined;
 
   constructor(view: View, key: string, type: CollectionType = "stream") {
     super(view, key, type);
+    this.#view = view;
   }
 
-  /** New entries must have a greater ID. */
+  get history(): StreamHistory {
+    this.#history ??= parseHistory(this.extra, this.size);
+    return this.#history;
+  }
+
   get lastId(): StreamId {
-    this.#lastId ??= parseId(this.extra) ?? MIN_ID;
-    return this.#lastId;
+    return this.history.lastId;
   }
 
-  /** Setting it creates an absent stream. */
-  set lastId(id: StreamId) {
-    this.#lastId = id;
-    this.extra = formatId(id);
+  /** This creates an absent stream. */
+  update(change: Partial<StreamHistory>): void {
+    this.#history = { ...this.history, ...change };
+    this.extra = this.#view.featureLevel < 2 ? formatId(this.lastId) : formatHistory(this.#history);
+  }
+
+  get firstId(): StreamId | undefined {
+    return this.length === 0 ? undefined : idOfName(this.at(0, false).name);
   }
 
   /** The ID of the newest entry. It is below the last ID after XDEL or XSETID. */
@@ -58,8 +69,57 @@ export class Stream extends Collection {
 
   /** The entry's ID must be greater than the last one. */
   append({ id, fields }: StreamEntry): void {
+    this.update({ lastId: id, entriesAdded: this.history.entriesAdded + 1 });
     this.set(nameOfId(id), joinFields(fields));
-    this.lastId = id;
+  }
+
+  /** Returns true if the entry existed. */
+  deleteEntry(id: StreamId): boolean {
+    const { maxDeletedId } = this.history;
+    const existed = this.delete(nameOfId(id));
+    if (existed && compareIds(id, maxDeletedId) > 0) this.update({ maxDeletedId: id });
+    return existed;
+  }
+
+  entry(id: StreamId): StreamEntry | undefined {
+    const value = this.get(nameOfId(id));
+    return value === undefined ? undefined : { id, fields: splitFields(value) };
+  }
+
+  entriesAfter(id: StreamId, count: number): StreamEntry[] {
+    if (compareIds(id, this.lastId) >= 0) return [];
+    const start = this.countBelow(id, true);
+    return this.entries(start, Math.min(this.length, start + count));
+  }
+
+  /**
+   * How many entries were ever added up to this ID. A group's own count, `expected`, holds unless
+   * a later entry was deleted. Otherwise, as in Redis, only the ends of the stream have an answer.
+   */
+  countAddedUpTo(id: StreamId, expected: number | undefined): number | undefined {
+    const { lastId, entriesAdded, maxDeletedId } = this.history;
+    if (expected !== undefined && compareIds(id, maxDeletedId) > 0) return expected;
+    const { firstId } = this;
+    const hasGaps = firstId !== undefined && compareIds(maxDeletedId, firstId) >= 0;
+    if (expected !== undefined && !hasGaps) return expected;
+    if (compareIds(id, lastId) > 0) return undefined;
+    if (firstId === undefined || compareIds(id, lastId) === 0) return entriesAdded;
+    const order = compareIds(id, firstId);
+    return hasGaps || order > 0 ? undefined : entriesAdded - this.size + Number(order === 0);
+  }
+
+  /** How many group records have names that start like this. */
+  countRecords(start: string): number {
+    return this.recordRank(start + AFTER_ALL) - this.recordRank(start);
+  }
+
+  /** Yields those records with the rest of their names, from this rest on, until the next write. */
+  *records(start: string, from = "", skip = 0): Generator<CollectionMember> {
+    const end = this.recordRank(start + AFTER_ALL);
+    for (let rank = this.recordRank(start + from) + skip; rank < end; rank++) {
+      const { name, value } = this.recordAt(rank);
+      yield { name: name.slice(start.length), value };
+    }
   }
 
   /** How many entries have a smaller ID, or with `orEqual`, no greater one. */

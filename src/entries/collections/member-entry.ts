@@ -17,6 +17,7 @@
 import { DESCRIPTORS, type Descriptor } from "../../base/collection-types.ts";
 import { sha256Text } from "../../base/hash.ts";
 import { INTERNAL_PREFIX } from "../internal-keys.ts";
+import { GROUP_MARK } from "./group-records.ts";
 import { ID_LENGTH, toDigits } from "./metadata.ts";
 
 export interface CollectionMember {
@@ -84,7 +85,7 @@ export function shortNameIn(key: string): string {
 }
 
 export function storedValue(prefix: string, { name, value }: CollectionMember): string {
-  if (name.length <= INLINE_LENGTH) return value;
+  if (name.length <= INLINE_LENGTH || isPositional(prefix)) return value;
   const rest = name.slice(INLINE_LENGTH);
   return hasValueLength(prefix) ? `${value.length}:${value}${rest}` : value + rest;
 }
@@ -115,6 +116,10 @@ export function sortKeyOf(key: string, { name, value }: CollectionMember): strin
 
 export function isScored(key: string): boolean {
   return key.charCodeAt(KIND_AT) === SCORED_KIND;
+}
+
+export function isGroupRecord(key: string): boolean {
+  return key[PREFIX_LENGTH] === GROUP_MARK && key[KIND_AT] === DESCRIPTORS.stream.code;
 }
 
 function isPositional(key: string): boolean {

@@ -26,7 +26,7 @@ import {
   joinFields,
   MIN_ID,
   nameOfId,
-  parseId,
+  parseHistory,
   splitFields,
 } from "./stream-entry.ts";
 
@@ -118,7 +118,7 @@ export function partsOf(type: CollectionType, member: CollectionMember): string[
 
 /** Returns `,"lastId":"5-0"` for a stream with this `extra`, and nothing for other types. */
 export function lastIdField(type: CollectionType, extra: string): string {
-  return hasIds(type) ? `,"lastId":"${formatId(parseId(extra) ?? MIN_ID)}"` : "";
+  return hasIds(type) ? `,"lastId":"${formatId(parseHistory(extra).lastId)}"` : "";
 }
 
 /** Bytes are a string if they are text. */

@@ -2,7 +2,7 @@
  * An entry of a stream as a member. The name is its ID, with a letter for the length before each
  * part: `15-0` is `b15a0`. Such names sort like the IDs, and none is the start of another. The
  * value is its fields and their values, each after its length and a colon. The metadata's `extra`
- * is the last ID, as in `15-0`.
+ * is the stream's history, as in `15-0,7,0-0`. Below feature level 2 it has only the last ID.
  */
 
 /** Two unsigned 64-bit integers in decimal without leading zeros, so that few need a BigInt. */
@@ -17,6 +17,15 @@ export interface StreamEntry {
   readonly fields: readonly string[];
 }
 
+/** What outlives the entries. */
+export interface StreamHistory {
+  /** New entries must have a greater ID. */
+  readonly lastId: StreamId;
+  readonly entriesAdded: number;
+  /** The greatest ID that XDEL has removed. */
+  readonly maxDeletedId: StreamId;
+}
+
 const PART_MAX = "18446744073709551615";
 export const MIN_ID: StreamId = { ms: "0", sequence: "0" };
 export const MAX_ID: StreamId = { ms: PART_MAX, sequence: PART_MAX };
@@ -27,6 +36,23 @@ const ID_LENGTH_MAX = 127;
 
 export function formatId({ ms, sequence }: StreamId): string {
   return `${ms}-${sequence}`;
+}
+
+/** The opposite of `formatId`, for an ID that is known to be valid. */
+export function splitId(text: string): StreamId {
+  const dash = text.indexOf("-");
+  return { ms: text.slice(0, dash), sequence: text.slice(dash + 1) };
+}
+
+export function formatHistory({ lastId, entriesAdded, maxDeletedId }: StreamHistory): string {
+  return `${formatId(lastId)},${entriesAdded},${formatId(maxDeletedId)}`;
+}
+
+/** A stream from an earlier release counts only the `size` entries that it still has. */
+export function parseHistory(extra: string, size = 0): StreamHistory {
+  const [last, added = size, deleted = "0-0"] = extra.split(",");
+  const lastId = last ? splitId(last) : MIN_ID;
+  return { lastId, entriesAdded: Number(added), maxDeletedId: splitId(deleted) };
 }
 
 /** Parses `ms-sequence`, or `ms` with this sequence. Returns undefined for anything else. */

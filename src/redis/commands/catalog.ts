@@ -19,6 +19,9 @@ import { SLOWLOG } from "./slowlog.ts";
 import { SORTED_RANGES } from "./sorted-ranges.ts";
 import { SORTED_SETS } from "./sorted-sets.ts";
 import { SORTED_UNIONS } from "./sorted-unions.ts";
+import { STREAM_GROUPS } from "./stream-groups.ts";
+import { STREAM_INFO } from "./stream-info.ts";
+import { STREAM_PENDING } from "./stream-pending.ts";
 import { STREAM_READS } from "./stream-reads.ts";
 import { STREAMS } from "./streams.ts";
 import { STRINGS } from "./strings.ts";
@@ -33,6 +36,9 @@ export const COLLECTION_COMMANDS: Commands = {
   ...SORTED_UNIONS,
   ...STREAMS,
   ...STREAM_READS,
+  ...STREAM_GROUPS,
+  ...STREAM_PENDING,
+  ...STREAM_INFO,
 };
 
 export const CATALOG: Commands = {
@@ -204,7 +210,29 @@ export const MANUAL: Readonly<Record<string, string>> = {
   with the operator ~, only a limited number.
 5.0.0 XDEL key id [id ...]: Removes entries and counts those that existed.
 5.0.0 XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]: Sets the ID
-  that new entries must exceed.`,
+  that new entries must exceed.
+5.0.0 XGROUP: Manages consumer groups.
+5.0.0 XGROUP CREATE key group id [MKSTREAM] [ENTRIESREAD entries-read]: Adds a group that delivers
+  the entries after an ID, or with $, only future ones.
+5.0.0 XGROUP SETID key group id [ENTRIESREAD entries-read]: Makes a group continue after an ID.
+5.0.0 XGROUP DESTROY key group: Removes a group with its consumers and pending entries.
+6.2.0 XGROUP CREATECONSUMER key group consumer: Adds a consumer without reading.
+5.0.0 XGROUP DELCONSUMER key group consumer: Removes a consumer with its pending entries.
+5.0.0 XGROUP HELP: Lists the subcommands of XGROUP.
+5.0.0 XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key
+  ...] id [id ...]: Delivers new entries if the ID is >, or else the consumer's pending ones.
+5.0.0 XACK key group id [id ...]: Marks pending entries as processed.
+5.0.0 XPENDING key group [[IDLE min-idle-time] start end count [consumer]]: Counts or lists the
+  entries that were delivered but not acknowledged.
+5.0.0 XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds]
+  [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]: Takes over these pending entries.
+6.2.0 XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]: Takes over pending
+  entries that have been idle for long enough.
+5.0.0 XINFO: Describes streams and their groups.
+5.0.0 XINFO STREAM key [FULL [COUNT count]]: Describes a stream, optionally with all its groups.
+5.0.0 XINFO GROUPS key: Reports each group's position, lag and number of pending entries.
+5.0.0 XINFO CONSUMERS key group: Reports each consumer's idle time and number of pending entries.
+5.0.0 XINFO HELP: Lists the subcommands of XINFO.`,
 
   generic: `
 1.0.0 EXISTS key [key ...]: Counts how many of the keys are present.

@@ -17,6 +17,7 @@ import type { Args } from "../parser.ts";
 import { echoed, integer, nil, type Reply, ReplyError } from "../reply.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
+export const SECOND_KEY = { keys: [2, 2, 1] } as const;
 export const TWO_KEYS = { keys: [1, 2, 1] } as const;
 
 /** Counts a read as a hit or a miss for INFO, and returns what it found. */

@@ -6,7 +6,6 @@ import {
   formatId,
   MAX_ID,
   MIN_ID,
-  nameOfId,
   nextId,
   parseId,
   type StreamId,
@@ -33,7 +32,7 @@ export const STREAMS: Commands = {
   xdel: writes(-3, (args, session, view) => {
     const stream = openStream(args[1], session, view);
     const ids = stream.exists ? args.slice(2).map((arg) => toId(arg)) : [];
-    return integer(ids.filter((id) => stream.delete(nameOfId(id))).length);
+    return integer(ids.filter((id) => stream.deleteEntry(id)).length);
   }),
   xsetid: writes(-3, setId),
 };
@@ -46,6 +45,15 @@ export function toId(arg = "", defaultSequence = "0"): StreamId {
   const id = parseId(arg, defaultSequence);
   if (id !== undefined) return id;
   throw new ReplyError("ERR Invalid stream ID specified as stream command argument");
+}
+
+/** Like `toId`, and accepts `-` and `+`. */
+export function toIdOrEnd(arg?: string, defaultSequence?: string): StreamId {
+  return arg === "-" ? MIN_ID : arg === "+" ? MAX_ID : toId(arg, defaultSequence);
+}
+
+export function idBulk(id: StreamId): Reply {
+  return echoed(formatId(id));
 }
 
 /** The ID argument of XADD: `*`, `ms-*` or a whole ID. */
@@ -68,7 +76,7 @@ function add(args: Args, session: Session, view: View): Reply {
   toValue(fields.join(""), session.server.maxValueBytes);
   stream.append({ id, fields });
   trim(stream);
-  return echoed(formatId(id));
+  return idBulk(id);
 }
 
 function newId(stream: Stream, wanted: WantedId): StreamId {
@@ -154,17 +162,18 @@ function misuse(problem: string): ReplyError {
 }
 
 function setId(args: Args, session: Session, view: View): Reply {
-  const { lastId, entriesAdded } = parseSetId(args);
+  const { lastId, entriesAdded, maxDeletedId } = parseSetId(args);
   const stream = openStream(args[1], session, view);
   if (!stream.exists) throw new ReplyError("ERR no such key");
   const { topId = MIN_ID } = stream;
   if (compareIds(lastId, topId) < 0) throw tooSmall("ID", "the target stream top item");
   if (entriesAdded < stream.size) throw tooSmall("entries_added", "the target stream length");
-  stream.lastId = lastId;
+  stream.update({ lastId });
+  if (entriesAdded < Infinity) stream.update({ entriesAdded });
+  if (compareIds(maxDeletedId, MIN_ID) > 0) stream.update({ maxDeletedId });
   return OK;
 }
 
-/** The options are checked but not stored, because only consumer groups use them. */
 function parseSetId(args: Args) {
   const lastId = toId(args[2]);
   let [entriesAdded, maxDeletedId] = [Infinity, MIN_ID];
@@ -178,7 +187,7 @@ function parseSetId(args: Args) {
       throw tooSmall("ID", "the provided max_deleted_entry_id");
     }
   }
-  return { lastId, entriesAdded };
+  return { lastId, entriesAdded, maxDeletedId };
 }
 
 function tooSmall(what: string, than: string): ReplyError {

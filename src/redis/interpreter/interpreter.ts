@@ -43,6 +43,7 @@ export function createInterpreter(parts: InterpreterParts): Interpreter {
 function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): Interpreted {
   const { args, protocol, database } = call;
   let reply: Reply;
+  let group: string | undefined;
   try {
     const command = commandOf(args);
     if (!("evaluate" in command)) {
@@ -55,11 +56,12 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
     }
     view.isRemoving = REMOVALS.has(command.typed);
     reply = command.evaluate(args, session, view);
+    if (command.kind === "view" && isNil(reply)) group = command.blocking?.group?.(args);
   } catch (error) {
     if (!failsOneCommand(error)) throw error;
     reply = errorReply(error);
   }
-  return { reply: toBytes(reply), messages: undefined, isNil: isNil(reply) };
+  return { reply: toBytes(reply), messages: undefined, isNil: isNil(reply), group };
 }
 
 /** Throws a refusal, so that nothing is applied, if the script is unknown or over its budget. */

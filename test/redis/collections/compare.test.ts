@@ -15,6 +15,7 @@ import { LISTS } from "./lists.ts";
 import { key, LONG, line, of, often, type RandomCommands } from "./random-lines.ts";
 import { SETS } from "./sets.ts";
 import { SORTED_SETS } from "./sorted-sets.ts";
+import { STREAM_GROUPS } from "./stream-groups.ts";
 import { STREAMS } from "./streams.ts";
 
 const TYPES: Readonly<Record<string, RandomCommands>> = {
@@ -23,6 +24,7 @@ const TYPES: Readonly<Record<string, RandomCommands>> = {
   lists: LISTS,
   "sorted sets": SORTED_SETS,
   streams: STREAMS,
+  "consumer groups": STREAM_GROUPS,
 };
 
 const { nodes, directory } = redisNodes();
@@ -75,7 +77,7 @@ async function play(
   const replies = await wire[run.way](lines);
   const comparable = (one: string, reply: string) => {
     const name = one.split(" ")[one.startsWith("EVAL") ? 3 : 0] ?? "";
-    return `${one} → ${sorted(reply, type.unordered?.[name])}`;
+    return `${one} → ${sorted(reply, type.unordered?.[name]).replace(type.ignored ?? "", "")}`;
   };
   return lines.flatMap((one, at) => {
     const reply = replies[at] ?? "";

@@ -13,6 +13,8 @@ export interface RandomCommands {
   readonly dump: (key: string) => string;
   /** By command, how many bulk strings form one item of a reply that has no defined order. */
   readonly unordered?: Readonly<Record<string, number>>;
+  /** The parts of replies that may differ. */
+  readonly ignored?: RegExp;
 }
 
 export const of = (words: string): Words => fc.constantFrom(...words.split("|"));
