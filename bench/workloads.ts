@@ -48,6 +48,7 @@ export const WORKLOADS = {
   "push-pop": { prefix: "list", command: "LPUSH + RPOP" },
   zincrby: { prefix: "ranking", command: "ZINCRBY" },
   xadd: { prefix: "stream", command: "XADD MAXLEN" },
+  "consumer-group": { command: "consumer group" },
   "hset-fields": { prefix: "user", command: "HSET small" },
   hincrby: { prefix: "user", command: "HINCRBY" },
   hget: { prefix: "user", command: "HGET small", readShare: 1 },

@@ -47,7 +47,7 @@ export interface WorkloadSpec {
   /** One client publishes to this many others; a delivery is an operation. Also only for Redis. */
   readonly subscribers?: number;
   /** Sends this command to `keys` keys, or to one collection of that size. Only for Redis. */
-  readonly command?: CommandName;
+  readonly command?: CommandName | "consumer group";
   /** Each client adds a BullMQ job and waits until a worker has completed it. Only for Redis. */
   readonly jobs?: boolean;
   /** Applies this BullMQ call to `keys` jobs and stops. It needs a fill first. Only for Redis. */

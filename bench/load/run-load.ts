@@ -6,11 +6,12 @@ import type { Protocol } from "./protocol.ts";
 import { protocolFor } from "./protocols/protocol-for.ts";
 import { redis, toCommand } from "./protocols/redis.ts";
 import { collectionRequests } from "./protocols/redis-collections.ts";
+import { consumerRequests } from "./protocols/redis-consumers.ts";
 import { redisScripts } from "./protocols/redis-scripts.ts";
 import type { LoadRecord } from "./record.ts";
 import { runClosedLoop, runRoutedLoop } from "./routed-loop.ts";
 import { summarize } from "./statistics.ts";
-import { Workload } from "./workload.ts";
+import { valueFor, Workload } from "./workload.ts";
 
 export type LoadWatch = Pick<LoadOptions, "onProgress" | "signal">;
 
@@ -47,8 +48,11 @@ export async function runLoad(spec: LoadSpec, watch: LoadWatch = {}): Promise<Lo
     : { seconds: spec.seconds };
   if (command) {
     const { options, target } = redisServerOf(spec);
-    const { scripts, ...requests } = collectionRequests(command, wanted, options);
-    await loadScripts(scripts, spec);
+    const { setup, ...requests } =
+      command === "consumer group"
+        ? consumerRequests(valueFor(0, wanted.valueBytes), options)
+        : collectionRequests(command, wanted, options);
+    await setUp(setup, spec);
     const load = { ...common, ...target, ...end, ...requests, clients: spec.clients };
     return toResult(await runClosedLoop(load), pipeline);
   }
@@ -74,20 +78,21 @@ function redisServerOf({ protocol, targets: [target] }: LoadSpec) {
 
 async function withScripts(name: ScriptName, spec: LoadSpec): Promise<Protocol> {
   const protocol = await redisScripts(name, redisServerOf(spec).options);
-  await loadScripts(protocol.scripts, spec);
+  const commands = protocol.scripts.map((script) => ["SCRIPT", "LOAD", script]);
+  await setUp(commands, spec);
   return protocol;
 }
 
-/** A script that fails to load shows up as NOSCRIPT in the load that follows. */
-async function loadScripts(scripts: readonly string[], spec: LoadSpec): Promise<void> {
-  if (scripts.length === 0) return;
+/** A command that fails shows up as NOSCRIPT or NOGROUP in the load that follows. */
+async function setUp(commands: readonly string[][], spec: LoadSpec): Promise<void> {
+  if (commands.length === 0) return;
   await runClosedLoop({
     ...redisServerOf(spec).target,
     ca: spec.ca,
     clients: 1,
-    requests: scripts.length,
+    requests: commands.length,
     codec: redis({ replicas: 0 }).codec,
-    request: (index) => Buffer.from(toCommand("SCRIPT", "LOAD", scripts[index] ?? "")),
+    request: (index) => Buffer.from(toCommand(...(commands[index] ?? []))),
   });
 }
 

@@ -50,6 +50,7 @@ export const ROWS: Partial<Record<WorkloadName, string>> = {
   "push-pop": "LPUSH + RPOP on one key",
   zincrby: "ZINCRBY on one key",
   xadd: "XADD … MAXLEN on one key",
+  "consumer-group": "XADD + XREADGROUP + XACK",
   "hset-fields": "HSET of three fields",
   hincrby: "HINCRBY",
   hget: "HGET",

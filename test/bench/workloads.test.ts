@@ -55,6 +55,10 @@ describe.each(["kvnode-resp", "kvnode-memory"] as const)("%s", (system) => {
       if (point.script === "lock") expect(await stored()).toHaveProperty("error", "not_found");
       const port = load.targets[0]?.port ?? 0;
       if (point.command === "SADD") expect(await ask<number>(port, "SCARD", "set")).toBe(served);
+      if (point.command === "consumer group") {
+        const groups = await ask<unknown>(port, "XINFO", "GROUPS", "tasks");
+        expect(String(groups)).toMatch(new RegExp(`pending,0,.*entries-read,${served},`));
+      }
       if (point.command === "job script") {
         await runLoad({ ...load, requests: JOBS_PER_QUEUE, workload: point });
         const fieldsOf = (id: number) => ask<number>(port, "HLEN", `queue:0:${id}`);

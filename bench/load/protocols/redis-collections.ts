@@ -134,7 +134,7 @@ export function collectionRequests(wanted: CommandName, spec: Shape, options: Re
   const wait = waitCommand({ ...options, replicas });
   const encode = (words: string[]) => toCommand(...words);
   return {
-    scripts: SCRIPTS[name] ?? [],
+    setup: SCRIPTS[name]?.map((script) => ["SCRIPT", "LOAD", script]) ?? [],
     codec: redis({ replicas, pipeline: commandsOf(0).length }).codec,
     request: (index: number) => Buffer.from(commandsOf(index).map(encode).join("") + wait),
   };
