@@ -212,7 +212,10 @@ export class Collection {
 
   /** The member with this rank, from 0 to `length` − 1. Without `values`, it may have none. */
   at(rank: number, values = true): CollectionMember {
-    const member = this.#packed?.at(rank) ?? this.#order.at(rank, values);
+    return this.#held(this.#packed?.at(rank) ?? this.#order.at(rank, values));
+  }
+
+  #held(member: CollectionMember): CollectionMember {
     this.#view.work.membersHeld += 1;
     this.#view.countRead(this.#id, member);
     return member;
@@ -224,9 +227,7 @@ export class Collection {
   }
 
   protected recordAt(rank: number): CollectionMember {
-    const record = this.#records?.at(rank) as CollectionMember;
-    this.#view.work.readMember(this.#id, record.name);
-    return record;
+    return this.#held(this.#records?.at(rank) as CollectionMember);
   }
 
   /** Yields the ranks of a list's elements with this value, among `searched` from one end. */

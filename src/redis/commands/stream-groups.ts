@@ -3,12 +3,7 @@ import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { ConsumerGroup } from "../../engine/types/consumer-group.ts";
 import type { View } from "../../engine/view.ts";
 import { GROUP_NAME_BYTES_MAX } from "../../entries/collections/group-records.ts";
-import {
-  MIN_ID,
-  nextId,
-  type StreamEntry,
-  type StreamId,
-} from "../../entries/collections/stream-entry.ts";
+import { nextId, type StreamEntry, type StreamId } from "../../entries/collections/stream-entry.ts";
 import { toInteger, toKey } from "../arguments.ts";
 import type { Command, Commands, Session } from "../client.ts";
 import type { Args } from "../parser.ts";
@@ -92,7 +87,8 @@ function create(args: Args, session: Session, view: View): Reply {
   const { stream } = group;
   const lastId = args[4] === "$" ? stream.lastId : toId(args[4]);
   if (group.exists) throw new ReplyError("BUSYGROUP Consumer Group name already exists");
-  if (!stream.exists) stream.update({ lastId: MIN_ID });
+  // This creates the stream, or starts to count the entries of one from an earlier release.
+  stream.update({});
   group.position = { lastId, entriesRead };
   return OK;
 }

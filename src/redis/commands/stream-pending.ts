@@ -65,11 +65,18 @@ function list(args: Args, session: Session, view: View): Reply {
   if (limit === undefined) throw syntaxError();
   const [count, start, end] = [toInteger(limit), toStart(first), toEnd(last)];
   const rows: Reply[] = [];
+  let { touchedBytes } = view;
   for (const entry of open(args, session, view).pending(start, owner && toName(owner))) {
     const { id, consumer, deliveredAtMs, deliveries } = entry;
     if (rows.length >= count || compareIds(id, end.id) >= (end.isExclusive ? 0 : 1)) break;
     const idleMs = msSince(deliveredAtMs);
-    if (idleMs < idleMsMin) continue;
+    if (idleMs < idleMsMin) {
+      // It is no part of the reply, so it must not use up the room for that.
+      view.touchedBytes = touchedBytes;
+      view.work.membersHeld -= 1;
+      continue;
+    }
+    touchedBytes = view.touchedBytes;
     rows.push(array([idBulk(id), echoed(consumer), integer(idleMs), integer(deliveries)]));
   }
   return array(rows);

@@ -107,3 +107,14 @@ test("through a failover, each entry is delivered once and stays pending", async
   expect(added).toHaveLength(400);
   expect((await Promise.all(consumers)).flat().sort()).toEqual(added.sort());
 });
+
+test("consumers can drain a stream that has filled the memory", async () => {
+  using wire = dial(await nodes.alone({ MAX_MEMORY: "256MiB" }));
+  await wire.ask("XGROUP CREATE full g $ MKSTREAM");
+  const add = () => wire.ask(`XADD full 1-* f ${"v".repeat(200_000)}`);
+  while ((await add()).startsWith("$"));
+  expect(await add()).toStartWith("-OOM");
+  expect(idsIn(await wire.ask(waitFor("full")))).toEqual(["1-0"]);
+  expect(await wire.ask("XCLAIM full g other 0 1-0 JUSTID")).toBe(encode("1-0"));
+  expect(await wire.oneByOne(["XACK full g 1-0", "XDEL full 1-0"])).toEqual([":1\r\n", ":1\r\n"]);
+});
