@@ -56,6 +56,7 @@ export function lineOf(client: Client): string {
     multi: queue?.commands.length ?? -1,
     sub: subscriber?.names.channel.size ?? 0,
     psub: subscriber?.names.pattern.size ?? 0,
+    ssub: subscriber?.names.shard.size ?? 0,
     ...UNCOUNTED,
     cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
     user: token?.name ?? "default",

@@ -17,10 +17,12 @@ const { tokens } = credentials;
 const ca = credentials.authority.cert;
 const WRITES = new RegExp(
   "^(p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire(at)? |persist|flush|" +
-    "publish|rename|copy|move|script (flush|kill))",
+    "s?publish|rename|copy|move|script (flush|kill))",
 );
 const LINES = Object.entries(COMMANDS)
-  .filter(([name]) => !["auth", "quit", "reset", "subscribe", "psubscribe"].includes(name))
+  .filter(
+    ([name]) => !["auth", "quit", "reset", "subscribe", "psubscribe", "ssubscribe"].includes(name),
+  )
   // collections/access.test.ts has valid arguments for these.
   .filter(([name]) => !COLLECTION_COMMANDS[name])
   .map(([name, { arity }]) => times(Math.abs(arity), (at) => name.split("|")[at] ?? "1").join(" "));

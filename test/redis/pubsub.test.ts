@@ -53,6 +53,18 @@ test.each([...PLACES])(
   },
 );
 
+test.each([...PLACES])("in a %s, shard channels are separate and span all nodes", async (place) => {
+  using shard = await subscribed(places[place][0], "SSUBSCRIBE s");
+  for (const node of places[place]) {
+    using wire = dial(node);
+    await wire.pipelined(["PUBLISH s 0", "SPUBLISH s 1", "EVAL redis.call('SPUBLISH','s',2) 0"]);
+    for (const sent of [1, 2]) expect(await shard.reply()).toBe(encode(`smessage s ${sent}`));
+    expect(await wire.ask("PUBSUB SHARDCHANNELS")).toBe(encode("s"));
+    expect(await wire.ask("PUBSUB SHARDNUMSUB s")).toEndWith(":1\r\n");
+    expect(await wire.ask("PUBSUB NUMSUB s")).toEndWith(":0\r\n");
+  }
+});
+
 test.each([...PLACES])("in a %s, PUBSUB reports on all nodes and INFO on one", async (place) => {
   const [first, second, third] = places[place];
   using one = await subscribed(first, "SUBSCRIBE room1");

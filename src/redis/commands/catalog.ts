@@ -283,9 +283,14 @@ export const MANUAL: Readonly<Record<string, string>> = {
 2.0.0 PSUBSCRIBE pattern [pattern ...]: Starts receiving from channels that match a glob.
 2.0.0 UNSUBSCRIBE [channel [channel ...]]: Ends these channel subscriptions, or all.
 2.0.0 PUNSUBSCRIBE [pattern [pattern ...]]: Ends these pattern subscriptions, or all.
+7.0.0 SPUBLISH shardchannel message: Sends a message to a shard channel's subscribers at all nodes.
+7.0.0 SSUBSCRIBE shardchannel [shardchannel ...]: Starts receiving the messages of shard channels.
+7.0.0 SUNSUBSCRIBE [shardchannel [shardchannel ...]]: Ends these shard subscriptions, or all.
 2.8.0 PUBSUB: Reports on subscriptions.
 2.8.0 PUBSUB CHANNELS [pattern]: Names the channels that have subscribers.
 2.8.0 PUBSUB NUMSUB [channel [channel ...]]: Counts each channel's subscribers.
+7.0.0 PUBSUB SHARDCHANNELS [pattern]: Names the shard channels that have subscribers.
+7.0.0 PUBSUB SHARDNUMSUB [shardchannel [shardchannel ...]]: Counts each one's subscribers.
 2.8.0 PUBSUB NUMPAT: Counts the distinct patterns that have subscribers.
 6.2.0 PUBSUB HELP: Lists the subcommands of PUBSUB.`,
 

@@ -1,27 +1,34 @@
 /** PUBLISH, SUBSCRIBE and their relatives; see ../pubsub/DESIGN.md. */
+
 import { systemClock } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import type { Client, Command, Commands, NamedCommand } from "../client.ts";
 import { errorReply } from "../errors.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
-import { type Kind, prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
+import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
+import type { ChannelKind, Kind } from "../pubsub/envelope.ts";
 import { literalOf } from "../pubsub/patterns.ts";
 import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
 import { atNode } from "./shapes.ts";
 
 export const PUBSUB: Commands = {
-  publish: atNode(3, publish, { needs: "write", check: checkChannel, publishes: true }),
+  publish: publishing("channel"),
+  spublish: publishing("shard"),
   subscribe: changing("subscribe", "channel"),
   psubscribe: changing("subscribe", "pattern"),
+  ssubscribe: changing("subscribe", "shard"),
   unsubscribe: changing("unsubscribe", "channel"),
   punsubscribe: changing("unsubscribe", "pattern"),
-  "pubsub|channels": atNode(-2, listChannels),
-  "pubsub|numsub": atNode(-2, countSubscribers),
+  sunsubscribe: changing("unsubscribe", "shard"),
+  "pubsub|channels": atNode(-2, (args, client) => listChannels(args, client, "channel")),
+  "pubsub|shardchannels": atNode(-2, (args, client) => listChannels(args, client, "shard")),
+  "pubsub|numsub": atNode(-2, (args, client) => countSubscribers(args, client, "channel")),
+  "pubsub|shardnumsub": atNode(-2, (args, client) => countSubscribers(args, client, "shard")),
   "pubsub|numpat": atNode(2, countPatterns),
 };
 
-const WHILE_SUBSCRIBED = /^(P?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
+const WHILE_SUBSCRIBED = /^([PS]?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
 
 /** Throws unless the command may run in subscriber mode. */
 export function checkWhileSubscribed({ typed }: NamedCommand): void {
@@ -32,25 +39,32 @@ export function checkWhileSubscribed({ typed }: NamedCommand): void {
   );
 }
 
-function checkChannel([, channel = ""]: Args, { server, token }: Client): void {
-  server.channels.checkPublish(channel, token);
-  const { isolation } = server.peers;
-  if (isolation === undefined) return;
-  const why = isolation === "removed" ? "was removed from its group" : "reaches no other node";
-  throw new ReplyError(`TRYAGAIN This node ${why}, so it can't publish; use another node.`);
-}
+function publishing(kind: ChannelKind): Command {
+  function check([, channel = ""]: Args, { server, token }: Client): void {
+    server.channels.checkPublish(channel, token, kind);
+    const { isolation } = server.peers;
+    if (isolation === undefined) return;
+    const why = isolation === "removed" ? "was removed from its group" : "reaches no other node";
+    throw new ReplyError(`TRYAGAIN This node ${why}, so it can't publish; use another node.`);
+  }
 
-/** While another node falls behind, the reply is delayed, and with it the next command. */
-function publish([, channel = "", message = ""]: Args, { server }: Client): Reply | Promise<Reply> {
-  const reply = integer(server.channels.publish(channel, message));
-  return server.peers.room()?.then(() => reply) ?? reply;
+  /** While another node falls behind, the reply is delayed, and with it the next command. */
+  function publish(
+    [, channel = "", message = ""]: Args,
+    { server }: Client,
+  ): Reply | Promise<Reply> {
+    const reply = integer(server.channels.publish(channel, message, kind));
+    return server.peers.room()?.then(() => reply) ?? reply;
+  }
+  return atNode(3, publish, { needs: "write", check, publishes: true });
 }
 
 function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
   const check = (args: Args, { server, token }: Client) => {
     if (verb === "unsubscribe") return;
     const names = args.slice(1).filter((name) => !SENTINEL_CHANNELS.has(name));
-    if (names.length > 0) server.channels.check(names, kind === "channel" ? token : undefined);
+    if (names.length > 0)
+      server.channels.check(names, kind === "pattern" ? undefined : token, kind);
   };
   const confirmations = (args: Args, client: Client) =>
     client.toSubscriber()[verb](kind, args.slice(1));
@@ -92,7 +106,11 @@ function inSlices(
   }
 }
 
-async function listChannels(args: Args, { server, token }: Client): Promise<Reply> {
+async function listChannels(
+  args: Args,
+  { server, token }: Client,
+  kind: ChannelKind,
+): Promise<Reply> {
   const [, subcommand, pattern, ...others] = args;
   if (others.length > 0) {
     throw new ReplyError(
@@ -103,7 +121,7 @@ async function listChannels(args: Args, { server, token }: Client): Promise<Repl
   const [prefix, literal] = [prefixOf(token), literalOf(pattern ?? "")];
   const matches = compileGlob(pattern ?? "*");
   const names = await server.channels.census.names(
-    "channel",
+    kind,
     literal.startsWith(prefix) ? literal : prefix,
   );
   const slice = new TimeSlice(systemClock);
@@ -116,10 +134,14 @@ async function listChannels(args: Args, { server, token }: Client): Promise<Repl
   return joinedInSlices([`*${replies.length}\r\n`, ...replies]);
 }
 
-async function countSubscribers(args: Args, { server, token }: Client): Promise<Reply> {
+async function countSubscribers(
+  args: Args,
+  { server, token }: Client,
+  kind: ChannelKind,
+): Promise<Reply> {
   const names = args.slice(2);
   server.channels.check(names, token);
-  const counts = await server.channels.census.counts(names);
+  const counts = await server.channels.census.counts(names, kind);
   return array(names.flatMap((name, at) => [echoed(name), integer(counts[at] ?? 0)]));
 }
 

@@ -7,7 +7,7 @@ import type { Found } from "../keyspace.ts";
 import type { Script } from "../lua/run.ts";
 import { hasFlag } from "../lua/shebang.ts";
 import type { Args } from "../parser.ts";
-import { prefixOf } from "../pubsub/channels.ts";
+import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";
 import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import { atNode } from "./shapes.ts";
@@ -105,7 +105,9 @@ function declaredKeys(args: Args, session: Session): string[] {
 function publishAndReply([found = {}]: readonly Found[], { server }: Session): Reply {
   const { value = "", messages } = found;
   for (let at = 0; messages !== undefined && at < messages.length; at += 2) {
-    server.channels.publish(messages[at] ?? "", messages[at + 1] ?? "");
+    const kind = messages[at] === SHARD_MARK ? "shard" : "channel";
+    if (kind === "shard") at += 1;
+    server.channels.publish(messages[at] ?? "", messages[at + 1] ?? "", kind);
   }
   return fromBytes(value);
 }

@@ -14,13 +14,14 @@ import { typeNameOf } from "../commands/shapes.ts";
 import { Cursors } from "../cursors.ts";
 import { compileKeyGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
+import type { ChannelKind } from "../pubsub/envelope.ts";
 import { array, bulk, echoed, integer, keyBulk, OK, type Reply, ReplyError } from "../reply.ts";
 
 export interface InScript extends Session {
   database: number;
   readonly view: View;
   /** Publishes the message after the commit, and returns the number of local subscribers. */
-  publish(channel: string, message: string): number;
+  publish(channel: string, message: string, kind: ChannelKind): number;
   /** Stops the script if its time is up. */
   checkTime(): void;
 }
@@ -30,7 +31,8 @@ export const SCRIPT_COMMANDS = new Map<string, (args: Args, script: InScript) =>
   ["ECHO", ([, arg = ""]) => echoed(arg)],
   ["TIME", time],
   ["SELECT", select],
-  ["PUBLISH", publish],
+  ["PUBLISH", (args, script) => publish(args, script, "channel")],
+  ["SPUBLISH", (args, script) => publish(args, script, "shard")],
   ["KEYS", ([, pattern = ""], script) => array(walk(script, { pattern }).keys.map(keyBulk))],
   ["DBSIZE", (_, script) => integer(walk(script, { pattern: "*" }).keys.length)],
   ["SCAN", scan],
@@ -42,11 +44,11 @@ function select([, arg]: Args, script: InScript): Reply {
   return OK;
 }
 
-function publish([, channel = "", message = ""]: Args, script: InScript): Reply {
+function publish([, channel = "", message = ""]: Args, script: InScript, kind: ChannelKind): Reply {
   const { token } = script;
   if (token && !channel.startsWith(toByteString(token.prefix))) throw beyondPrefix(token);
-  script.server.channels.checkPublish(channel);
-  return integer(script.publish(channel, message));
+  script.server.channels.checkPublish(channel, undefined, kind);
+  return integer(script.publish(channel, message, kind));
 }
 
 const cursors = new Cursors();

@@ -1,4 +1,5 @@
 /** What a running script can do: its `redis.call`s, with its caller's permissions. */
+
 import type { Grant, RedisCall } from "../../api/operations.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import { runOperations } from "../../engine/operations/table.ts";
@@ -11,6 +12,8 @@ import { errorReply, failsOneCommand } from "../errors.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import type { Args } from "../parser.ts";
 import { keysUsedBy } from "../plans.ts";
+import { SHARD_MARK } from "../pubsub/channels.ts";
+import type { ChannelKind } from "../pubsub/envelope.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
 import { takeAllowanceMs } from "./allowance.ts";
 import { REMOVALS } from "./removals.ts";
@@ -82,14 +85,15 @@ export class ScriptSession implements InScript, ScriptHost {
     else logger.info("script.log", fields);
   }
 
-  publish(channel: string, message: string): number {
+  publish(channel: string, message: string, kind: ChannelKind): number {
     this.messages ??= [];
+    if (kind === "shard") this.messages.push(SHARD_MARK);
     this.messages.push(channel, message);
     this.view.work.writtenBytes += channel.length + message.length + MESSAGE_BYTES;
     const deliveryMs = (this.messages.length / 2) * MS_PER_MESSAGE;
     // A stalled process must not fail a script that has little to deliver.
     if (deliveryMs > 1) this.checkTime(deliveryMs);
-    return this.server.channels.countSubscribers(channel);
+    return this.server.channels.countSubscribers(channel, kind);
   }
 
   extend(lateMs: number): number {

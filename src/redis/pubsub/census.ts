@@ -1,12 +1,16 @@
 /** Collects the subscriptions of all nodes for PUBSUB. Nodes that do not answer are left out. */
+
 import type { Peers } from "../../api/peers.ts";
 import { systemClock } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
+import type { ChannelKind, Kind } from "./envelope.ts";
 
 /** The subscribers of each name at this node. */
-type Local = Readonly<Record<"channel" | "pattern", ReadonlyMap<string, ReadonlySet<unknown>>>>;
+type Local = Readonly<Record<Kind, ReadonlyMap<string, ReadonlySet<unknown>>>>;
 
-type Question = readonly ["count", ...channels: string[]] | readonly [keyof Local, prefix: string];
+type Question =
+  | readonly ["count" | "count shard", ...channels: string[]]
+  | readonly [Kind, prefix: string];
 
 export class Census {
   readonly #peers: Peers;
@@ -19,7 +23,7 @@ export class Census {
   }
 
   /** The distinct channels or patterns that have a subscriber and start with `prefix`. */
-  async names(kind: keyof Local, prefix: string): Promise<Set<string>> {
+  async names(kind: Kind, prefix: string): Promise<Set<string>> {
     const answers = await this.#askAll([kind, prefix]);
     const slice = new TimeSlice(systemClock);
     const names = new Set<string>();
@@ -33,8 +37,8 @@ export class Census {
   }
 
   /** The number of subscribers of each channel, without patterns. */
-  async counts(channels: readonly string[]): Promise<number[]> {
-    const answers = await this.#askAll(["count", ...channels]);
+  async counts(channels: readonly string[], kind: ChannelKind = "channel"): Promise<number[]> {
+    const answers = await this.#askAll([kind === "shard" ? "count shard" : "count", ...channels]);
     return channels.map((_, at) => answers.reduce((sum, one) => sum + (Number(one[at]) || 0), 0));
   }
 
@@ -44,8 +48,11 @@ export class Census {
   }
 
   #answer([what, ...words]: readonly string[]): string[] | undefined {
-    if (what === "count") return words.map((name) => `${this.#local.channel.get(name)?.size ?? 0}`);
-    if (what !== "channel" && what !== "pattern") return undefined;
+    if (what === "count" || what === "count shard") {
+      const local = this.#local[what === "count" ? "channel" : "shard"];
+      return words.map((name) => `${local.get(name)?.size ?? 0}`);
+    }
+    if (what !== "channel" && what !== "pattern" && what !== "shard") return undefined;
     const [prefix = ""] = words;
     return [...this.#local[what].keys()].filter((name) => name.startsWith(prefix));
   }

@@ -2,16 +2,18 @@
  * A node's subscriptions. Every message goes to every node, which delivers it to its own
  * subscribers. Names and messages have one character per byte.
  */
+
 import type { Peers } from "../../api/peers.ts";
 import { TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
+import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { type Protocol, ReplyError } from "../reply.ts";
 import { Census } from "./census.ts";
 import { Deliveries } from "./deliveries.ts";
-import { Envelope } from "./envelope.ts";
+import { type ChannelKind, Envelope, type Kind } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
 import { PATTERN_WEIGHT_MAX, Patterns, weightOf } from "./patterns.ts";
 
@@ -27,7 +29,8 @@ export const SENTINEL_CHANNELS: ReadonlySet<string> = new Set([
   "+slave-reconf-done",
 ]);
 
-export type Kind = "channel" | "pattern";
+/** Precedes a shard channel in the list of a script's messages, where no channel has this name. */
+export const SHARD_MARK = SWITCH_MASTER;
 
 export interface Recipient {
   readonly mailbox: Mailbox;
@@ -51,6 +54,7 @@ export class Channels {
   /** The subscribers at this node, by name. */
   readonly local = {
     channel: new Map<string, Set<Recipient>>(),
+    shard: new Map<string, Set<Recipient>>(),
     pattern: new Map<string, Set<Recipient>>(),
   } as const;
   readonly #options: ChannelsOptions;
@@ -62,15 +66,18 @@ export class Channels {
     this.#options = options;
     this.deliveries = new Deliveries(pendingBytes, logger);
     this.census = new Census(peers, this.local);
-    peers.serve("publish", ([channel, message]) => {
+    peers.serve("publish", ([channel, message, kind]) => {
       const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;
-      if (isValid && channel.length <= TEXT_KEY_BYTES_MAX) this.#deliver(channel, message);
+      if (!isValid || channel.length > TEXT_KEY_BYTES_MAX) return undefined;
+      this.#deliver(channel, message, kind === "shard" ? kind : "channel");
       return undefined;
     });
   }
 
   /** Throws unless these names may be used now. For a pattern, `token` is left out. */
-  check(names: readonly string[], token?: Token): void {
+  check(names: readonly string[], token?: Token, kind?: Kind): void {
+    if (kind === "shard" && this.#options.peers.featureLevel < 2)
+      throw needsUpgrade("Shard channels");
     if (this.#options.peers.featureLevel < 1) {
       throw refusal(
         "upgrade_first",
@@ -92,15 +99,15 @@ export class Channels {
   }
 
   /** Like `check`, for a channel that a client or a script publishes to. */
-  checkPublish(channel: string, token?: Token): void {
-    this.check([channel], token);
+  checkPublish(channel: string, token?: Token, kind?: Kind): void {
+    this.check([channel], token, kind);
     if (channel !== SWITCH_MASTER) return;
     throw new ReplyError(`ERR Only nodes publish to ${SWITCH_MASTER}; use another channel.`);
   }
 
   /** Delivers a Sentinel event to this node's subscribers, whatever their prefix. */
   announce(channel: string, message: string): void {
-    this.#visit(channel, new Envelope(channel, message), true);
+    this.#visit("channel", channel, new Envelope(channel, message), true);
   }
 
   /** Disconnects the subscribers of an isolated node, which would otherwise wait forever. */
@@ -109,7 +116,7 @@ export class Channels {
     const reason = peers.isolation;
     if (reason === undefined) return;
     const dropped = new Set<Recipient>();
-    for (const [name, recipients] of [...this.local.channel, ...this.local.pattern]) {
+    for (const [name, recipients] of Object.values(this.local).flatMap((names) => [...names])) {
       // Jedis would reconnect, ask for the master, and move all its connections to this node.
       if (reason === "cut-off" && SENTINEL_CHANNELS.has(name)) continue;
       for (const recipient of recipients) dropped.add(recipient);
@@ -119,14 +126,17 @@ export class Channels {
   }
 
   /** Sends a message to all nodes, and returns how often this node delivered it. See `check`. */
-  publish(channel: string, message: string): number {
-    this.#options.peers.broadcast("publish", [channel, message]);
-    return this.#deliver(channel, message);
+  publish(channel: string, message: string, kind: ChannelKind = "channel"): number {
+    this.#options.peers.broadcast(
+      "publish",
+      kind === "shard" ? [channel, message, kind] : [channel, message],
+    );
+    return this.#deliver(channel, message, kind);
   }
 
   /** Returns what `publish` would, without sending anything. */
-  countSubscribers(channel: string): number {
-    return this.#visit(channel, undefined);
+  countSubscribers(channel: string, kind: ChannelKind = "channel"): number {
+    return this.#visit(kind, channel, undefined);
   }
 
   /**
@@ -179,14 +189,19 @@ export class Channels {
     if (kind === "pattern") held.weight += sign * weightOf(name);
   }
 
-  #deliver(channel: string, message: string): number {
+  #deliver(channel: string, message: string, kind: ChannelKind): number {
     if (this.#subscriptionBytes === 0) return 0;
-    const count = this.#visit(channel, new Envelope(channel, message));
+    const count = this.#visit(kind, channel, new Envelope(channel, message, kind));
     this.deliveries.limit();
     return count;
   }
 
-  #visit(channel: string, envelope: Envelope | undefined, isPublic = false): number {
+  #visit(
+    kind: ChannelKind,
+    channel: string,
+    envelope: Envelope | undefined,
+    isPublic = false,
+  ): number {
     let count = 0;
     const visit = (recipients: Iterable<Recipient> = [], pattern?: string) => {
       for (const { mailbox, client, prefix } of recipients) {
@@ -195,7 +210,8 @@ export class Channels {
         count += 1;
       }
     };
-    visit(this.local.channel.get(channel));
+    visit(this.local[kind].get(channel));
+    if (kind === "shard") return count;
     for (const pattern of this.#patterns.matching(channel)) {
       visit(this.local.pattern.get(pattern), pattern);
     }

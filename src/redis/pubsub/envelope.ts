@@ -2,6 +2,13 @@
 import type { Protocol } from "../reply.ts";
 import { Frame, type Mailbox } from "./mailbox.ts";
 
+/** Shard channels are a second set of names, which no pattern matches. */
+export type ChannelKind = "channel" | "shard";
+export type Kind = ChannelKind | "pattern";
+
+/** How the names of commands and replies start. */
+export const LETTERS = { channel: "", shard: "s", pattern: "p" } as const;
+
 /** A larger message is a frame of its own, so that it is not copied for each matching pattern. */
 const INLINE_BYTES_MAX = 1_024;
 
@@ -16,12 +23,14 @@ function frameOf(bytes: string): Frame {
 export class Envelope {
   readonly #channel: string;
   readonly #message: string;
+  readonly #kind: ChannelKind;
   #body: Frame | undefined;
   #pattern: string | undefined;
   /** By protocol, for `#pattern`. */
   #heads: Partial<Record<Protocol, Frame>> = {};
 
-  constructor(channel: string, message: string) {
+  constructor(channel: string, message: string, kind: ChannelKind = "channel") {
+    this.#kind = kind;
     this.#channel = channel;
     this.#message = message;
   }
@@ -40,7 +49,7 @@ export class Envelope {
   #head(protocol: Protocol, pattern: string | undefined): Frame {
     const kind =
       pattern === undefined
-        ? "3\r\n$7\r\nmessage\r\n"
+        ? `3\r\n${bulkOf(`${LETTERS[this.#kind]}message`)}`
         : `4\r\n$8\r\npmessage\r\n${bulkOf(pattern)}`;
     const head = `${protocol === 3 ? ">" : "*"}${kind}${bulkOf(this.#channel)}`;
     if (this.#message.length <= INLINE_BYTES_MAX) return frameOf(head + bulkOf(this.#message));

@@ -1,8 +1,10 @@
 /** One connection's subscriptions. */
+
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { echoed, joined, nil, type Protocol, type Reply, ReplyError } from "../reply.ts";
-import { type Channels, type Kind, prefixOf, type Recipient } from "./channels.ts";
+import { type Channels, prefixOf, type Recipient } from "./channels.ts";
+import { type Kind, LETTERS } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
 
 export const SUBSCRIPTIONS_MAX = 100_000;
@@ -16,7 +18,11 @@ interface Owner {
 export class Subscriber implements Recipient {
   readonly client: Owner;
   readonly mailbox: Mailbox;
-  readonly names = { channel: new Set<string>(), pattern: new Set<string>() } as const;
+  readonly names = {
+    channel: new Set<string>(),
+    shard: new Set<string>(),
+    pattern: new Set<string>(),
+  } as const;
   readonly held = { bytes: 0, weight: 0 };
   prefix = "";
   readonly #channels: Channels;
@@ -30,7 +36,7 @@ export class Subscriber implements Recipient {
   }
 
   get count(): number {
-    return this.names.channel.size + this.names.pattern.size;
+    return this.names.channel.size + this.names.shard.size + this.names.pattern.size;
   }
 
   /** Subscribes to the names one by one, and yields each confirmation. Throws at a limit. */
@@ -67,7 +73,7 @@ export class Subscriber implements Recipient {
 
   /** Ends all subscriptions without confirming it. */
   clear(): void {
-    for (const kind of ["channel", "pattern"] as const) {
+    for (const kind of ["channel", "shard", "pattern"] as const) {
       for (const name of this.names[kind]) this.#channels.delete(kind, name, this);
       this.names[kind].clear();
     }
@@ -96,11 +102,12 @@ export class Subscriber implements Recipient {
 
   #confirmation(kind: Kind, verb: string, name: string | undefined): Reply {
     const { protocol } = this.client;
+    const shards = this.names.shard.size;
     return joined([
       protocol === 3 ? ">3\r\n" : "*3\r\n",
-      echoed(kind === "pattern" ? `p${verb}` : verb),
+      echoed(LETTERS[kind] + verb),
       name === undefined ? nil(protocol) : echoed(name),
-      `:${this.count}\r\n`,
+      `:${kind === "shard" ? shards : this.count - shards}\r\n`,
     ]);
   }
 }

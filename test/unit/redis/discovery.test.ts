@@ -30,7 +30,11 @@ async function three({ areWorkers = false, withoutPort = "", isLocal = false } =
       peers,
       clock,
       channels: {
-        local: { channel: new Map([["+switch-master", new Set<never>()]]), pattern: new Map() },
+        local: {
+          channel: new Map([["+switch-master", new Set<never>()]]),
+          shard: new Map(),
+          pattern: new Map(),
+        },
         announce: (channel, message) => void events.push(`${channel} ${message}`),
       },
     });
