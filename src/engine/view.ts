@@ -23,11 +23,12 @@ import {
 import { covers } from "../entries/internal-keys.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
-import { bytesOf, type PresentValue } from "../entries/value.ts";
+import { bytesOf, isCollection, type PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
+import { createDraft, type Draft } from "./types/draft.ts";
 import { Work } from "./work.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
@@ -92,6 +93,7 @@ export class View {
   readonly #writes = new ByKey<Write>();
   /** Entries that were read from the replica, so that a large value is decoded only once. */
   #read: ByKey<Entry> | undefined;
+  #drafts: Map<string, Draft> | undefined;
   #clockMs: number | undefined;
   /** The bytes of the values that were read or written, which is a measure of the work done. */
   touchedBytes = 0;
@@ -199,6 +201,37 @@ export class View {
     if (plain !== undefined) return plain;
     this.touchedBytes += item.valueBytes;
     return bytesOf(this.get(item.key) ?? {});
+  }
+
+  /** Like `bytesOf`. Returns undefined if the key is absent, and throws for a collection. */
+  string(key: string): string | TextBytes | undefined {
+    const drafted = this.#drafts?.get(key)?.bytes();
+    if (drafted !== undefined) return drafted;
+    const item = this.live(this.outline(key));
+    if (isCollection(item?.type)) throw wrongType(key);
+    this.checkTouched();
+    return item && this.bytesOf(item);
+  }
+
+  /**
+   * Writes a string, padded with zeros to at least this length, and keeps its TTL. The caller may
+   * change the returned bytes until the key is used again.
+   */
+  edit(key: string, least = 0): TextBytes {
+    this.addsFirst ||= !this.isRemoving;
+    const earlier = this.#drafts?.get(key);
+    const drafted = earlier?.bytes(least);
+    if (drafted !== undefined) return drafted;
+    const old = this.string(key) ?? "";
+    const length = Math.max(least, old.length);
+    this.touchedBytes += length;
+    this.checkTouched();
+    const { expiresAtMs } = earlier?.write ?? this.live(this.outline(key)) ?? {};
+    const draft = createDraft(key, old, length, expiresAtMs);
+    this.work.wrote("keys", this.#write(draft.write), key.length + length);
+    this.#drafts ??= new Map();
+    this.#drafts.set(key, draft);
+    return draft.bytes() as TextBytes;
   }
 
   /** Returns undefined for a tombstone or a key that has expired. */
@@ -330,6 +363,7 @@ export class View {
 
   #write(write: Write): boolean {
     checkWritable(write.key);
+    this.#drafts?.delete(write.key);
     return this.#writes.set(write);
   }
 

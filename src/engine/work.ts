@@ -5,7 +5,7 @@
 import type { ReadSource } from "../api/proposer.ts";
 import { roundBytes } from "../base/bytes.ts";
 import { type KvError, refusal } from "../base/errors.ts";
-import { madeProgress } from "../base/progress.ts";
+import { madeProgress, STEP_BYTES } from "../base/progress.ts";
 import { utf8Length } from "../base/utf8.ts";
 import { bodyLength } from "../entries/body.ts";
 import type { Write } from "../entries/entry.ts";
@@ -24,6 +24,7 @@ const LIMITS = {
   },
   members: { max: 1_000_000, old: 50_000, does: "writes", of: "members", advice: "split it" },
   keys: { max: 1_000_000, old: 100_000, does: "writes", of: "keys", advice: "split it" },
+  scans: { max: 2 ** 31, old: 2 ** 27, does: "examines", of: "bytes", advice: "split it" },
 } as const;
 
 /** Leaves room in a frame for the other requests of the batch. */
@@ -47,6 +48,7 @@ export class Work {
   #membersWritten = 0;
   #keysWritten = 0;
   #membersChanged = 0;
+  #scannedBytes = 0;
   #steps = 0;
   #seen: SeenSet | undefined;
 
@@ -68,6 +70,13 @@ export class Work {
   readMember(id: string, name: string | number | undefined): void {
     this.#check("reads", ++this.membersRead);
     if (this.#step() && name !== undefined) this.#see("members", id, name);
+  }
+
+  /** Counts bytes of a string that take time to examine, but no memory. */
+  scanned(bytes: number): void {
+    this.#scannedBytes += bytes;
+    this.#check("scans", this.#scannedBytes);
+    madeProgress(Math.ceil(bytes / STEP_BYTES));
   }
 
   foundKey(key: string): void {

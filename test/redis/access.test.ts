@@ -17,7 +17,7 @@ const { tokens } = credentials;
 const ca = credentials.authority.cert;
 const WRITES = new RegExp(
   "^(p?set|mset|get(set|del|ex)|append|del|unlink|incr|decr|p?expire(at)? |persist|flush|" +
-    "s?publish|rename|copy|move|script (flush|kill))",
+    "bitop|bitfield |pfadd|pfmerge|s?publish|rename|copy|move|script (flush|kill))",
 );
 const LINES = Object.entries(COMMANDS)
   .filter(
@@ -52,7 +52,8 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
   const forbidden = LINES.filter((line) => {
     if (/^slowlog (get|len|reset)/.test(line)) return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
-    if (/^(getrange|substr|touch|memory usage|p?expiretime) /.test(line)) return true;
+    if (/^(getbit|bit\w+|pfcount|getrange|substr|touch|memory usage|p?expiretime) /.test(line))
+      return true;
     if (/^(flush|script)/.test(line)) return line.startsWith("script flush");
     return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
   });

@@ -1,9 +1,11 @@
 /** All commands, and a line of documentation for each. */
 import type { Commands } from "../client.ts";
+import { BITMAPS } from "./bitmaps.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
 import { FLUSHES } from "./flush.ts";
 import { HASHES } from "./hashes.ts";
+import { HYPERLOGLOGS } from "./hyperloglogs.ts";
 import { INFO } from "./info.ts";
 import { KEYS, MEMORY } from "./keys.ts";
 import { LISTS } from "./lists.ts";
@@ -44,6 +46,8 @@ export const COLLECTION_COMMANDS: Commands = {
 export const CATALOG: Commands = {
   ...STRINGS,
   ...COUNTERS,
+  ...BITMAPS,
+  ...HYPERLOGLOGS,
   ...EXPIRY,
   ...SCANS,
   ...TRANSACTIONS,
@@ -90,6 +94,21 @@ export const MANUAL: Readonly<Record<string, string>> = {
 1.0.0 INCRBY key increment: Adds an integer to a counter.
 1.0.0 DECRBY key decrement: Subtracts an integer from a counter.
 2.6.0 INCRBYFLOAT key amount: Adds a decimal number to a value.`,
+
+  bitmap: `
+2.2.0 GETBIT key offset: Returns one bit of a value.
+2.2.0 SETBIT key offset value: Stores one bit and returns the one it replaces.
+2.6.0 BITCOUNT key [start end [BYTE | BIT]]: Counts the bits that are 1.
+2.8.7 BITPOS key bit [start [end [BYTE | BIT]]]: Returns the offset of the first 0 or 1.
+2.6.0 BITOP operation destination key [key ...]: Stores the AND, OR, XOR or NOT of values.
+3.2.0 BITFIELD key [<GET encoding offset | SET encoding offset value | INCRBY encoding offset
+  increment | OVERFLOW mode> [operation ...]]: Reads and changes integers within a value.
+6.0.0 BITFIELD_RO key [GET encoding offset [GET encoding offset ...]]: Reads integers in a value.`,
+
+  hyperloglog: `
+2.8.9 PFADD key [element [element ...]]: Records elements in a HyperLogLog.
+2.8.9 PFCOUNT key [key ...]: Estimates how many distinct elements the keys have recorded together.
+2.8.9 PFMERGE destination [source [source ...]]: Adds other HyperLogLogs to the first.`,
 
   hash: `
 2.0.0 HGET key field: Returns a field's value.

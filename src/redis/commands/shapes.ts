@@ -1,6 +1,7 @@
 /** Building blocks for the commands. */
 
 import type { Inspect, KeyTest, Operation } from "../../api/operations.ts";
+import type { View } from "../../engine/view.ts";
 import { bytesOf, isCollection, type Value } from "../../entries/value.ts";
 import { toKey } from "../arguments.ts";
 import type {
@@ -25,6 +26,13 @@ export function counted(found: Found | undefined, { server: { counts } }: Sessio
   if (found?.value === undefined) counts.misses += 1;
   else counts.hits += 1;
   return found ?? {};
+}
+
+/** Reads a string without copying it, and counts that as a hit or a miss. */
+export function readString(name: string | undefined, session: Session, view: View) {
+  const bytes = view.string(toKey(name, session));
+  session.server.counts[bytes === undefined ? "misses" : "hits"] += 1;
+  return bytes;
 }
 
 /** With a `fact`, that is all it reads of the value. */

@@ -9,6 +9,8 @@ export interface RandomCommands {
   readonly command: Words;
   /** Commands that would wait outside MULTI. */
   readonly blocking?: Words;
+  /** Replaces the commands for any type that are mixed in. */
+  readonly generic?: Words;
   /** Reads everything in the key. */
   readonly dump: (key: string) => string;
   /** By command, how many bulk strings form one item of a reply that has no defined order. */
