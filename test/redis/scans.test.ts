@@ -29,3 +29,14 @@ test("other clients are served between the commands of a pipeline of scans", asy
   expect(distinct).toContain("*0\r\n");
   expect(distinct.size).toBeGreaterThan(5);
 });
+
+test("a scan of a small set continues after the set has grown", async () => {
+  using wire = dial(await nodes.alone());
+  const names = times(40, (index) => `old${index}`);
+  await wire.ask(["SADD", "set", ...names]);
+  const first = await wire.ask("SSCAN set 0");
+  expect(first.match(/old/g)).toHaveLength(10);
+  await wire.ask(["SADD", "set", ...times(200, String)]);
+  const rest = await wire.ask(`SSCAN set ${first.split("\r\n")[2]} COUNT 999`);
+  expect((first + rest).match(/old\d+/g)?.toSorted()).toEqual(names.sort());
+});

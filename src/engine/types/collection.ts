@@ -307,13 +307,20 @@ export class Collection {
    * on one of its pages. Not for lists and streams.
    */
   scan(cursor: number, count: number): MemberPage {
-    const prefix = this.#prefix;
-    if (prefix === "") return { members: this.slice(), cursor: 0 };
+    if (this.#id === "") return { members: [], cursor: 0 };
+    const prefix = prefixOf(this.#id);
+    const first = prefix + toDigits(cursor, SLOT_LENGTH);
+    // Packed members are scanned under the keys that they would get if the collection grew.
+    const packed =
+      this.#packed && new Map(this.slice().map((one) => [memberKey(prefix, one.name), one]));
+    const ahead = packed
+      ? [...packed.keys()].filter((key) => key >= first).sort()
+      : this.#view.memberKeysFrom(first);
     const slotOf = (key: string) =>
       fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
     const keys = new Set<string>();
     let [last, next] = [-1, 0];
-    for (const key of this.#view.memberKeysFrom(prefix + toDigits(cursor, SLOT_LENGTH))) {
+    for (const key of ahead) {
       if (!key.startsWith(prefix)) break;
       const slot = slotOf(key);
       if (keys.size >= count && slot !== last) {
@@ -326,7 +333,8 @@ export class Collection {
     for (const key of this.#view.pending.keysOf(prefix)) {
       if (slotOf(key) >= cursor && (next === 0 || slotOf(key) < next)) keys.add(key);
     }
-    return { members: [...keys].flatMap((key) => this.#read(key) ?? []), cursor: next };
+    const members = [...keys].flatMap((key) => packed?.get(key) ?? this.#read(key) ?? []);
+    return { members, cursor: next };
   }
 
   get #order(): MemberOrder {

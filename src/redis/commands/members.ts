@@ -13,8 +13,9 @@ import { bulks, echoed, integer, joined, nil, type Reply, ReplyError } from "../
 import { scanOptionsOf, toCursor } from "./scan.ts";
 import { reads, writes } from "./shapes.ts";
 
-/** Redis returns a collection of up to this size in one page of a scan. */
+/** Up to these sizes, Redis keeps a collection in a compact form, which it scans in one page. */
 const SMALL_SIZE = 128;
+const SMALL_BYTES = 64;
 const PAGE_SIZE_MAX = 25_000;
 
 /** Opens the collection that an argument names. Throws if the key has another type. */
@@ -64,8 +65,19 @@ export function scanning(
 
 function pageOf(collection: Collection, cursor: number, count: number): MemberPage {
   if (cursor >= SLOTS) return { members: [], cursor: 0 };
-  if (collection.size > SMALL_SIZE) return collection.scan(cursor, count);
-  return { members: allOf(collection), cursor: 0 };
+  const isOnePage =
+    collection.size <= SMALL_SIZE &&
+    ((cursor === 0 && collection.size <= count) || isCompact(collection));
+  return isOnePage ? { members: allOf(collection), cursor: 0 } : collection.scan(cursor, count);
+}
+
+function isCompact(collection: Collection): boolean {
+  for (let rank = 0; rank < collection.length; rank++) {
+    const { name } = collection.at(rank, false);
+    if (Math.max(name.length, collection.lengthOf(name) ?? 0) > SMALL_BYTES) return false;
+    if (collection.type === "set" && !/^-?\d+$/.test(name)) return false;
+  }
+  return true;
 }
 
 export function nameOf({ name }: CollectionMember): string {

@@ -9,7 +9,8 @@ import { type GroupNode, type KvnodeProcess, startKvnode } from "../../support/k
 import { SEED } from "../../support/seed.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { hasRedis70, portOf, redisNodes } from "../nodes.ts";
-import { Wire } from "../wire.ts";
+import { times, Wire } from "../wire.ts";
+import { BITMAPS, HYPERLOGLOGS } from "./bits.ts";
 import { HASHES } from "./hashes.ts";
 import { LISTS } from "./lists.ts";
 import { key, LONG, line, of, often, type RandomCommands } from "./random-lines.ts";
@@ -19,6 +20,8 @@ import { STREAM_GROUPS } from "./stream-groups.ts";
 import { STREAMS } from "./streams.ts";
 
 const TYPES: Readonly<Record<string, RandomCommands>> = {
+  bitmaps: BITMAPS,
+  HyperLogLogs: HYPERLOGLOGS,
   hashes: HASHES,
   sets: SETS,
   lists: LISTS,
@@ -48,11 +51,11 @@ const GENERIC = fc.oneof(
 );
 
 function linesOf(
-  { command, blocking = command, dump }: RandomCommands,
+  { command, blocking = command, generic = GENERIC, dump }: RandomCommands,
   seed: number,
   numRuns: number,
 ) {
-  const any = fc.oneof(often(command, 12), often(GENERIC, 1));
+  const any = fc.oneof(often(command, 12), often(generic, 1));
   const inScript = line(of("EVAL return(redis.pcall(unpack(ARGV))) 0"), command);
   const block = fc.oneof(
     fc.array(any),
@@ -128,6 +131,47 @@ describe.skipIf(!hasRedis)("random commands get the replies of Redis 7.0", () =>
   });
 
   afterAll(() => redis.kill("SIGKILL"));
+
+  test("HyperLogLogs have the same bytes, and each server continues the other's", async () => {
+    using theirs = new Wire(redisPort);
+    using ours = new Wire(portOf(places.follower));
+    const valueAt = async (wire: Wire) =>
+      (await wire.ask("GET log")).replace(/.*\r\n/, "").slice(0, -2);
+    for (const size of [0, 1, 30, 1_000, 500, 300, 9_000, 90_000]) {
+      const lines = [["PFADD", "log", ...times(size, (at) => `${size}:${at}`)], "PFCOUNT log"];
+      expect(await ours.oneByOne(lines)).toEqual(await theirs.oneByOne(lines));
+      const [found, expected] = [await valueAt(ours), await valueAt(theirs)];
+      expect(found.slice(16)).toBe(expected.slice(16));
+      await Promise.all([ours.ask(["SET", "log", expected]), theirs.ask(["SET", "log", found])]);
+      expect(await ours.ask("PFCOUNT log")).toBe(await theirs.ask("PFCOUNT log"));
+    }
+  });
+
+  test.each([
+    ["SSCAN k", "SADD k #"],
+    ["SSCAN k", "SADD k m#"],
+    ["HSCAN k", "HSET k m# v"],
+    ["HSCAN k", "HSET k m# LONG"],
+    ["ZSCAN k", "ZADD k 1 m#"],
+    ["ZSCAN k", "ZADD k 1 LONG#"],
+    ["SCAN", "SET m# v"],
+  ])("%s after %s respects COUNT if Redis does", async (scan, add) => {
+    async function scanned(port: number, size: number) {
+      using wire = new Wire(port);
+      const lines = times(size, (at) => add.replace("#", `${at}`).replace("LONG", "x".repeat(65)));
+      await wire.pipelined(["FLUSHALL", ...lines]);
+      const pages: string[][] = [];
+      for (let cursor = "0"; cursor !== "0" || pages.length === 0; ) {
+        const [next = "", page = ""] = itemsOf(await wire.ask(`${scan} ${cursor} COUNT 3`));
+        cursor = next.split("\r\n")[1] ?? "0";
+        pages.push(itemsOf(page));
+      }
+      return { isPaged: pages.length > 1, items: pages.flat().sort() };
+    }
+    for (const size of [25, 100, 600]) {
+      expect(await scanned(portOf(places.follower), size)).toEqual(await scanned(redisPort, size));
+    }
+  });
 
   // A long name soon gives each member its own entry. Without any, a collection stays packed.
   test.each([
