@@ -9,7 +9,7 @@
  *   {"keyBase64":"/w==","db":0,…}     an entry or a collection with a binary key
  *   {"in":"H…","member":{"field":"f","value":"v"}}     a member of the collection with this ID
  *   {"in":"H…","removed":"Zg=="}                       its `shortName` in base64
- *   {"db":0,"key":"c","type":"hash","id":"H…"}         may have "ends", and a stream "lastId"
+ *   {"db":0,"key":"c","type":"hash","id":"H…"}         may have "ends", and a stream its history
  *   {"reset":true}                    discard all entries above
  *   {"moment":4000,"entries":3,"resets":1,"sha256":"…"}
  *
@@ -23,7 +23,8 @@
  * Format 2 adds the lines with "db" or "in". A store that has only strings in database 0 when the
  * backup starts declares format 1, which earlier releases read. If such a line follows after all,
  * they still refuse the backup before they write anything, because `entries` does not count it.
- * In the same way, 0.3 refuses a backup that has lines with "keyBase64", which `binary` counts.
+ * In the same way, 0.3 refuses a backup that has lines with "keyBase64", which `binary` counts,
+ * or members of a stream with "group", which `groups` counts.
  */
 export const BACKUP_FORMAT = 2;
 
@@ -45,6 +46,10 @@ export function isMemberLine(line: string): boolean {
   return line.startsWith('{"in":');
 }
 
+export function isGroupLine(line: string): boolean {
+  return /^\{"in":"(?:[^"\\]|\\.)*","member":\{"group":/.test(line);
+}
+
 export interface BackupHead {
   readonly kvnode: "backup";
   readonly format: number;
@@ -63,8 +68,9 @@ export interface BackupEnd {
   readonly others?: number;
   /** The same for "keyBase64". */
   readonly binary?: number;
-  /** The same for "in". */
+  /** The same for "in", without the group records of streams, which `groups` counts. */
   readonly members?: number;
+  readonly groups?: number;
   /** How many of those lines are resets. */
   readonly resets: number;
   /** The hex checksum of all bytes before this line. */

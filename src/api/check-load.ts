@@ -1,7 +1,7 @@
 /** The checks of a `load` operation, whether a client or another node has sent it. */
 import { refusal } from "../base/errors.ts";
 import { isWellFormed, partsOf } from "../entries/collections/member-json.ts";
-import { isIdName } from "../entries/collections/stream-entry.ts";
+import { loadedHistory } from "../entries/collections/stream-history.ts";
 import type { Load } from "./operations.ts";
 import { checkValueBytes } from "./transaction.ts";
 
@@ -9,7 +9,7 @@ import { checkValueBytes } from "./transaction.ts";
 export function checkLoad(load: Load, maxValueBytes: number): Load {
   const { type, members, lastId } = load;
   const isValid = members.every((member) => isWellFormed(type, member));
-  if (!isValid || (lastId !== undefined && !isIdName(lastId))) {
+  if (!isValid || !loadedHistory(lastId).isValid) {
     throw refusal("invalid_request", "A member is malformed; clients should use the HTTP API.");
   }
   for (const member of members) {

@@ -116,7 +116,7 @@ export interface Load {
   readonly members: readonly CollectionMember[];
   /** Whether the key is deleted first, whatever it holds. */
   readonly replaces: boolean;
-  /** A stream's last ID is raised to this one, which has the form of a member's name. */
+  /** A stream's history is raised to this one; see `loadedHistory`. */
   readonly lastId: string | undefined;
   /** Undefined keeps the TTL. */
   readonly ttlMs: TimeToLive | undefined;

@@ -5,6 +5,7 @@
 
 import { COLLECTION_TYPES } from "../../base/collection-types.ts";
 import { isObject } from "../../base/json-text.ts";
+import { HISTORY_FIELDS } from "../../entries/collections/stream-history.ts";
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -76,7 +77,7 @@ function etcdDocument(object: JsonObject): JsonDocument | undefined {
 }
 
 function ambiguousDocument(object: JsonObject): JsonDocument | undefined {
-  const fields = "members" in object ? ["type", "members", "lastId"] : ["value", "base64"];
+  const fields = "members" in object ? ["type", "members", ...HISTORY_FIELDS] : ["value", "base64"];
   const isEntry =
     isCollection(object) || hasOnly(object, ["key", "keyBase64", "ttl", "version", ...fields]);
   if (isRecord(object) && isEntry) {

@@ -9,8 +9,14 @@ import {
   hasPositions,
 } from "../../base/collection-types.ts";
 import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
-import { memberFromJson } from "../../entries/collections/member-json.ts";
-import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
+import { parentOf } from "../../entries/collections/group-records.ts";
+import { exampleFor, isRecord, memberFromJson } from "../../entries/collections/member-json.ts";
+import {
+  HISTORY_FIELDS,
+  HISTORY_RULE,
+  historyFromJson,
+  readHistory,
+} from "../../entries/collections/stream-history.ts";
 import type { Contents } from "../transfer/operations.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { foreignEntry, foreignStoreOf } from "./foreign-records.ts";
@@ -163,7 +169,7 @@ function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefine
 }
 
 /** The last three are in the response of `GET /kv/{key}`. */
-const COLLECTION_FIELDS = ["type", "members", "lastId", "size", "offset", "next"];
+const COLLECTION_FIELDS = ["type", "members", ...HISTORY_FIELDS, "size", "offset", "next"];
 
 type Fail = (problem: string) => Error;
 
@@ -183,36 +189,40 @@ function readContents(record: JsonRecord, fail: Fail): Contents {
   }
   const highest = checkMembers(type, listed, fail);
   const members = listed.map((json) => JSON.stringify(json));
-  const lastId = fieldOf(record, "lastId");
-  if (lastId === null) return { type, members };
-  const name = hasIds(type) ? idNameFromJson(lastId) : undefined;
-  if (name === undefined || name < highest) {
-    throw fail(
-      '"lastId" is only for a stream, and must be an ID no lower than those of its members.',
-    );
-  }
-  return { type, members, lastId: lastId as string };
+  const history = readHistory(record.fields);
+  const lastId = historyFromJson(type, history);
+  if (lastId === null) throw fail(`${HISTORY_RULE}.`);
+  if (lastId && lastId < highest)
+    throw fail('"lastId" must be no lower than those of its members.');
+  return { type, members, ...history };
 }
 
-/** Returns the highest name. */
+/** Returns the highest name, apart from those of group records. */
 function checkMembers(type: CollectionType, listed: readonly unknown[], fail: Fail): string {
   const numbers = new Map<string, number>();
+  const parents = new Map<string | undefined, number>();
   let highest = "";
   for (const [at, json] of listed.entries()) {
-    const name = memberFromJson(type, json)?.name;
+    const member = memberFromJson(type, json);
     // JSON.stringify would turn a score that overflows into null.
     const isHuge = Math.abs((json as { score?: number } | null)?.score ?? 0) === Infinity;
-    if (name === undefined || (hasPositions(type) && name !== "") || isHuge) {
+    if (member === undefined || (hasPositions(type) && member.name !== "") || isHuge) {
       const found = quote(JSON.stringify(json));
-      throw fail(`member ${at + 1} must look like ${DESCRIPTORS[type].example}, but is ${found}.`);
+      throw fail(`member ${at + 1} must look like ${exampleFor(type, json)}, but is ${found}.`);
     }
     if (hasPositions(type)) continue;
+    const { name } = member;
     const first = numbers.get(name);
     if (first !== undefined) {
       throw fail(`member ${at + 1} repeats member ${first}; keep only one of them.`);
     }
     numbers.set(name, at + 1);
-    if (name > highest) highest = name;
+    if (isRecord(type, member)) parents.set(parentOf(member), at + 1);
+    else if (name > highest) highest = name;
+  }
+  for (const [parent, number] of parents) {
+    if (parent === undefined || numbers.has(parent)) continue;
+    throw fail(`member ${number} names a group or consumer that is not a member; add it.`);
   }
   return highest;
 }

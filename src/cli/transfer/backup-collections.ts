@@ -3,14 +3,17 @@
  * end, or whether it is still there, so a pass over the backup finds that out first. It remembers
  * each collection, and the members that were removed while the backup was made, but no others.
  */
+
 import { isMemberLine } from "../../api/backup.ts";
+import { parentOf } from "../../entries/collections/group-records.ts";
+import { shortName } from "../../entries/collections/member-entry.ts";
+import { isRecord, memberFromJson } from "../../entries/collections/member-json.ts";
 import {
   type BackupCollection,
   type BackupEntry,
   type BackupMember,
   readBackupEntry,
   readBackupMember,
-  shortNameOf,
   ttlAt,
 } from "./backup-format.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
@@ -52,8 +55,7 @@ export class BackupCollections {
     const { id, member } = readBackupMember(line);
     const planned = this.#byId.get(id);
     if (planned === undefined || member === undefined) return;
-    const removedAt = this.#removedAt.get(id)?.get(shortNameOf(planned.type, member)) ?? 0;
-    if (removedAt > number) return;
+    if (this.#isRemovedAfter(number, planned, member)) return;
     const { members, units } = this.#waitingSize;
     if (members === CHUNK_MAX.members || units + member.length > CHUNK_MAX.units) {
       yield* this.#flush();
@@ -71,8 +73,17 @@ export class BackupCollections {
     for (const planned of this.#byKey.values()) {
       const { ttl, lastId, isStarted } = planned;
       if ((ttl ?? lastId) === undefined && isStarted) continue;
-      yield loadOperation(planned, { members: [], isFirst: !isStarted, ttl, lastId });
+      yield loadOperation(planned, { ...planned, members: [], isFirst: !isStarted });
     }
+  }
+
+  #isRemovedAfter(number: number, { id, type }: Planned, text: string): boolean {
+    const lines = this.#removedAt.get(id);
+    const member = lines && memberFromJson(type, JSON.parse(text));
+    if (lines === undefined || member === undefined) return false;
+    // An entry that was pending for a deleted consumer would bring that consumer back.
+    const names = [member.name, isRecord(type, member) ? parentOf(member) : undefined];
+    return names.some((name) => name !== undefined && (lines.get(shortName(name)) ?? 0) > number);
   }
 
   #planKey(entry: BackupEntry, momentMs: number): void {

@@ -8,9 +8,8 @@ import type { CollectionType } from "../../base/collection-types.ts";
 import { UsageError } from "../../base/exit-code.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { parseObject } from "../../client/exchange.ts";
-import { shortName } from "../../entries/collections/member-entry.ts";
-import { memberFromJson } from "../../entries/collections/member-json.ts";
 import { ID_LENGTH, typeOfId } from "../../entries/collections/metadata.ts";
+import type { HistoryJson } from "../../entries/collections/stream-history.ts";
 import { count } from "../output.ts";
 
 export interface BackupEntry {
@@ -24,10 +23,9 @@ export interface BackupEntry {
   readonly collection?: BackupCollection;
 }
 
-export interface BackupCollection {
+export interface BackupCollection extends HistoryJson {
   readonly id: string;
   readonly type: CollectionType;
-  readonly lastId?: string;
 }
 
 export interface BackupMember {
@@ -67,10 +65,6 @@ export function readBackupMember(line: string): BackupMember {
 
 export function typeOfBackupId(id: string): CollectionType {
   return typeOfId(id.slice(-ID_LENGTH));
-}
-
-export function shortNameOf(type: CollectionType, member: string): string {
-  return shortName(memberFromJson(type, JSON.parse(member))?.name ?? "");
 }
 
 /**
@@ -133,8 +127,8 @@ export class BackupCheck {
   }
 
   /**
-   * Returns the trailer line, with the keys of all databases in `entries`. Throws CommandError if
-   * it is missing or does not match the content.
+   * Returns the trailer line, with the keys of all databases in `entries` and group records in
+   * `members`. Throws CommandError if it is missing or does not match the content.
    */
   end(): BackupEnd {
     if (this.#last.length === 0) throw this.#wrong("is empty: check the command that produced it");
@@ -146,13 +140,14 @@ export class BackupCheck {
     // The checksum does not cover the last line, whose counts decide what is restored.
     const { lines, resets } = this.#seen;
     const others = (end.others ?? 0) + (end.binary ?? 0);
-    const entries = lines - 1 - (end.members ?? 0);
+    const members = (end.members ?? 0) + (end.groups ?? 0);
+    const entries = lines - 1 - members;
     const fits =
       end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);
     if (!fits || end.sha256 !== this.#checksum.copy().digest("hex")) {
       throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
-    return { ...end, entries } as BackupEnd;
+    return { ...end, entries, ...(members > 0 && { members }) } as BackupEnd;
   }
 
   #readHead(bytes: Buffer): BackupHead {

@@ -78,8 +78,8 @@ function* objectTexts(entry: StoredEntry): Generator<string> {
     yield `${head},${fieldsOf(entry).replace(/[\r\n]+/g, " ")}}`;
     return;
   }
-  const { type, lastId, members } = collection;
-  yield `${JSON.stringify({ ...keyFields(key), type, lastId, ttl }).slice(0, -1)},"members":[`;
+  const { members, ...about } = collection;
+  yield `${JSON.stringify({ ...keyFields(key), ...about, ttl }).slice(0, -1)},"members":[`;
   for (const [index, member] of members.entries()) yield index === 0 ? member : `,${member}`;
   yield "]}";
 }

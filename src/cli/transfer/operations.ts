@@ -1,14 +1,15 @@
 /** Turns entries into the operations of batches: a `put`, or the `load`s of a collection. */
+
 import type { CollectionType } from "../../base/collection-types.ts";
 import { memberFromJson, partsOf } from "../../entries/collections/member-json.ts";
+import { type HistoryJson, historyIn } from "../../entries/collections/stream-history.ts";
 import { sizeOf } from "../../entries/value.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
 
-export interface Contents {
+export interface Contents extends HistoryJson {
   readonly type: CollectionType;
   /** As JSON text, in order; see entries/collections/member-json.ts. */
   readonly members: readonly string[];
-  readonly lastId?: string | undefined;
 }
 
 export interface StoredEntry {
@@ -41,19 +42,19 @@ export interface Target {
   readonly type: CollectionType;
 }
 
-export interface Chunk {
+export interface Chunk extends HistoryJson {
   /** As JSON text. */
   readonly members: readonly string[];
   /** The first chunk replaces the key. */
   readonly isFirst: boolean;
-  /** These belong in the last chunk, so that a collection does not expire while it is written. */
+  /** Like the history, it belongs in the last chunk, so that the key does not expire earlier. */
   readonly ttl?: string | undefined;
-  readonly lastId?: string | undefined;
 }
 
 export function loadOperation({ db, key, type }: Target, chunk: Chunk): BulkOperation {
-  const { members, isFirst, ttl, lastId } = chunk;
-  const head = JSON.stringify({ load: key, type, replace: isFirst || undefined, lastId, ttl });
+  const { members, isFirst, ttl } = chunk;
+  const replace = isFirst || undefined;
+  const head = JSON.stringify({ load: key, type, replace, ...historyIn(chunk), ttl });
   const text = `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
   return { db, key, text, members: members.length, continues: !isFirst };
 }
@@ -61,12 +62,13 @@ export function loadOperation({ db, key, type }: Target, chunk: Chunk): BulkOper
 /** The operations must be applied in order. There is at least one. */
 export function* loadOperations(
   entry: Omit<Target, "type"> & { readonly ttl?: string | undefined },
-  { type, members: all, lastId }: Contents,
+  { type, members: all, ...history }: Contents,
 ): Generator<BulkOperation> {
   const target = { ...entry, type };
   let isFirst = true;
   for (const { members, isLast } of chunksOf(all)) {
-    yield loadOperation(target, { members, isFirst, ...(isLast && { ttl: entry.ttl, lastId }) });
+    const last = isLast && { ttl: entry.ttl, ...history };
+    yield loadOperation(target, { members, isFirst, ...last });
     isFirst = false;
   }
 }

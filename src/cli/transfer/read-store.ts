@@ -1,4 +1,5 @@
 /** Reads all entries for an export: from a backup or, for a token with a prefix, page by page. */
+
 import { isEntryLine, isMemberLine } from "../../api/backup.ts";
 import { pushAll } from "../../base/arrays.ts";
 import { isBinaryKey, keyIn, keyToBase64Url } from "../../base/binary-keys.ts";
@@ -7,6 +8,7 @@ import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import type { Query } from "../../client/keys.ts";
 import { type CollectionMember, shortName } from "../../entries/collections/member-entry.ts";
 import { memberFromJson, memberToJson } from "../../entries/collections/member-json.ts";
+import { historyIn } from "../../entries/collections/stream-history.ts";
 import { selectedDatabase } from "../database.ts";
 import { linesOf } from "../input.ts";
 import { ForbiddenError } from "../nodes/errors.ts";
@@ -147,12 +149,12 @@ class GatheredMembers {
   }
 
   /** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
-  take({ id, type, lastId }: BackupCollection): Contents {
+  take({ id, type, ...rest }: BackupCollection): Contents {
     const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
     const members = [...(this.#members.get(id)?.values() ?? [])]
       .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
       .map((member) => JSON.stringify(memberToJson(type, member)));
     this.#members.delete(id);
-    return { type, members, lastId };
+    return { type, members, ...historyIn(rest) };
   }
 }

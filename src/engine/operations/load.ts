@@ -3,10 +3,15 @@
 import type { Load } from "../../api/operations.ts";
 import { BYTE_STRING, constant, FLAG, fields, list, oneOf, optional } from "../../base/codec.ts";
 import { COLLECTION_TYPES, hasIds, hasPositions } from "../../base/collection-types.ts";
+import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
-import { idOfName, nameOfId } from "../../entries/collections/stream-entry.ts";
+import { isRecord } from "../../entries/collections/member-json.ts";
+import { idOfName, MIN_ID, nameOfId, splitId } from "../../entries/collections/stream-entry.ts";
+import { loadedHistory } from "../../entries/collections/stream-history.ts";
+import { needsUpgrade } from "../legacy/old-features.ts";
 import { absent, described } from "../results.ts";
 import { Collection } from "../types/collection.ts";
+import { ConsumerGroup } from "../types/consumer-group.ts";
 import { List } from "../types/lists.ts";
 import { Stream } from "../types/streams.ts";
 import type { View } from "../view.ts";
@@ -51,13 +56,36 @@ function addMembers({ key, type, members }: Load, view: View): void {
   for (const { name, value } of members) collection.set(name, value);
 }
 
-function addEntries({ key, type, members, lastId = "" }: Load, view: View): void {
+function addEntries({ key, type, members, lastId }: Load, view: View): void {
   const stream = new Stream(view, key, type);
-  for (const { name, value } of members) stream.set(name, value);
-  const names = [nameOfId(stream.lastId), lastId, ...members.map(({ name }) => name)];
-  const highest = names.reduce((highest, name) => (name > highest ? name : highest));
+  const { history, size } = stream;
+  let { last, added, deleted } = loadedHistory(lastId);
+  for (const member of members) {
+    if (!isRecord(type, member)) {
+      stream.set(member.name, member.value);
+      last = higher(last, member.name);
+    } else if (view.featureLevel < 2) throw needsUpgrade("Consumer groups");
+    else addRecord(stream, parseRecord(member));
+  }
   stream.update({
-    lastId: idOfName(highest),
-    entriesAdded: Math.max(stream.history.entriesAdded, stream.size),
+    lastId: idOfName(higher(last, nameOfId(history.lastId))),
+    entriesAdded: Math.max(added, history.entriesAdded + stream.size - size),
+    maxDeletedId: idOfName(higher(deleted, nameOfId(history.maxDeletedId))),
   });
+}
+
+/** A backup has records in any order, so each creates its group and consumer if they are absent. */
+function addRecord(stream: Stream, record: GroupRecord): void {
+  const group = new ConsumerGroup(stream, record.group);
+  if ("lastId" in record) group.position = { ...record, lastId: splitId(record.lastId) };
+  else if (!group.exists) group.position = { lastId: MIN_ID, entriesRead: undefined };
+  if ("seenAtMs" in record) group.setSeen(record.consumer, record.seenAtMs);
+  if ("id" in record) {
+    if (!group.hasConsumer(record.consumer)) group.setSeen(record.consumer, record.deliveredAtMs);
+    group.deliver(splitId(record.id), record);
+  }
+}
+
+function higher(one: string, other: string): string {
+  return one > other ? one : other;
 }

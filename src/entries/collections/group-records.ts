@@ -12,7 +12,7 @@
  * A group or consumer within a name follows its length, as in `joinFields`. Commas separate the
  * parts of a value. Times are Unix milliseconds.
  */
-import { formatId, type StreamId, splitId } from "./stream-entry.ts";
+import { formatId, idOfName, nameOfId, parseId, type StreamId, splitId } from "./stream-entry.ts";
 
 export const GROUP_MARK = "~";
 /** The longest name of a group or consumer. Each pending entry repeats both. */
@@ -33,6 +33,7 @@ export interface Delivery {
 /** The start of the names of each kind of record. */
 export const RECORDS = {
   groups: "~g",
+  derived: "~o",
   consumers: (group: string) => `~c${group.length}:${group}`,
   pending: (group: string) => `~p${group.length}:${group}`,
   owned: (group: string, consumer: string) =>
@@ -56,4 +57,55 @@ export function parseDelivery(value: string): Delivery {
   const [time = "", count = ""] = value.split(",", 2);
   const consumer = value.slice(time.length + count.length + 2);
   return { consumer, deliveredAtMs: Number(time), deliveries: Number(count) };
+}
+
+/** A record with its parts named, as in JSON. The derived `~o` records have no such form. */
+export type GroupRecord = { readonly group: string } & (
+  | { readonly lastId: string; readonly entriesRead: number | undefined }
+  | { readonly consumer: string; readonly seenAtMs: number }
+  | ({ readonly id: string } & Delivery)
+);
+
+type Stored = { readonly name: string; readonly value: string };
+
+export function parseRecord({ name, value }: Stored): GroupRecord {
+  if (name.startsWith(RECORDS.groups)) {
+    const { lastId, entriesRead } = parsePosition(value);
+    return { group: name.slice(2), lastId: formatId(lastId), entriesRead };
+  }
+  const start = name.indexOf(":") + 1;
+  const end = start + Number(name.slice(2, start - 1));
+  const [group, rest] = [name.slice(start, end), name.slice(end)];
+  if (name.startsWith("~c")) return { group, consumer: rest, seenAtMs: Number(value) };
+  return { group, id: formatId(idOfName(rest)), ...parseDelivery(value) };
+}
+
+/** The opposite of `parseRecord`. Returns undefined if a part is missing or invalid. */
+export function formatRecord(parts: Readonly<Record<string, unknown>>): Stored | undefined {
+  const { group, consumer, entriesRead, seenAtMs, deliveredAtMs, deliveries } = parts;
+  const [id, lastId] = [parts.id, parts.lastId].map((it) => typeof it === "string" && parseId(it));
+  if (!isName(group)) return undefined;
+  if (lastId && (entriesRead === undefined || isCount(entriesRead)))
+    return { name: RECORDS.groups + group, value: formatPosition({ lastId, entriesRead }) };
+  if (!isName(consumer)) return undefined;
+  if (isCount(seenAtMs)) return { name: RECORDS.consumers(group) + consumer, value: `${seenAtMs}` };
+  if (!id || !isCount(deliveredAtMs) || !isCount(deliveries)) return undefined;
+  const value = formatDelivery({ consumer, deliveredAtMs, deliveries });
+  return { name: RECORDS.pending(group) + nameOfId(id), value };
+}
+
+/** The name of the record of a pending entry's consumer, or of a consumer's group. */
+export function parentOf(stored: Stored): string | undefined {
+  const record = parseRecord(stored);
+  if ("id" in record) return RECORDS.consumers(record.group) + record.consumer;
+  return "consumer" in record ? RECORDS.groups + record.group : undefined;
+}
+
+/** Commands accept any 64-bit integer as a count. */
+export function isCount(part: unknown): part is number {
+  return typeof part === "number" && Number.isInteger(part) && part >= 0 && part <= 2 ** 63;
+}
+
+function isName(part: unknown): part is string {
+  return typeof part === "string" && part.length <= GROUP_NAME_BYTES_MAX;
 }

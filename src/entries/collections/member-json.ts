@@ -14,6 +14,7 @@ import {
 } from "../../base/collection-types.ts";
 import { toByteString } from "../../base/utf8.ts";
 import { hasManyControls, textIn } from "../../base/value-bytes.ts";
+import { formatRecord, GROUP_MARK, parseRecord } from "./group-records.ts";
 import { type CollectionMember, SCORE_LENGTH } from "./member-entry.ts";
 import { PackedMembers } from "./packed-members.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
@@ -26,7 +27,6 @@ import {
   joinFields,
   MIN_ID,
   nameOfId,
-  parseHistory,
   splitFields,
 } from "./stream-entry.ts";
 
@@ -77,6 +77,7 @@ const FORMS: Readonly<Record<NameForm | ValueForm, Form>> = {
 
 /** A position is left out, unless the member must be `placed` whatever the order of the members. */
 export function memberToJson(type: CollectionType, member: CollectionMember, placed = false) {
+  if (isRecord(type, member)) return convertNames(parseRecord(member), bytesToJson);
   const { name, value } = DESCRIPTORS[type];
   const json: Record<string, unknown> = {};
   if (placed || !hasPositions(type)) json[name.field] = FORMS[name.form].toJson(member.name);
@@ -87,6 +88,7 @@ export function memberToJson(type: CollectionType, member: CollectionMember, pla
 /** Returns undefined if the JSON is no member of this type, or has other fields. */
 export function memberFromJson(type: CollectionType, json: unknown): CollectionMember | undefined {
   if (typeof json !== "object" || json === null) return undefined;
+  if (hasIds(type) && "group" in json) return recordFromJson(json);
   const parts = DESCRIPTORS[type];
   const isKnown = (field: string) => field === parts.name.field || field === parts.value?.field;
   const read = ({ field, form }: Part<keyof typeof FORMS>) =>
@@ -100,6 +102,10 @@ export function memberFromJson(type: CollectionType, json: unknown): CollectionM
 
 /** Whether `memberFromJson` can have returned this member. */
 export function isWellFormed(type: CollectionType, member: CollectionMember): boolean {
+  if (isRecord(type, member)) {
+    const again = formatRecord({ ...parseRecord(member) });
+    return again?.name === member.name && again.value === member.value;
+  }
   const { name, value } = DESCRIPTORS[type];
   const isValue =
     value === undefined ? member.value === "" : FORMS[value.form].isValid(member.value);
@@ -108,6 +114,7 @@ export function isWellFormed(type: CollectionType, member: CollectionMember): bo
 
 /** The strings of a member that MAX_VALUE_BYTES limits. */
 export function partsOf(type: CollectionType, member: CollectionMember): string[] {
+  if (isRecord(type, member)) return [];
   const { name, value } = DESCRIPTORS[type];
   const parts = [
     FORMS[name.form].limited?.(member.name),
@@ -116,9 +123,35 @@ export function partsOf(type: CollectionType, member: CollectionMember): string[
   return parts.filter((part) => part !== undefined);
 }
 
-/** Returns `,"lastId":"5-0"` for a stream with this `extra`, and nothing for other types. */
-export function lastIdField(type: CollectionType, extra: string): string {
-  return hasIds(type) ? `,"lastId":"${formatId(parseHistory(extra).lastId)}"` : "";
+/** Whether it is one of a stream's group records. */
+export function isRecord(type: CollectionType, { name }: CollectionMember): boolean {
+  return hasIds(type) && name.startsWith(GROUP_MARK);
+}
+
+/** What JSON that `memberFromJson` has refused should look like. */
+export function exampleFor(type: CollectionType, json: unknown): string {
+  const has = (field: string) => field in Object(json);
+  if (!hasIds(type) || !has("group")) return DESCRIPTORS[type].example;
+  const rest = has("id")
+    ? '"id":"5-0","consumer":"c","deliveredAtMs":0,"deliveries":1'
+    : has("consumer")
+      ? '"consumer":"c","seenAtMs":0'
+      : '"lastId":"5-0"';
+  return `{"group":"g",${rest}}, with names of at most 1,024 bytes`;
+}
+
+function recordFromJson(json: { group: unknown }): CollectionMember | undefined {
+  const member = formatRecord(convertNames(json, bytesFromJson));
+  const known = member ? parseRecord(member) : {};
+  return Object.keys(json).every((field) => Object.hasOwn(known, field)) ? member : undefined;
+}
+
+function convertNames<Name>(
+  record: { group: Name; consumer?: Name },
+  convert: (name: Name) => unknown,
+): Record<string, unknown> {
+  const consumer = record.consumer !== undefined && { consumer: convert(record.consumer) };
+  return { ...record, group: convert(record.group), ...consumer };
 }
 
 /** Bytes are a string if they are text. */

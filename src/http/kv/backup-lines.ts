@@ -1,9 +1,16 @@
 /** Formats entries as the lines that src/api/backup.ts describes. */
 
 import { isBinaryKey, keyToBase64 } from "../../base/binary-keys.ts";
-import { idOfMember, memberOf, shortNameIn } from "../../entries/collections/member-entry.ts";
-import { lastIdField, memberToJson, packedToJson } from "../../entries/collections/member-json.ts";
+import {
+  idOfMember,
+  isGroupRecord,
+  memberOf,
+  shortName,
+  shortNameIn,
+} from "../../entries/collections/member-entry.ts";
+import { memberToJson, packedToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
+import { typeFields } from "../../entries/collections/stream-history.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { isCollection } from "../../entries/value.ts";
@@ -22,9 +29,7 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
   if (value === undefined) return `{${name}}`;
   const ends = ttlMs === undefined ? "" : `,"ends":${Math.ceil(sinceMs + ttlMs)}`;
   if (isCollection(type)) {
-    const { extra } = parseMetadata(value);
-    const about = `"type":"${type}","id":${ownIdText(entry, partition)}${lastIdField(type, extra)}`;
-    return `{${name},${about}${ends}}`;
+    return `{${name},${typeFields(type, value)},"id":${ownIdText(entry, partition)}${ends}}`;
   }
   // JSON text may contain line breaks between tokens.
   const field = valueField(entry);
@@ -34,7 +39,11 @@ export function keyLine(entry: ReadEntry, partition: number | undefined, sinceMs
 export function memberLine({ key, value }: ReadEntry, partition: number | undefined): string {
   const id = idOfMember(key);
   const head = `{"in":${idText(id, partition)}`;
-  if (value === undefined) return `${head},"removed":"${btoa(shortNameIn(key))}"}`;
+  if (value === undefined) {
+    // The key of a group record holds its whole name.
+    const name = isGroupRecord(key) ? shortName(shortNameIn(key)) : shortNameIn(key);
+    return `${head},"removed":"${btoa(name)}"}`;
+  }
   const member = memberToJson(typeOfId(id), memberOf(key, value), true);
   return `${head},"member":${JSON.stringify(member)}}`;
 }

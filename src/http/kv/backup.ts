@@ -1,12 +1,14 @@
 /**
  * `GET /backup` streams a point-in-time backup. `POST /restore` checks that a restore is allowed.
  */
+
 import { createHash } from "node:crypto";
 import {
   type BackupEnd,
   type BackupHead,
   FORMAT_HEADER,
   isBinaryKeyLine,
+  isGroupLine,
   isMemberLine,
 } from "../../api/backup.ts";
 import { HELD, HOLD_CALL, HOLD_MS_MAX } from "../../api/hold.ts";
@@ -16,7 +18,8 @@ import type { PartitionedService } from "../../api/service.ts";
 import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
 import { SLICE_MS, TimeSlice } from "../../base/time-slice.ts";
-import { isMemberKey } from "../../entries/collections/member-entry.ts";
+import { RECORDS } from "../../entries/collections/group-records.ts";
+import { isGroupRecord, isMemberKey, shortNameIn } from "../../entries/collections/member-entry.ts";
 import { databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
@@ -121,6 +124,7 @@ class BackupText {
   #others = 0;
   #binary = 0;
   #members = 0;
+  #groups = 0;
   #resets = 0;
   /** How long the last page took to produce. */
   #pageMs = 0;
@@ -144,7 +148,8 @@ class BackupText {
     return new ReadableStream<Uint8Array>({
       start: (controller) => controller.enqueue(this.#bytes(`${JSON.stringify(head)}\n`)),
       pull: async (controller) => {
-        const isChasing = this.#entries + this.#others + this.#members > this.#firstLines;
+        const isChasing =
+          this.#entries + this.#others + this.#members + this.#groups > this.#firstLines;
         await (isChasing ? this.#keepUp() : this.#pause());
         const beganAtMs = performance.now();
         const events = await this.#moment.next();
@@ -210,6 +215,10 @@ class BackupText {
 
   #line(entry: ReadEntry, partition: number | undefined): string {
     const { key, value } = entry;
+    if (isMemberKey(key) && isGroupRecord(key) && shortNameIn(key).startsWith(RECORDS.derived)) {
+      this.#firstLines -= 1;
+      return "";
+    }
     if (isMemberKey(key)) return this.#counted(memberLine(entry, partition));
     // There is nothing to delete, and the line would keep earlier releases from reading the backup.
     const isFirstOfKind = hasBinaryKey([key])
@@ -225,6 +234,7 @@ class BackupText {
 
   #counted(line: string): string {
     if (line.startsWith('{"key":')) this.#entries += 1;
+    else if (isGroupLine(line)) this.#groups += 1;
     else if (isMemberLine(line)) this.#members += 1;
     else if (isBinaryKeyLine(line)) this.#binary += 1;
     else this.#others += 1;
@@ -243,6 +253,7 @@ class BackupText {
       ...others,
       ...binary,
       ...members,
+      ...(this.#groups > 0 && { groups: this.#groups }),
       resets: this.#resets,
       sha256,
     };

@@ -86,6 +86,8 @@ const OPERATION = Type.Unsafe({
       members: optional(list(anyObject())),
       replace: optional(flag(true, "Delete the key first.")),
       lastId: optional(text("5-0", "Raises a stream's last ID to this one.")),
+      entriesAdded: optional(whole(7, "With `lastId`: raises the count of entries ever added.")),
+      maxDeletedId: optional(text("3-0", "With `lastId`: raises the greatest deleted ID.")),
       ttl: optional(TTL),
     }),
   ],

@@ -9,13 +9,18 @@ import {
   checkValueBytes,
   type Transaction,
 } from "../../api/transaction.ts";
-import { COLLECTION_TYPES, DESCRIPTORS, hasIds } from "../../base/collection-types.ts";
+import { COLLECTION_TYPES } from "../../base/collection-types.ts";
 import { eachElement, memberTexts, wholeNumberOf } from "../../base/json-text.ts";
 import { madeProgress } from "../../base/progress.ts";
 import { toBytes } from "../../base/value-bytes.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
-import { memberFromJson } from "../../entries/collections/member-json.ts";
-import { idNameFromJson } from "../../entries/collections/stream-entry.ts";
+import { exampleFor, memberFromJson } from "../../entries/collections/member-json.ts";
+import {
+  HISTORY_FIELDS,
+  HISTORY_RULE,
+  historyFromJson,
+  readHistory,
+} from "../../entries/collections/stream-history.ts";
 import { storedJson } from "../../entries/value.ts";
 import { type BodyLimits, checkValue, invalidField, onlyFields, parseFields } from "./body.ts";
 import type { KeyReader } from "./key-encoding.ts";
@@ -43,7 +48,7 @@ const OPERATIONS = {
   add: ["by", "ttl"],
   get: [],
   renew: ["ttl"],
-  load: ["type", "members", "replace", "lastId", "ttl"],
+  load: ["type", "members", "replace", ...HISTORY_FIELDS, "ttl"],
 } as const;
 
 type Name = keyof typeof OPERATIONS;
@@ -219,12 +224,12 @@ function readLoad(fields: ReadonlyMap<string, string>, context: LoadContext): Lo
     madeProgress();
     const member = memberFromJson(type, JSON.parse(text));
     if (member === undefined)
-      throw wrong(`members[${members.length}] must look like ${DESCRIPTORS[type].example}`);
+      throw wrong(
+        `members[${members.length}] must look like ${exampleFor(type, JSON.parse(text))}`,
+      );
     members.push(member);
   });
-  const lastId = hasIds(type) ? idNameFromJson(read("lastId", "null")) : undefined;
-  if (fields.has("lastId") && lastId === undefined) {
-    throw wrong('lastId is only for a stream, and must be an ID such as "5-0"');
-  }
+  const lastId = historyFromJson(type, readHistory(fields));
+  if (lastId === null) throw wrong(HISTORY_RULE);
   return checkLoad({ do: "load", key, type, members, replaces, lastId, ttlMs }, maxValueBytes);
 }

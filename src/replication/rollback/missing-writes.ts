@@ -1,14 +1,16 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
 
 import { keyFields } from "../../base/binary-keys.ts";
+import { RECORDS } from "../../entries/collections/group-records.ts";
 import {
   idOfMember,
   isMemberKey,
   prefixOf,
   sortKeyOf,
 } from "../../entries/collections/member-entry.ts";
-import { lastIdField, memberToJson, packedToJson } from "../../entries/collections/member-json.ts";
+import { isRecord, memberToJson, packedToJson } from "../../entries/collections/member-json.ts";
 import { parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
+import { typeFields } from "../../entries/collections/stream-history.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { type Entry, versionOf } from "../../entries/entry.ts";
 import { isInternal } from "../../entries/internal-keys.ts";
@@ -65,7 +67,7 @@ export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Genera
   if (entry.value === undefined || ttlMs <= 0) yield `{${key},"deleted":true}\n`;
   else if (isCollection(entry.type)) {
     const { id, extra, isPacked } = parseMetadata(entry.value);
-    yield `{${key},"type":"${entry.type}"${lastIdField(entry.type, extra)}${ttl},"members":[`;
+    yield `{${key},${typeFields(entry.type, entry.value)}${ttl},"members":[`;
     if (isPacked) yield packedToJson(entry.type, extra).join();
     else yield* membersOf(id, replica);
     yield "]}\n";
@@ -84,6 +86,10 @@ function* membersOf(id: string, replica: Replica): Generator<string> {
     const rank = collections.rank(from);
     if (rank >= collections.rank(prefix + AFTER_ALL)) return;
     const member = collections.memberAt(rank);
+    if (isRecord(type, member) && member.name.startsWith(RECORDS.derived)) {
+      from = prefix + RECORDS.derived + AFTER_ALL;
+      continue;
+    }
     yield (from === prefix ? "" : ",") + JSON.stringify(memberToJson(type, member));
     from = `${sortKeyOf(collections.keyAt(rank), member)}\0`;
   }

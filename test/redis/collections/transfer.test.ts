@@ -54,8 +54,16 @@ async function fill(redis: Redis): Promise<void> {
   await redis.lset("list", 0, "replaced");
   await redis.expire("list", 7_000);
   for (let at = 1; at < 200; at += 2) await redis.xadd("stream", `${at}-1`, BINARY, LONG, "a", "");
+  for (const name of [BINARY, LONG, "", "1:a,b"]) {
+    await redis.xgroup("CREATE", "stream", name, "150");
+    await redis.xgroup("CREATECONSUMER", "stream", name, "idle");
+    await redis.xreadgroup("GROUP", name, name, "STREAMS", "stream", ">");
+    await redis.xclaim("stream", name, "late", 0, "153-1", "IDLE", 7_200_000, "RETRYCOUNT", 9);
+    await redis.xack("stream", name, "155-1");
+  }
   await redis.xdel("stream", "199-1");
   await redis.xadd("empty", "MAXLEN", 0, "199-7", "a", "1");
+  await redis.call("XGROUP", "CREATE", "empty", "g", "$", "ENTRIESREAD", 1);
   await redis.expire("empty", 7_000);
   // In a cluster, these may have the same ID in different partitions.
   for (const key of ["h1", "h2", "h3"]) await redis.hset(key, key, "1");
@@ -90,7 +98,30 @@ const READS: Record<string, string> = {
   stream: "XRANGE - +",
 };
 
-async function expectCopy(copy: Redis, original: Redis): Promise<void> {
+/** XINFO STREAM FULL without the radix tree. With `nowMs`, times are hours before then. */
+async function streamOf(redis: Redis, key: string, nowMs?: number) {
+  const reply = (await redis.callBuffer("XINFO", "STREAM", key, "FULL", "COUNT", 0)) as unknown[];
+  return reply
+    .toSpliced(2, 4)
+    .flat(9)
+    .map((item) => {
+      if (Buffer.isBuffer(item)) return item.toString("latin1");
+      return nowMs && Number(item) > 1e12
+        ? Math.floor((nowMs - Number(item)) / 3_600_000 + 0.5)
+        : item;
+    });
+}
+
+async function addPending(redis: Redis, key: string, group: string): Promise<void> {
+  await redis.pipeline(MANY.map((name) => ["xadd", key, "*", name, LONG])).exec();
+  await redis.xgroup("CREATE", key, group, "0");
+  await redis.xreadgroup("GROUP", group, "c0", "STREAMS", key, ">");
+}
+
+async function expectCopy(copy: Redis, original: Redis, nowMs?: number): Promise<void> {
+  for (const key of ["stream", "empty"]) {
+    expect(await streamOf(copy, key, nowMs)).toEqual(await streamOf(original, key, nowMs));
+  }
   const contents = await contentsOf(copy);
   expect(contents).toEqual(await contentsOf(original));
   expect(Object.keys(contents.contents)).toHaveLength(10);
@@ -189,6 +220,71 @@ test.each(["group", "cluster"])("a backup of a %s is exact while elements move",
   expect((await copy.scard("{q}s")) + (await copy.scard("{q}t"))).toBe(50);
 });
 
+test.each(["linearizable", "local"])(
+  "a %s backup is exact while consumers change",
+  async (level) => {
+    const redis = await emptied(leader);
+    await addPending(redis, "jobs", LONG);
+    // Each step hands ten entries to a new consumer, and deletes the previous one.
+    const ids = (await redis.xrange("jobs", "-", "+", "COUNT", 10)).map(([id]) => id);
+    const step = (at: number) =>
+      redis
+        .multi()
+        .xclaim("jobs", LONG, `w${at}`, 0, ...ids)
+        .xgroup("DELCONSUMER", "jobs", LONG, `w${at - 1}`)
+        .exec();
+    await step(0);
+    // The backup can't end before its reader has taken these.
+    for (const at of times(300, String)) await redis.set(at, "x".repeat(100_000));
+    let backup = "";
+    let steps = 0;
+    const { body } = await nodes.open(leader, `GET /backup?level=${level}`);
+    for await (const text of body!.pipeThrough(new TextDecoderStream())) {
+      backup += text;
+      if (steps > 0) continue;
+      // Only the leader's backup is in write order.
+      if (level === "local" || backup.includes('"consumer":"w0","deliveredAtMs"')) {
+        while (steps < 3) await step(++steps);
+      }
+    }
+    expect(backup.includes('"removed"')).toBe(true);
+    const copy = await emptied(target);
+    await run(target, ["restore", "-"], backup);
+    expect(await streamOf(copy, "jobs")).toEqual(await streamOf(redis, "jobs"));
+  },
+);
+
+test("a pending entry always has its group and consumer, and bad records fail", async () => {
+  const redis = await emptied(leader);
+  const pending = { group: "g", id: "5-0", consumer: "c", deliveredAtMs: 7, deliveries: 2 };
+  const load = (fields: object) =>
+    nodes.ask(worker, "POST /batch", { body: { do: [{ load: "s", type: "stream", ...fields }] } });
+  const changes = [
+    { group: 1 },
+    { group: "g".repeat(1_025) },
+    { consumer: null },
+    { id: "x" },
+    { deliveries: -1 },
+    { deliveredAtMs: 0.5 },
+    { seenAtMs: 1 },
+    { fields: ["a", "b"] },
+  ];
+  for (const fields of [
+    ...changes.map((change) => ({ members: [{ ...pending, ...change }] })),
+    { entriesAdded: 1 },
+    { lastId: "5-0", entriesAdded: "1" },
+    { lastId: "5-0", maxDeletedId: "x" },
+  ]) {
+    expect((await load(fields)).body.error).toBe("invalid_request");
+  }
+  await load({ members: [pending, { ...pending, consumer: "d" }] });
+  expect(await connect(portOf(worker)).xpending("s", "g")).toEqual([1, "5-0", "5-0", [["d", "1"]]]);
+  const stdin = JSON.stringify([{ key: "s", type: "stream", members: [pending] }]);
+  const { stderr } = await runKvnode(["import", "-", "--node", leader.url], { stdin });
+  expect(stderr).toContain("member 1 names a group or consumer that is not a member");
+  expect(await redis.dbsize()).toBe(0);
+});
+
 test("an export is imported in place of existing keys, and CSV is refused", async () => {
   const original = await emptied(leader);
   await fill(original);
@@ -269,14 +365,18 @@ test.if(has("redis-server"))("an import copies all types from Redis", async () =
   const [original, copy] = [connect(port), await emptied(worker)];
   await waitUntil(() => original.ping(), { what: "Redis to start" });
   await fill(original);
-  await original.xgroup("CREATE", "stream", "workers", "0");
+  await addPending(original, "jobs", "workers");
+  await original.xgroup("CREATE", "named", "g".repeat(1_025), "0", "MKSTREAM");
   await original.rpush("large", ...MANY, "x".repeat(100_001));
   await copy.rpush("list", "old");
   const from = ["import", "--from", `redis://127.0.0.1:${port}`, "--node", worker.url];
   const { code, stderr } = await runKvnode(from);
-  expect(stderr).toMatch(/consumer groups.*"stream"/);
+  expect(stderr).toMatch(/longer than 1,024 bytes.*"named"/);
   expect(stderr).toMatch(/larger than MAX_VALUE_BYTES.*"large"/);
   expect(code).toBe(1);
-  await original.del("large");
-  await expectCopy(copy, original);
+  const nowMs = Date.now();
+  expect(await streamOf(copy, "jobs", nowMs)).toEqual(await streamOf(original, "jobs", nowMs));
+  await original.del("large", "named", "jobs");
+  await copy.del("jobs");
+  await expectCopy(copy, original, nowMs);
 });

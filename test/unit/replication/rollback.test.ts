@@ -1,7 +1,9 @@
 /** Data directories that are restored from copies, and the writes that this can lose. */
+
 import { describe, expect, test } from "bun:test";
 import { transactionOf } from "../../../src/api/transaction.ts";
 import { silentLogger } from "../../../src/base/log.ts";
+import { readBatch } from "../../../src/http/request/batch-body.ts";
 import type { Link } from "../../../src/links/network.ts";
 import { Disk } from "../../simulation/world/disk.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
@@ -281,6 +283,25 @@ describe("writes that the group has lost", () => {
       members: expect.arrayContaining(fields),
     });
     expect(others).toEqual([]);
+  });
+
+  test("of a stream are saved with its groups and history", async () => {
+    const members = [
+      { id: "5-0", fields: ["a", "b"] },
+      { group: "g", consumer: "c", seenAtMs: 9 },
+      { group: "g", lastId: "5-0", entriesRead: 2 },
+      { group: "g", id: "5-0", consumer: "c", deliveredAtMs: 7, deliveries: 3 },
+    ];
+    const stream = { type: "stream", lastId: "6-0", entriesAdded: 3, maxDeletedId: "6-0", members };
+    const batch = readBatch(JSON.stringify({ do: [{ load: "s", ...stream }] }), 100);
+    const { a, disk, untilEqual } = await lose(async ({ group, a }) => {
+      await group.outcome(a.service.execute(batch));
+      // The next write stores the commit watermark, which proves the loss.
+      await group.outcome(a.service.execute(batch));
+    });
+    a.start();
+    await untilEqual();
+    expect(linesOf(disk(a)).map((line) => JSON.parse(line))).toEqual([{ key: "s", ...stream }]);
   });
 
   test("are saved in several turns before their holder is elected again", async () => {

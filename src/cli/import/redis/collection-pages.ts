@@ -13,7 +13,7 @@ import type { RedisCommand } from "./connection.ts";
 
 /** A page aims at this size, but Redis limits only the number of members. */
 const PAGE_UNITS = 1024 * 1024;
-const COUNT = { first: 64, most: 2_000 };
+export const COUNT = { first: 64, most: 2_000 };
 
 export interface Page {
   readonly members: readonly string[];
@@ -83,12 +83,12 @@ const VALUES: Readonly<Record<ValueForm, (item: unknown) => unknown>> = {
 };
 
 /** Redis before 6.2 has no exclusive ranges. Undefined after the highest possible ID. */
-function idAfter(id: string): string | undefined {
+export function idAfter(id: string): string | undefined {
   const last = parseId(id);
   const next = last && nextId(last);
   return next && formatId(next);
 }
 
-function toJson(bytes: unknown) {
+export function toJson(bytes: unknown) {
   return bytesToJson((bytes as Buffer).toString("latin1"));
 }

@@ -14,6 +14,7 @@ import {
   valueBytesOf,
 } from "../../transfer/operations.ts";
 import type { PreviewEntry } from "../report.ts";
+import { LongNameError } from "./group-pages.ts";
 import type { ScannedKey } from "./scan.ts";
 
 /**
@@ -83,7 +84,7 @@ export class EntrySink {
 
 type ScannedCollection = Extract<ScannedKey, { readonly kind: "collection" }>;
 
-export type Copied = PreviewEntry | "gone" | "too-large";
+export type Copied = PreviewEntry | "gone" | "too-large" | "long-name";
 
 /** Without a sink, it only reads. */
 export async function copyString(
@@ -108,7 +109,7 @@ export async function copyCollection(
   scanned: ScannedCollection,
   sink: EntrySink | undefined,
 ): Promise<Copied> {
-  const { type, lastId, expiresAtMs } = scanned;
+  const { type, history, expiresAtMs } = scanned;
   const key = keyOfBytes(scanned.key.toString("latin1"));
   let [isFirst, size] = [true, 0];
   let ttl: string | undefined;
@@ -116,24 +117,35 @@ export async function copyCollection(
     if (!isFirst) await sink?.abandon(key);
     return reason;
   };
-  for await (const { members, isLast } of chunksIn(scanned)) {
-    size += members.length;
-    const left = ttlUntil(expiresAtMs);
-    if (left === null || (isLast && size === 0 && !hasIds(type))) return giveUp("gone");
-    ttl = left;
-    const chunk = { members, isFirst, ...(isLast && { ttl, lastId }) };
-    const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;
-    if (!isWritten) return giveUp("too-large");
-    isFirst = false;
+  try {
+    for await (const { members, isLast } of chunksIn(scanned)) {
+      size += members.length;
+      const left = ttlUntil(expiresAtMs);
+      if (left === null || (isLast && size === 0 && !hasIds(type))) return giveUp("gone");
+      ttl = left;
+      const chunk = { members, isFirst, ...(isLast && { ttl, ...history }) };
+      const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;
+      if (!isWritten) return giveUp("too-large");
+      isFirst = false;
+    }
+  } catch (error) {
+    if (error instanceof LongNameError) return giveUp("long-name");
+    throw error;
   }
   return { key, value: "null", collection: { type, members: [] }, size, ...(ttl && { ttl }) };
 }
 
-async function* chunksIn({ first, fetch }: ScannedCollection) {
+async function* chunksIn({ first, fetch, groups }: ScannedCollection) {
   for (let page = first; ; page = await fetch(page.next)) {
     for (const { members, isLast } of chunksOf(page.members)) {
-      yield { members, isLast: isLast && page.next === undefined };
+      yield { members, isLast: isLast && page.next === undefined && groups === undefined };
     }
-    if (page.next === undefined) return;
+    if (page.next === undefined) break;
   }
+  if (groups === undefined) return;
+  for await (const page of groups) {
+    const texts = page.map((record) => JSON.stringify(record));
+    for (const { members } of chunksOf(texts)) yield { members, isLast: false };
+  }
+  yield { members: [], isLast: true };
 }

@@ -25,7 +25,7 @@ export interface RedisImportOptions extends WriterOptions {
 }
 
 const MEMBER_TOO_LARGE = "a member is larger than MAX_VALUE_BYTES";
-const CONSUMER_GROUPS = "only the consumer groups; the stream itself is copied";
+const LONG_NAME = "the name of a group or consumer is longer than 1,024 bytes";
 
 interface Tally {
   entries: number;
@@ -98,10 +98,10 @@ async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined, tally: 
   const tooLarge = kind === "string" ? VALUE_TOO_LARGE : MEMBER_TOO_LARGE;
   if (copied === "gone") tally.gone += 1;
   else if (copied === "too-large") tally.skipped.add(key, tooLarge);
+  else if (copied === "long-name") tally.skipped.add(key, LONG_NAME);
   else {
     tally.entries += 1;
     if (tally.first.length < PREVIEW_ENTRIES) tally.first.push(copied);
-    if (kind === "collection" && scanned.hasConsumerGroups) tally.skipped.add(key, CONSUMER_GROUPS);
   }
 }
 

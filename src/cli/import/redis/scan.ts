@@ -3,6 +3,7 @@
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "../../../api/transaction.ts";
 import { COLLECTION_TYPES, type CollectionType, hasIds } from "../../../base/collection-types.ts";
 import { fromBytes, type JsonValue } from "../../../base/value-bytes.ts";
+import { type HistoryJson, historyIn } from "../../../entries/collections/stream-history.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import {
   type Page,
@@ -13,6 +14,7 @@ import {
   START,
 } from "./collection-pages.ts";
 import type { RedisCommand, RedisConnection } from "./connection.ts";
+import { groupPages, infoOf } from "./group-pages.ts";
 
 const SCAN_COUNT = "1000";
 /** Values are fetched in groups of about this size. */
@@ -39,8 +41,8 @@ export type ScannedKey = { readonly key: Buffer } & (
       /** The members are fetched as they are needed, after the first page. */
       readonly first: Page;
       readonly fetch: (from: Position) => Promise<Page>;
-      readonly lastId: string | undefined;
-      readonly hasConsumerGroups: boolean;
+      readonly history: HistoryJson;
+      readonly groups: AsyncIterable<object[]> | undefined;
       readonly expiresAtMs: number | undefined;
     }
   | { readonly kind: "unsupported"; readonly reason: string }
@@ -156,16 +158,20 @@ function collectionOf(redis: RedisConnection, source: Source, replies: unknown[]
   const ttlMs = Number(redis.expect(pttl));
   const problem = ttlProblem(key, ttlMs);
   if (problem !== undefined) return problem;
-  const about = (redis.expect(info) as unknown[]).map(String);
-  const field = (name: string) => about.find((_, at) => at % 2 === 1 && about[at - 1] === name);
+  const about = infoOf(redis.expect(info));
+  const history = {
+    lastId: about["last-generated-id"]?.toString(),
+    entriesAdded: about["entries-added"],
+    maxDeletedId: about["max-deleted-entry-id"]?.toString(),
+  };
   return {
     kind: "collection",
     key,
     type,
     first: parsePage(type, redis.expect(page), START),
     fetch: async (from) => parsePage(type, await redis.call(...pageCommand(source, from)), from),
-    lastId: field("last-generated-id"),
-    hasConsumerGroups: Number(field("groups")) > 0,
+    history: historyIn(history, Number(about.length)),
+    groups: about.groups ? groupPages(redis, key) : undefined,
     expiresAtMs: ttlMs === PTTL.persistent ? undefined : performance.now() + ttlMs,
   };
 }
