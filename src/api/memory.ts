@@ -1,7 +1,7 @@
 /** The memory limit of a process, as its status reports it and as the engine sees it. */
 
 import type { KvError } from "../base/errors.ts";
-import { choice, flag, object, real, type TypeOf, whole } from "./schema.ts";
+import { choice, flag, object, optional, real, type TypeOf, whole } from "./schema.ts";
 
 export const MEMORY = object({
   limitBytes: whole(2_147_483_648, "MAX_MEMORY."),
@@ -11,6 +11,7 @@ export const MEMORY = object({
   eviction: choice(["none", "expiring"], "What a leader deletes at the limit."),
   evictedKeys: whole(0, "How many keys it has evicted as a leader since it started."),
   refusedWrites: whole(0, "How many requests it has refused with `out_of_memory` since then."),
+  expiredKeys: optional(whole(0, "How many expired keys it has deleted as a leader since then.")),
 });
 export type MemoryStatus = TypeOf<typeof MEMORY>;
 export type Eviction = MemoryStatus["eviction"];
@@ -29,6 +30,7 @@ export interface MemoryPressure {
   /** Counts a refused request and returns its `out_of_memory` error. */
   refuse(): KvError;
   evicted(keys: number): void;
+  expired(keys: number): void;
   /** The other partitions that this node leads, which may have keys to evict. */
   otherEvictors(): Iterable<Evictor>;
 }

@@ -65,6 +65,7 @@ export class Expiry {
     for (const tombstone of keys) {
       leader.propose([tombstone], undefined);
     }
+    leader.memory.expired(keys.length);
     if (records.length + slots + keys.length >= REMOVED_AT_ONCE) {
       this.#quota.carryOver();
       this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {

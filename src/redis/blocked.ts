@@ -7,6 +7,8 @@ import type { Args } from "./parser.ts";
 import { callOf } from "./plans.ts";
 import { fromBytes, nil, type Reply } from "./reply.ts";
 
+const UNBLOCKED = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n";
+
 /** Sets `client.unblock` until the reply is known. A `timeoutMs` of 0 means none. */
 export function block(command: ViewCommand, args: Args, timeoutMs: number, client: Client) {
   const call = callOf(command, args, client);
@@ -25,16 +27,22 @@ async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply
   revoked?.addEventListener("abort", unblock);
   try {
     const reply = await (pins ? pinThenWait(wait, client) : replyTo(wait, client));
-    return reply === undefined ? nil(client.protocol, "*") : fromBytes(reply);
+    return reply === undefined ? unserved(client) : fromBytes(reply);
   } catch (error) {
     if (!(error instanceof KvError)) throw error;
     if (client.ended) return hangUp(client);
+    if (client.unblockedBy && error.outcome === "refused") return unserved(client);
     return errorReply(revoked?.aborted && error.outcome === "refused" ? notAdmitted() : error);
   } finally {
     client.unblock = undefined;
+    client.unblockedBy = undefined;
     counts.blocked -= 1;
     revoked?.removeEventListener("abort", unblock);
   }
+}
+
+function unserved({ unblockedBy, protocol }: Client): Reply {
+  return unblockedBy === "error" ? UNBLOCKED : nil(protocol, "*");
 }
 
 async function replyTo(wait: Wait, client: Client): Promise<string | undefined> {
@@ -49,7 +57,7 @@ async function pinThenWait(wait: Wait, client: Client): Promise<string | undefin
   const startedAtMs = performance.now();
   const pinned = await replyTo({ ...wait, call: { ...wait.call, pins: true } }, client);
   if (pinned === undefined || !pinned.startsWith("[")) return pinned;
-  if (client.ended) return undefined;
+  if (client.ended || client.unblockedBy) return undefined;
   const timeoutMs = Math.max(0, wait.timeoutMs - (performance.now() - startedAtMs));
   return replyTo({ ...wait, timeoutMs, call: { ...wait.call, args: JSON.parse(pinned) } }, client);
 }

@@ -1,4 +1,4 @@
-/** Describes the connections of all nodes, for CLIENT LIST. */
+/** Finds connections at all nodes, for CLIENT LIST, KILL and UNBLOCK. */
 import { toByteString } from "../base/utf8.ts";
 import type { Client, Server } from "./client.ts";
 
@@ -17,18 +17,39 @@ const UNCOUNTED = {
   "tot-mem": 0,
 };
 
+/** What the filters of that name compare. */
+const FACTS = Object.entries<(client: Client) => string | number>({
+  id: ({ id }) => id,
+  addr: ({ address }) => address,
+  laddr: ({ localAddress }) => localAddress,
+  user: ({ token }) => toByteString(token?.name ?? "default"),
+  type: ({ subscriber }) => (subscriber?.count ? "pubsub" : "normal"),
+});
+
+type Action = "list" | "kill" | "timeout" | "error";
+
 export function serveClientList(server: Server): void {
-  server.peers.serve("clients", ([owner]) => [listHere(server, owner)]);
+  server.peers.serve("clients", (question) => [actHere(server, question)]);
 }
 
-/** A token sees its own connections. An admin token without a prefix sees all of them. */
-export async function listEverywhere(client: Client): Promise<string> {
-  const { server, token } = client;
-  const owner = token?.role === "admin" && token.prefix === "" ? EVERY_OWNER : ownerOf(client);
-  const own = listHere(server, owner);
-  if (server.peers.featureLevel < 2) return own;
-  const others = await server.peers.ask("clients", [owner], { timeoutMs: ANSWER_MS });
-  return own + others.flat().join("");
+/**
+ * Returns each node's lines for `list`, or else how many connections it has acted on. A filter is
+ * `fact=value` or `skip=id`, and several for one fact are alternatives. A token reaches only its
+ * own connections, unless it is an admin token without a prefix.
+ */
+export async function actEverywhere(client: Client, action: Action, filters: readonly string[]) {
+  const { server } = client;
+  const { peers } = server;
+  const question = [
+    client.token && client.isAdmin ? EVERY_OWNER : ownerOf(client),
+    action,
+    ...filters,
+  ];
+  // It always yields, because a connection can't kill itself while it is being dispatched.
+  const others = await (peers.featureLevel < 2
+    ? []
+    : peers.ask("clients", question, { timeoutMs: ANSWER_MS }));
+  return [actHere(server, question), ...others.flat()];
 }
 
 /** Identifies a token across nodes without revealing it. */
@@ -36,19 +57,38 @@ function ownerOf({ token }: Client): string {
   return token === undefined ? "" : toByteString(`${token.name} ${token.role} ${token.prefix}`);
 }
 
-function listHere({ clients }: Server, owner: string | undefined): string {
-  const shown = [...clients].filter((one) => owner === EVERY_OWNER || ownerOf(one) === owner);
-  return shown.map(lineOf).join("");
+function actHere({ clients }: Server, [owner, action, ...filters]: readonly string[]): string {
+  const wanted = new Set(filters);
+  const facts = FACTS.filter(([name]) => filters.some((filter) => filter.startsWith(`${name}=`)));
+  const found = [...clients].filter(
+    (one) =>
+      (owner === EVERY_OWNER || ownerOf(one) === owner) &&
+      !wanted.has(`skip=${one.id}`) &&
+      facts.every(([name, of]) => wanted.has(`${name}=${of(one)}`)),
+  );
+  if (action === "list") return found.map(lineOf).join("");
+  let count = 0;
+  for (const one of found) {
+    if (action === "kill") one.controls.kill();
+    else if ((action === "timeout" || action === "error") && one.unblock && !one.unblockedBy) {
+      one.unblockedBy = action;
+      one.unblock();
+    } else continue;
+    count += 1;
+  }
+  return String(count);
 }
 
 export function lineOf(client: Client): string {
   const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
   const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
   const waits = (subscriber?.count ? "P" : "") + (client.unblock ? "b" : "");
-  const flags = waits + (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
+  const monitors = client.server.monitors.has(client) ? "O" : "";
+  const flags = monitors + waits + (queue ? "x" : "") + (reads.mayBeStale ? "r" : "");
   const fields = {
     id,
     addr: address,
+    laddr: client.localAddress,
     age: secondsSince(client.connectedAtMs),
     idle: secondsSince(client.activeAtMs),
     flags: flags || "N",

@@ -31,6 +31,7 @@ export const LEFTOVER_MS = 2_000;
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
+  readonly monitors: Set<Client>;
   readonly inputMemory: InputMemory;
   readonly replyMemory: ReplyMemory;
 }
@@ -40,8 +41,10 @@ export interface Session {
   readonly protocol: Protocol;
   readonly database: number;
   readonly token: Grant | undefined;
-  readonly server: Pick<RedisParts, "scripts" | "channels" | "maxValueBytes" | "counts">;
+  readonly server: Pick<Server, "scripts" | "channels" | "maxValueBytes" | "counts" | ForInfo>;
 }
+
+type ForInfo = "service" | "clients" | "stalls" | "port" | "version" | "durable" | "maxConnections";
 
 export interface Plan {
   readonly operations: readonly Operation[];
@@ -147,7 +150,7 @@ export type NamedCommand = Command & { readonly typed: string };
 export type Commands = Readonly<Record<string, Command>>;
 
 export interface Queue {
-  readonly commands: { readonly command: Command; readonly args: Args }[];
+  readonly commands: { readonly command: NamedCommand; readonly args: Args }[];
   /** A command was rejected, so EXEC will fail. */
   readonly aborted: boolean;
 }
@@ -155,7 +158,14 @@ export interface Queue {
 interface Remote {
   readonly remoteAddress: string;
   readonly remotePort: number;
+  readonly localAddress: string;
   terminate(): void;
+}
+
+interface Controls {
+  openMailbox(): Mailbox;
+  /** Closes the connection once its current command has ended. */
+  kill(): void;
 }
 
 /**
@@ -169,6 +179,7 @@ export class Client implements Session {
   readonly id: number;
   readonly ip: string;
   readonly port: number;
+  readonly localAddress: string;
   readonly reads: FreshReads;
   readonly room: ReplyRoom;
   readonly account = new Account();
@@ -178,6 +189,10 @@ export class Client implements Session {
   activeAtMs = this.connectedAtMs;
   /** Its latest command, unless that was unknown or had the wrong number of arguments. */
   command: NamedCommand | undefined;
+  /** Whether that command was started, and not refused or queued. */
+  started = false;
+  /** How many replies CLIENT REPLY still suppresses. */
+  muted = 0;
   protocol: Protocol = 2;
   database = 0;
   /** Set by CLIENT SETNAME and CLIENT SETINFO. */
@@ -199,16 +214,19 @@ export class Client implements Session {
   closed = false;
   /** Set while it is blocked on keys. Cancels the wait. */
   unblock: (() => void) | undefined;
+  /** How CLIENT UNBLOCK has asked that wait to end. */
+  unblockedBy: "timeout" | "error" | undefined;
   /** Set by its first SUBSCRIBE or related command. */
   subscriber: Subscriber | undefined;
-  readonly #openMailbox: () => Mailbox;
+  readonly controls: Controls;
 
-  constructor(server: Server, peer: Remote, input: Input, openMailbox: () => Mailbox) {
-    this.#openMailbox = openMailbox;
+  constructor(server: Server, peer: Remote, input: Input, controls: Controls) {
+    this.controls = controls;
     this.server = server;
     this.id = ID_BASE + ++server.counts.connections;
     this.ip = peer.remoteAddress;
     this.port = peer.remotePort;
+    this.localAddress = `${peer.localAddress}:${server.port}`;
     this.reads = new FreshReads(server.service, input);
     this.room = new ReplyRoom(server.replyMemory, this.account, () => peer.terminate());
     this.keyspace = new Keyspace(server, this);
@@ -223,13 +241,19 @@ export class Client implements Session {
     return this.token ? !this.token.revoked.aborted : this.server.access?.tokens === undefined;
   }
 
+  /** Whether it may run the commands that need `admin`. */
+  get isAdmin(): boolean {
+    const { token } = this;
+    return this.admitted && (token === undefined || (token.role === "admin" && !token.prefix));
+  }
+
   /** Whether it is in subscriber mode, which RESP3 does not have. */
   get onlyListens(): boolean {
     return this.subscriber !== undefined && this.subscriber.count > 0 && this.protocol === 2;
   }
 
   toSubscriber(): Subscriber {
-    this.subscriber ??= new Subscriber(this, this.server.channels, this.#openMailbox());
+    this.subscriber ??= new Subscriber(this, this.server.channels, this.controls.openMailbox());
     return this.subscriber;
   }
 

@@ -1,10 +1,11 @@
-/** Times one connection's commands, one at a time, and adds the slow ones to the slow log. */
+/** Times one connection's commands, one at a time, for the slow log and the statistics. */
 import { timedKeys } from "../api/slow-log.ts";
 import { toKey } from "./arguments.ts";
 import type { Client, NamedCommand } from "./client.ts";
+import { report } from "./monitor.ts";
 import type { Args } from "./parser.ts";
-import { type Part, Pipeline } from "./pipeline.ts";
-import { keysOf } from "./plans.ts";
+import { Pipeline } from "./pipeline.ts";
+import { keysOf, type Part } from "./plans.ts";
 import type { Reply } from "./reply.ts";
 
 /** An error code is shorter than this. */
@@ -36,6 +37,7 @@ export class CommandTimer {
 
   /** Called if the command in progress blocks, so that its time says nothing. */
   discard(): void {
+    this.#report(0);
     this.#args = undefined;
   }
 
@@ -49,9 +51,16 @@ export class CommandTimer {
       const isExpected = command?.kind === "node" && command.slowOnPurpose;
       if (command !== undefined && !isExpected) this.#add(command, args, reply, totalMs);
     }
+    this.#report(totalMs);
     keyspace.timing.reset();
     this.#args = undefined;
     this.#pipeline = undefined;
+  }
+
+  #report(ms: number): void {
+    const { command, started } = this.#client;
+    if (this.#pipeline !== undefined) this.#pipeline.report(ms);
+    else if (started) report(command as NamedCommand, this.#args as Args, this.#client, ms);
   }
 
   #add(command: NamedCommand, args: Args, reply: Reply, totalMs: number): void {

@@ -18,7 +18,8 @@ import type { Waiter } from "./keyspace.ts";
 import { Outbox, type Output } from "./outbox.ts";
 import type { Overflow } from "./overflow.ts";
 import { Parser } from "./parser.ts";
-import { type Part, Pipeline } from "./pipeline.ts";
+import { Pipeline } from "./pipeline.ts";
+import type { Part } from "./plans.ts";
 import { Mailbox } from "./pubsub/mailbox.ts";
 import type { Reply } from "./reply.ts";
 
@@ -75,6 +76,7 @@ export class Connection {
   #plan: Part | undefined;
   #busy = false;
   #finished = false;
+  #killed = false;
   #abandonAtMs = Number.POSITIVE_INFINITY;
   /** Since when the next command has been waiting for its turn, or for room for its reply. */
   #dueAtMs: number | undefined;
@@ -82,10 +84,10 @@ export class Connection {
   /** `done` is called when nothing is left to do. */
   constructor(socket: Socket<unknown>, server: Server, done: () => void) {
     this.#socket = socket;
-    this.#outbox = new Outbox(socket);
+    this.#outbox = new Outbox(this);
     this.#done = done;
     this.#parser = new Parser((bytes, args) => refuseSize(this.client, bytes, args));
-    this.client = new Client(server, socket, this.#parser, () => this.#openMailbox());
+    this.client = new Client(server, socket, this.#parser, this);
     this.#timer = new CommandTimer(this.client);
     this.#throttle = new InputThrottle(socket, this.client, () => this.#resume());
   }
@@ -139,14 +141,31 @@ export class Connection {
     this.ended();
   }
 
-  #openMailbox(): Mailbox {
+  /** Like `quit`, but does not wait for a client that is not reading. */
+  kill(): void {
+    this.#killed = true;
+    this.quit();
+  }
+
+  terminate(): void {
+    this.#socket.terminate();
+  }
+
+  write(bytes: Reply): number {
+    const taken = this.#socket.write(bytes);
+    if (taken > 0) this.client.server.counts.sentBytes += taken;
+    return taken;
+  }
+
+  openMailbox(): Mailbox {
     const { client } = this;
+    const receives = () => client.subscriber?.count !== 0 || client.server.monitors.has(client);
     const mailbox = new Mailbox({
-      socket: this.#socket,
+      socket: this,
       earlier: this.#outbox,
       address: client.address,
       ledger: client.server.channels.deliveries,
-      isListening: () => !client.quits && !client.ended && client.subscriber?.count !== 0,
+      isListening: () => !client.quits && !client.ended && receives(),
     });
     if (this.client.closed) mailbox.close();
     this.#outbox = mailbox;
@@ -233,6 +252,7 @@ export class Connection {
     else if (!this.#busy) client.room.answered(0);
     const isIdle = !this.#busy && !this.#outbox.blocked;
     if (isIdle && (client.quits || client.ended)) this.#finish();
+    else if (this.#killed && !this.#busy) this.terminate();
     else this.#throttle.update(this.#parser, this.#busy, this.#outbox.blocked);
   }
 
@@ -255,8 +275,9 @@ export class Connection {
 
   /** Returns the current time. */
   #add(reply: Reply): number {
-    const { room, server } = this.client;
-    this.#outbox.add(reply);
+    const { room, server, muted, command } = this.client;
+    this.#outbox.add(muted > 0 ? "" : reply);
+    if (muted > 0 && (reply.length > 0 || command?.kind === "node")) this.client.muted -= 1;
     // An empty reply is that of a command that runs again, for which it keeps its room.
     if (reply.length > 0 || this.client.closed) {
       room.answered(reply.length);

@@ -12,8 +12,7 @@ import { commandOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
 import { merge } from "./merge.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
-import type { Part } from "./pipeline.ts";
-import { callOf, planOfCall, replyTo } from "./plans.ts";
+import { callOf, type Part, planOfCall, replyTo } from "./plans.ts";
 import { type Reply, ReplyError } from "./reply.ts";
 
 /** Detects an HTTP request, whose body a web page could fill with commands. */
@@ -36,6 +35,7 @@ export function dispatch(
   client.server.counts.commands += 1;
   let command: NamedCommand;
   client.command = undefined;
+  client.started = false;
   try {
     if (args instanceof Error) throw args;
     command = commandOf(args);
@@ -47,6 +47,7 @@ export function dispatch(
   }
   if (isPointless(command, client)) return "";
   if (needsRoom(command, args, client)) return dispatchWithRoom(args, client, following);
+  client.started = true;
   try {
     switch (command.kind) {
       case "plan": {
@@ -102,6 +103,7 @@ function needsRoom(command: Command, args: Args, { room }: Client): boolean {
 }
 
 function dispatchWithRoom(args: Args, client: Client, following: Parser): Promise<Reply> {
+  client.started = false;
   const again = () => {
     client.server.counts.commands -= 1;
     following.putBack(args);

@@ -22,6 +22,7 @@ const POLL_INTERVAL_MS = 5;
 type Data = Connection | undefined;
 
 export interface RedisListenerOptions extends RedisParts {
+  readonly clients: Set<Client>;
   readonly host: string;
   readonly certificates: Certificates;
   /** How long a connection may stay open without a required TLS handshake or token. */
@@ -36,12 +37,12 @@ export class RedisListener {
 
   /** Starts listening. Throws PortError on failure. */
   constructor(options: RedisListenerOptions) {
-    const { certificates } = options;
+    const { certificates, clients } = options;
     this.#options = options;
-    const clients = new Set<Client>();
+    const monitors = new Set<Client>();
     const replyMemory = new ReplyMemory(options, clients);
     const inputMemory = new InputMemory(options.pendingBytes / 4);
-    this.#server = { ...options, cursors: new Cursors(), clients, inputMemory, replyMemory };
+    this.#server = { ...options, cursors: new Cursors(), monitors, inputMemory, replyMemory };
     serveClientList(this.#server);
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
     certificates.onRenewal((tls) => {
@@ -128,6 +129,7 @@ export class RedisListener {
     const connection = new Connection(socket, this.#server, () => {
       this.#connections.delete(connection);
       clients.delete(connection.client);
+      this.#server.monitors.delete(connection.client);
     });
     socket.data = connection;
     this.#connections.add(connection);

@@ -8,8 +8,8 @@ import type { Client, NamedCommand, NodeCommand, Plan, Queue } from "./client.ts
 import { partOfTransaction } from "./commands/multi.ts";
 import { commandOf } from "./commands/table.ts";
 import type { Args, Parser } from "./parser.ts";
-import { type Part, Pipeline } from "./pipeline.ts";
-import { planOf } from "./plans.ts";
+import { Pipeline } from "./pipeline.ts";
+import { type Part, planOf } from "./plans.ts";
 
 /**
  * Merges a command with those that follow. `plan` is undefined for MULTI. Returns undefined, and
@@ -21,7 +21,8 @@ export function merge(
   client: Client,
   following: Parser,
 ): Pipeline | undefined {
-  if (following.peek() === undefined) return undefined;
+  // CLIENT REPLY SKIP drops one reply, which must not include others.
+  if (following.peek() === undefined || client.muted === 1) return undefined;
   const pipeline = new Pipeline(args, client, following);
   try {
     let part = plan ?? takeTransaction(pipeline, client, following);

@@ -46,10 +46,29 @@ export class Counts {
   hits = 0;
   misses = 0;
   receivedBytes = 0;
+  sentBytes = 0;
   /** The number of clients currently blocked, in WAIT or on keys. */
   blocked = 0;
   /** The bytes currently buffered, which `pendingBytes` limits. */
   heldBytes = 0;
   /** The further bytes of commands that wait for earlier ones of their connection. */
   backlogBytes = 0;
+  readonly byCommand = new Map<string, { calls: number; ms: number }>();
+  /** The rate of commands between the last two calls of `sample`. */
+  rate = { perSecond: 0, commands: 0, atMs: 0 };
+
+  addCalls(name: string, calls: number, ms: number): void {
+    const total = this.byCommand.get(name);
+    if (total === undefined) this.byCommand.set(name, { calls, ms });
+    else {
+      total.calls += calls;
+      total.ms += ms;
+    }
+  }
+
+  sample(atMs: number): void {
+    const { commands, rate } = this;
+    const perMs = Math.max(0, commands - rate.commands) / (atMs - rate.atMs);
+    this.rate = { perSecond: Math.round(1_000 * perMs), commands, atMs };
+  }
 }

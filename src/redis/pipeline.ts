@@ -9,10 +9,12 @@ import { systemClock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import type { Client } from "./client.ts";
+import { commandOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
+import { report } from "./monitor.ts";
 import type { Args, Parser } from "./parser.ts";
-import { bytesOf, sharesOf } from "./plans.ts";
+import { bytesOf, type Part, sharesOf } from "./plans.ts";
 import { joined, type Reply } from "./reply.ts";
 
 const COMMANDS_MAX = 1_000;
@@ -27,15 +29,6 @@ const DIVISOR = 4;
 
 /** For each command of a refused pipeline, how many parts one that starts with it may have. */
 const partsMaxFrom = new WeakMap<Args, number>();
-
-/** One command, or all from a MULTI to its EXEC. */
-export interface Part {
-  readonly operations: readonly Operation[];
-  /** Builds the reply from one result per operation, and sends its messages. May throw. */
-  reply(results: readonly Found[], client: Client): Reply | Promise<Reply>;
-  /** Builds the reply if the transaction failed. By default that is one error. */
-  replyToError?(error: unknown): Reply | Promise<Reply>;
-}
 
 export class Pipeline implements Part {
   readonly operations: Operation[] = [];
@@ -119,6 +112,12 @@ export class Pipeline implements Part {
     this.#client.server.counts.commands -= this.#commands.length;
     this.#putBack(0);
     return "";
+  }
+
+  /** Its commands share the time equally. Those that were put back are reported later. */
+  report(totalMs: number): void {
+    const ms = totalMs / this.#commands.length;
+    for (const args of this.#commands) report(commandOf(args), args, this.#client, ms);
   }
 
   /** A part without operations, such as PUBLISH, does not depend on the writes around it. */

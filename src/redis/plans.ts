@@ -1,6 +1,6 @@
 /** Turns commands into operations, and their results into replies. */
 
-import type { RedisCall } from "../api/operations.ts";
+import type { Operation, RedisCall } from "../api/operations.ts";
 import { systemClock } from "../base/clock.ts";
 import { madeProgress } from "../base/progress.ts";
 import { TimeSlice } from "../base/time-slice.ts";
@@ -10,6 +10,15 @@ import { errorReply } from "./errors.ts";
 import type { Found } from "./keyspace.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "./parser.ts";
 import { fromBytes, joinedInSlices, type Reply } from "./reply.ts";
+
+/** One command, or all from a MULTI to its EXEC. */
+export interface Part {
+  readonly operations: readonly Operation[];
+  /** Builds the reply from one result per operation, and sends its messages. May throw. */
+  reply(results: readonly Found[], client: Client): Reply | Promise<Reply>;
+  /** Builds the reply if the transaction failed. By default that is one error. */
+  replyToError?(error: unknown): Reply | Promise<Reply>;
+}
 
 export function planOf(command: KeyCommand, args: Args, session: Session): Plan {
   switch (command.kind) {

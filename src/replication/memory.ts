@@ -65,6 +65,7 @@ export class Memory {
   /** See MemoryStatus. */
   full = false;
   evictedKeys = 0;
+  expiredKeys = 0;
   refusedWrites = 0;
   readonly #logger: Logger;
   readonly #residentBytes: () => number;
@@ -108,7 +109,8 @@ export class Memory {
   get status(): MemoryStatus {
     const { limitBytes, usedBytes, full, eviction, evictedKeys, refusedWrites } = this;
     const residentBytes = this.#residentBytes();
-    return { limitBytes, usedBytes, residentBytes, full, eviction, evictedKeys, refusedWrites };
+    const counts = { evictedKeys, refusedWrites, expiredKeys: this.expiredKeys };
+    return { limitBytes, usedBytes, residentBytes, full, eviction, ...counts };
   }
 
   /** Records that a group's replicas have grown, or shrunk if `bytes` is negative. */

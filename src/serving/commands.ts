@@ -3,8 +3,9 @@ import type { KvService } from "../api/service.ts";
 import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
+import type { Client } from "../redis/client.ts";
 import { createInterpreter } from "../redis/interpreter/interpreter.ts";
-import { Counts } from "../redis/parts.ts";
+import { Counts, type RedisParts } from "../redis/parts.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
 import { Scripts } from "../redis/scripts/scripts.ts";
 import { Discovery, type Term } from "../redis/sentinel/discovery.ts";
@@ -14,7 +15,7 @@ import type { Mesh } from "../routing/peers/mesh.ts";
 
 const CHECK_EVERY_MS = 1_000;
 
-export interface CommandParts {
+export interface CommandParts extends Pick<RedisParts, "stalls" | "version" | "durable"> {
   readonly settings: GroupNodeSettings | WorkerSettings;
   readonly service: KvService;
   readonly node: Node;
@@ -23,13 +24,20 @@ export interface CommandParts {
 }
 
 /** `server` is for the Redis port, and `interpreter` for the node's engines. */
-export function createCommands({ settings, service, node, peers, logger }: CommandParts) {
+export function createCommands(options: CommandParts) {
+  const { settings, service, node, peers, logger, stalls, version, durable } = options;
   const parts = { ...settings, peers, logger, clock: systemClock };
   const channels = new Channels(parts);
   const term = settings.role === "worker" ? undefined : () => termOf(node);
   const server = {
     service,
     peers,
+    stalls,
+    version,
+    durable,
+    port: settings.redisPort ?? 0,
+    maxConnections: settings.maxConnections,
+    clients: new Set<Client>(),
     counts: new Counts(),
     maxValueBytes: settings.maxValueBytes,
     scripts: new Scripts(parts),
@@ -50,6 +58,7 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
   };
   const close = systemClock.every(CHECK_EVERY_MS, () => {
     peers.probe();
+    server.counts.sample(performance.now());
     channels.dropIfIsolated();
     discovery.check();
   });

@@ -109,7 +109,8 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const peers = new Mesh({ ...served, network, clock: systemClock, logger });
       closeLast(peers);
       const shared = { ...settings, logger, stalls, slowLog, version };
-      const { server, interpreter } = createCommands({ ...parts, node, service: anyKey, peers });
+      const about = { settings, logger, stalls, version, durable: directory !== undefined };
+      const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
       const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs);
       const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
       connections.callLinks = () => callee.links + peers.links;
@@ -132,7 +133,6 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
           ...server,
           port,
           meter: metrics,
-          durable: directory !== undefined,
           madeGarbage: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
         });
       await served.prepare?.(closeLast);

@@ -20,9 +20,7 @@ const WRITES = new RegExp(
     "bitop|bitfield |pfadd|pfmerge|s?publish|rename|copy|move|script (flush|kill))",
 );
 const LINES = Object.entries(COMMANDS)
-  .filter(
-    ([name]) => !["auth", "quit", "reset", "subscribe", "psubscribe", "ssubscribe"].includes(name),
-  )
+  .filter(([name]) => !/^(auth|monitor|quit|reset|[ps]?subscribe)$/.test(name))
   // collections/access.test.ts has valid arguments for these.
   .filter(([name]) => !COLLECTION_COMMANDS[name])
   .map(([name, { arity }]) => times(Math.abs(arity), (at) => name.split("|")[at] ?? "1").join(" "));
@@ -50,7 +48,7 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
   using wire = await dialAs(holder);
   const replies = await wire.pipelined(LINES);
   const forbidden = LINES.filter((line) => {
-    if (/^slowlog (get|len|reset)/.test(line)) return holder !== "admin";
+    if (/^(slowlog (get|len|reset)|client kill)/.test(line)) return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
     if (/^(getbit|bit\w+|pfcount|getrange|substr|touch|memory usage|p?expiretime) /.test(line))
       return true;
@@ -105,6 +103,42 @@ test("a token's prefix applies to channels", async () => {
     ":1\r\n",
   ]);
   expect(await wire.reply()).toBe(encode("pmessage * app/b 2"));
+});
+
+test("MONITOR needs an admin token without a prefix for as long as it runs", async () => {
+  using wire = await dialAs("appAdmin");
+  const lines = ["MONITOR", `AUTH ${tokens.write}`, "MONITOR", `AUTH ${tokens.admin}`, "MONITOR"];
+  expect((await wire.pipelined(lines)).map((reply) => reply[0]).join("")).toBe("-+-++");
+  await wire.send(encode(`AUTH ${tokens.read}`));
+  expect(await wire.rest()).not.toContain("AUTH");
+});
+
+test("a token can't list or unblock the connections of another", async () => {
+  using blocked = await dialAs("write");
+  using same = await dialAs("write");
+  using other = await dialAs("appAdmin");
+  const id = (await blocked.ask("CLIENT ID")).slice(1, -2);
+  const [list, unblock] = [`CLIENT LIST ID ${id}`, `CLIENT UNBLOCK ${id}`];
+  void blocked.ask("BLPOP none 0");
+  await waitUntil(async () => (await same.ask(list)).includes("flags=b"), { what: "the wait" });
+  expect(await other.pipelined([list, unblock])).toEqual([bulk(""), ":0\r\n"]);
+  expect(await same.ask(unblock)).toBe(":1\r\n");
+});
+
+test("a script learns only what its token may see and do", async () => {
+  using app = await dialAs("app");
+  using read = await dialAs("read");
+  const script = (name: string, args: string) =>
+    `EVAL return(redis.${name}(unpack(ARGV))) 0 ${args}`;
+  const lines = ["SET app/a 1", "GET secret", "ZUNION 2 app/a b", "PUBLISH b 1", "MONITOR", "NO"];
+  const checks = lines.map((line) => script("acl_check_cmd", line));
+  expect((await app.pipelined(checks)).map((reply) => reply[0]).join("")).toBe(":$$$$-");
+  expect((await read.pipelined(checks)).map((reply) => reply[0]).join("")).toBe("$::$$-");
+  await app.ask("SET app/a 1");
+  const picks = await app.pipelined(times(20, () => script("call", "RANDOMKEY")));
+  for (const pick of picks) expect(pick).toContain("\napp/");
+  expect(await app.ask(script("call", "INFO all"))).not.toMatch(/db0|cmdstat/);
+  expect(await app.ask(script("call", "PUBSUB NUMSUB secret"))).toStartWith("-NOPERM");
 });
 
 test("a subscription does not outlast a change to a narrower token", async () => {

@@ -1,10 +1,11 @@
-/** INFO, compared with a real Redis and read by the programs that operators use. */
+/** INFO and COMMAND, compared with a real Redis and read by the programs that operators use. */
 import { beforeAll, expect, test } from "bun:test";
+import { DOCUMENTED } from "../../src/redis/commands/command.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { dial, portOf, redisNodes } from "./nodes.ts";
+import { dial, hasRedis70, portOf, redisNodes } from "./nodes.ts";
 import { Wire } from "./wire.ts";
 
 const { nodes } = redisNodes();
@@ -16,13 +17,15 @@ const EXPECTED = {
   keyspace_hits: "11",
   keyspace_misses: "6",
   blocked_clients: "0",
+  os: expect.stringMatching(/^\w+ \S+ \w+$/),
+  cmdstat_get: expect.stringMatching(/^calls=5,usec=\d+,usec_per_call=\d+\.\d\d/),
   db0: expect.stringMatching(/^keys=5,expires=2,avg_ttl=\d+$/),
 };
 let leader: GroupNode;
 let follower: GroupNode;
 
 async function infoOf(wire: Wire): Promise<Record<string, string>> {
-  const fields = (await wire.ask("INFO")).matchAll(/^(\w+):(.*)\r$/gm);
+  const fields = (await wire.ask("INFO all")).matchAll(/^(\w+):(.*)\r$/gm);
   return Object.fromEntries(fields.map(([, name, value]) => [name, value]));
 }
 
@@ -47,14 +50,80 @@ test("INFO counts keys, TTLs, hits and misses, and names the followers", async (
   }
 });
 
-test.if(has("redis-server"))("Redis reports the same counts", async () => {
+async function withRedis(use: (wire: Wire) => Promise<void>) {
   const port = freePort();
   using redis = start(`redis-server --bind 127.0.0.1 --port ${port} --save`);
   await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis to start" });
-  const wire = new Wire(port);
-  await wire.oneByOne(LOAD);
-  expect(await infoOf(wire)).toMatchObject(EXPECTED);
-});
+  await use(new Wire(port));
+}
+
+test.if(has("redis-server"))("Redis reports the same counts", () =>
+  withRedis(async (wire) => {
+    await wire.oneByOne(LOAD);
+    expect(await infoOf(wire)).toMatchObject(EXPECTED);
+  }),
+);
+
+/** The flags that kvnode reports, each with the commands for which it has its own rule. */
+const FLAGS: Record<string, RegExp | null> = {
+  write: null,
+  readonly: null,
+  pubsub: null,
+  blocking: null,
+  no_auth: null,
+  movablekeys: null,
+  admin: /^(client\|(list|unblock)|config\|get)$/,
+  denyoom: /^b?(lmove|rpoplpush)$/,
+  noscript: /^(flush|command|slowlog|read(only|write))|help$|^b([lr]pop|zpop|lmove)/,
+};
+
+/** The name, arity, flags and key positions. */
+async function signatureOf(wire: Wire, name: string): Promise<string> {
+  const words = (await wire.ask(`COMMAND INFO ${name}`)).split("\r\n");
+  const end = 6 + Number(words[5]?.slice(1));
+  const flags = words.slice(6, end).map((word) => word.slice(1));
+  const shared = flags.filter((flag) => flag in FLAGS && !FLAGS[flag]?.test(name));
+  return [name, words[4], ...shared, ...words.slice(end, end + 3)].join(" ");
+}
+
+test.if(hasRedis70())("COMMAND describes every command and finds its keys as Redis does", () =>
+  withRedis(async (redis) => {
+    // Redis 7.0 lacks the first two, and its COMMAND LIST has filters.
+    const shared = [...DOCUMENTED].filter(([name]) => !/^sentinel|setinfo|command.list/.test(name));
+    async function describeAll(wire: Wire) {
+      const lines = [];
+      for (const [name, { syntax }] of shared) {
+        lines.push(await signatureOf(wire, name));
+        const full =
+          syntax
+            .replace("numkeys", "2")
+            .replace(/\|[^\]>]*/g, "")
+            .match(/[\w-]+/g) ?? [];
+        const args = full.map((word, at) => (/^[a-z]/.test(word) ? word + at : word));
+        lines.push(name + (await wire.ask(["COMMAND", "GETKEYS", ...name.split("|"), ...args])));
+      }
+      return lines;
+    }
+    using wire = dial(follower);
+    expect(await describeAll(wire)).toEqual(await describeAll(redis));
+    expect(await wire.ask("COMMAND INFO xinfo")).toContain("xinfo|groups\r\n:3\r\n");
+  }),
+);
+
+const UNUSUAL = `CLIENT LIST x|CLIENT LIST TYPE x|CLIENT LIST TYPE master
+CLIENT LIST ID|CLIENT LIST ID x
+CLIENT KILL x|CLIENT KILL ID 0|CLIENT KILL ID x|CLIENT KILL ID 999|CLIENT KILL x y|CLIENT REPLY x
+CLIENT KILL ID 999 SKIPME|CLIENT KILL SKIPME x|CLIENT UNBLOCK x|CLIENT UNBLOCK 999 x|@nosuch a
+@GET a b|@EVAL x 0|@EVAL x 2 a|@ZUNION 3 a|@ZUNION x a|@XREAD a b c
+@XREADGROUP GROUP streams c STREAMS a >
+EVAL redis.acl_check_cmd() 0|EVAL redis.acl_check_cmd('x') 0|EVAL redis.acl_check_cmd({}) 0`;
+
+test.if(hasRedis70())("unusual arguments get the same replies as from Redis", () =>
+  withRedis(async (redis) => {
+    const lines = UNUSUAL.replaceAll("@", "COMMAND GETKEYS ").split(/[|\n]/);
+    expect(await dial(follower).pipelined(lines)).toEqual(await redis.pipelined(lines));
+  }),
+);
 
 test.if(has("prometheus-redis-exporter"))("the Prometheus exporter reads it", async () => {
   const address = `127.0.0.1:${freePort()}`;
@@ -65,6 +134,9 @@ test.if(has("prometheus-redis-exporter"))("the Prometheus exporter reads it", as
   expect((await (await scrape()).text()).split("\n")).toEqual(
     expect.arrayContaining([
       "redis_up 1",
+      'redis_commands_total{cmd="get"} 5',
+      expect.stringMatching(/^redis_net_output_bytes_total [1-9]/),
+      expect.stringMatching(/^redis_mem_fragmentation_ratio \d/),
       'redis_db_keys{db="db0"} 5',
       'redis_db_keys_expiring{db="db0"} 2',
       "redis_keyspace_hits_total 11",
@@ -73,6 +145,16 @@ test.if(has("prometheus-redis-exporter"))("the Prometheus exporter reads it", as
       "redis_memory_max_bytes 1.073741824e+09",
     ]),
   );
+});
+
+test("INFO counts expired keys, and the commands of the last second", async () => {
+  using wire = dial(leader);
+  await wire.ask("SET brief 1 PX 1");
+  const isCounted = async () => {
+    const info = await infoOf(wire);
+    return info.expired_keys === "1" && Number(info.instantaneous_ops_per_sec) > 0;
+  };
+  await waitUntil(isCounted, { what: "the counts" });
 });
 
 test.if(has("redis-cli") && has("stdbuf"))("redis-cli --stat reads it", async () => {

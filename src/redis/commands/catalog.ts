@@ -1,6 +1,7 @@
 /** All commands, and a line of documentation for each. */
 import type { Commands } from "../client.ts";
 import { BITMAPS } from "./bitmaps.ts";
+import { CLIENTS } from "./clients.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
 import { FLUSHES } from "./flush.ts";
@@ -55,6 +56,7 @@ export const CATALOG: Commands = {
   ...RANDOM_KEY,
   ...MEMORY,
   ...SESSION,
+  ...CLIENTS,
   ...INFO,
   ...SENTINEL,
   ...SLOWLOG,
@@ -323,19 +325,25 @@ export const MANUAL: Readonly<Record<string, string>> = {
 1.0.0 SELECT index: Switches this connection to a database.
 3.0.0 READONLY: Lets this connection read from the local replica, which may be stale.
 3.0.0 READWRITE: Returns this connection to fresh reads.
-2.4.0 CLIENT: Inspects and labels connections.
+2.4.0 CLIENT: Inspects and controls connections.
 5.0.0 CLIENT ID: Returns this connection's number.
 2.6.9 CLIENT SETNAME connection-name: Labels this connection.
 2.6.9 CLIENT GETNAME: Returns the label from CLIENT SETNAME.
 7.2.0 CLIENT SETINFO <LIB-NAME libname | LIB-VER libver>: Records which library is connected.
 6.2.0 CLIENT INFO: Describes this connection in one line.
-2.4.0 CLIENT LIST: Describes each connection that the token may see, at all nodes.
+2.4.0 CLIENT LIST [TYPE <NORMAL | PUBSUB> | ID client-id [client-id ...]]: Describes each
+  connection that the token may see, at all nodes.
+2.4.0 CLIENT KILL <address | ID client-id | ADDR address | LADDR address | USER username | TYPE
+  type> [SKIPME <YES | NO>]: Closes the matching connections, at all nodes.
+5.0.0 CLIENT UNBLOCK client-id [TIMEOUT | ERROR]: Ends a connection's wait for keys.
+3.2.0 CLIENT REPLY <ON | OFF | SKIP>: Suppresses this connection's replies, or only the next one.
 5.0.0 CLIENT HELP: Lists the subcommands of CLIENT.`,
 
   server: `
 1.0.0 DBSIZE: Counts the database's keys.
 1.0.0 FLUSHDB [ASYNC | SYNC]: Empties this database, within the token's prefix.
 1.0.0 FLUSHALL [ASYNC | SYNC]: Empties every database, within the token's prefix.
+1.0.0 MONITOR: Streams the commands of this node's clients.
 1.0.0 INFO [section [section ...]]: Reports this node's state and counters.
 2.6.0 TIME: Reads this node's wall clock.
 2.0.0 CONFIG: Reads settings.
@@ -361,6 +369,7 @@ export const MANUAL: Readonly<Record<string, string>> = {
 2.8.13 COMMAND: Returns the arity, flags and key positions of every command.
 2.8.13 COMMAND INFO [command-name [command-name ...]]: Like COMMAND, for the named commands.
 7.0.0 COMMAND DOCS [command-name [command-name ...]]: Returns summaries and syntax.
+2.8.13 COMMAND GETKEYS command arg [arg ...]: Tells which arguments of a command are keys.
 2.8.13 COMMAND COUNT: Counts the supported commands.
 7.0.0 COMMAND LIST: Names the supported commands.
 5.0.0 COMMAND HELP: Lists the subcommands of COMMAND.`,

@@ -1,58 +1,139 @@
 /** COMMAND, which describes the commands to client libraries and to redis-cli. */
 
-import type { Commands } from "../client.ts";
+import type { Commands, NamedCommand } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { array, bulk, integer, map, nil, type Protocol, type Reply, set } from "../reply.ts";
+import { keysOf } from "../plans.ts";
+import {
+  array,
+  bulk,
+  echoed,
+  integer,
+  map,
+  nil,
+  type Protocol,
+  type Reply,
+  set,
+} from "../reply.ts";
 import { MANUAL } from "./catalog.ts";
+import { REMOVALS } from "./removals.ts";
+import { runsInScripts } from "./script-commands.ts";
 import { atNode } from "./shapes.ts";
 import { type Argument, parseSyntax } from "./syntax.ts";
 
+type Find = (args: Args) => NamedCommand | "unknown" | "arity";
+
 /** `table` is a function because the table includes these commands. */
-export function commandsAbout(table: () => Commands): Commands {
+export function commandsAbout(
+  table: () => ReadonlyMap<string, NamedCommand>,
+  find: Find,
+): Commands {
   let known: ReadonlySet<string> | undefined;
   const names = () => {
-    known ??= new Set(Object.keys(table()).map((name) => name.replace(/\|.*/, "")));
+    known ??= new Set(
+      table()
+        .keys()
+        .map((name) => name.replace(/\|.*/, "")),
+    );
     return known;
   };
+  const exists = (name: string) => names().has(name) || table().has(name);
   const asked = (args: Args) =>
     args.length > 2 ? args.slice(2).map((arg) => arg.toLowerCase()) : [...names()];
 
   function info(args: Args, { protocol }: { protocol: Protocol }): Reply {
-    const one = (name: string) =>
-      names().has(name) ? infoOf(name, table(), protocol) : nil(protocol);
+    const one = (name: string) => (exists(name) ? infoOf(name, table(), protocol) : nil(protocol));
     return array(asked(args).map(one));
   }
 
   function docs(args: Args, { protocol }: { protocol: Protocol }): Reply {
-    const exists = (name: string) => names().has(name) || Object.hasOwn(table(), name);
     const found = [...new Set(asked(args))].filter(exists);
-    return map(protocol, docsOf(found, Object.keys(table()), protocol));
+    return map(protocol, docsOf(found, [...table().keys()], protocol));
+  }
+
+  function getKeys([, , ...args]: Args): Reply {
+    const command = find(args);
+    if (command === "unknown") return "-ERR Invalid command specified\r\n";
+    if (command === "arity") return "-ERR Invalid number of arguments specified for command\r\n";
+    const keys = keyArguments(command, args);
+    if (keys.length > 0 || command.kind === "script") return array(keys.map(echoed));
+    return command.keys
+      ? "-ERR Invalid arguments specified for command\r\n"
+      : "-ERR The command has no key arguments\r\n";
   }
 
   return {
     command: atNode(-1, info),
     "command|info": atNode(-2, info),
     "command|docs": atNode(-2, docs),
+    "command|getkeys": atNode(-4, getKeys),
     "command|count": atNode(2, () => integer(names().size)),
     "command|list": atNode(2, () => array([...names()].map(bulk))),
   };
 }
 
-function infoOf(name: string, table: Commands, protocol: Protocol): Reply {
-  const { arity = -2, needs, kind = "node", keys = [0, 0, 0] } = table[name] ?? {};
-  const flags = kind === "node" ? [] : [needs === "write" ? "+write\r\n" : "+readonly\r\n"];
-  // ACL categories, tips, key specifications and subcommands.
-  const unreported = Array<Reply>(4).fill(set(protocol, []));
+/** Redis reports shard channels in the place of keys. */
+const CHANNELS: Readonly<Record<string, readonly number[]>> = {
+  spublish: [1, 1, 1],
+  ssubscribe: [1, -1, 1],
+  sunsubscribe: [1, -1, 1],
+};
+
+function infoOf(name: string, table: ReadonlyMap<string, NamedCommand>, protocol: Protocol): Reply {
+  const command = table.get(name);
+  const prefix = `${name}|`;
+  const own = [...table.keys()].filter((each) => each.startsWith(prefix));
+  const none = set(protocol, []);
   return array([
     bulk(name),
-    integer(arity),
-    set(protocol, flags),
-    ...keys.map(integer),
-    ...unreported,
+    integer(command?.arity ?? -2),
+    command ? set(protocol, flagsOf(command)) : none,
+    ...(command?.keys ?? CHANNELS[name] ?? [0, 0, 0]).map(integer),
+    // ACL categories, tips and key specifications.
+    ...[none, none, none],
+    own.length > 0 ? array(own.map((each) => infoOf(each, table, protocol))) : none,
   ]);
 }
 
-const LINE = /^(\S+) ([A-Z_]+(?: [A-Z-]+)?)(.*?): (.+)$/gm;
+function flagsOf(command: NamedCommand): Reply[] {
+  const { kind, needs, typed } = command;
+  const { group, syntax = "" } = manualOf(command) ?? {};
+  const isOnKeys = kind === "plan" || kind === "view";
+  const lists = kind === "node" && command.inMulti === "lists";
+  const flags = {
+    write: needs === "write" && (isOnKeys || "planInMulti" in command),
+    readonly: needs === "read" && (isOnKeys || lists || typed.endsWith("_RO")),
+    denyoom: needs === "write" && isOnKeys && !REMOVALS.has(typed),
+    admin: needs === "admin",
+    pubsub: group === "pubsub" && !typed.endsWith(" HELP"),
+    noscript: !runsInScripts(command),
+    blocking: "blocking" in command,
+    no_auth: needs === "nothing",
+    movablekeys: /numkeys|STREAMS/.test(syntax),
+  };
+  return Object.entries(flags).flatMap(([flag, isSet]) => (isSet ? `+${flag}\r\n` : []));
+}
+
+/** The arguments that are keys, wherever the syntax puts them. None if they can't be located. */
+export function keyArguments(command: NamedCommand, args: Args): Args {
+  const words = manualOf(command)?.syntax.split(" ") ?? [];
+  if (words.includes("STREAMS")) {
+    // A group or consumer may be named "streams".
+    const first = /^group$/i.test(args[1] ?? "") ? 4 : 1;
+    const start = 1 + args.findIndex((arg, at) => at >= first && /^streams$/i.test(arg));
+    return start === 0 ? [] : args.slice(start, (start + args.length) >>> 1);
+  }
+  const start = 1 + words.indexOf("numkeys");
+  if (start === 0) return keysOf(command, args);
+  const end = start + Number(args[start - 1]);
+  const isValid = end > start && end <= args.length;
+  return isValid ? [...keysOf(command, args), ...args.slice(start, end)] : [];
+}
+
+function manualOf({ typed }: NamedCommand) {
+  return DOCUMENTED.get(typed.toLowerCase().replace(" ", "|"));
+}
+
+const LINE = /^(\S+) ([A-Z_]+(?: (?!GROUP )[A-Z-]+)?)(.*?): (.+)$/gm;
 
 /** The manual's lines by command name, as the table writes it. */
 export const DOCUMENTED = new Map(

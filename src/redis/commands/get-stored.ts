@@ -36,15 +36,18 @@ export function getStored(args: Args, client: Client, following: Parser): Reply 
   }
   counts.hits += count;
   counts.commands += count - 1;
+  counts.addCalls("GET", count - 1, 0);
   const reply = Buffer.allocUnsafe(end);
   scratch.copy(reply, 0, 0, end);
   return reply;
 }
 
-function nextGet(first: Args, { reads, server }: Client, following: Parser): Args | undefined {
+function nextGet(first: Args, client: Client, following: Parser): Args | undefined {
   const next = following.peek();
   if (next === undefined || next instanceof Error || next.length !== 2 || next[0] !== first[0])
     return undefined;
+  const { reads, server, muted } = client;
+  if (muted > 0 || server.monitors.size > 0) return undefined;
   // With a threshold of 0, the slow log lists every command.
   return reads.needsBarrier || server.slowLog.thresholdMs === 0 ? undefined : next;
 }

@@ -2,18 +2,21 @@
  * Commands that describe the node. Every node reports itself as master, since all accept writes.
  */
 
+import { randomBytes } from "node:crypto";
+import os from "node:os";
 import type { MemoryStatus } from "../../api/memory.ts";
 import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
 import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
 import { hostnameOf } from "../../base/loopback.ts";
 import { ALL_DATABASES, DATABASES } from "../../entries/databases.ts";
-import type { Client, Commands, Server } from "../client.ts";
+import type { Client, Commands, Session } from "../client.ts";
 import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { array, bulk, map, type Reply, verbatim } from "../reply.ts";
 import { atNode } from "./shapes.ts";
 
-const EVERY_SECTION = ["default", "all", "everything"];
+const EVERY_SECTION = ["all", "everything"];
+const RUN_ID = randomBytes(20).toString("hex");
 
 export const INFO: Commands = {
   info: atNode(-1, info),
@@ -21,11 +24,13 @@ export const INFO: Commands = {
   time: atNode(1, time),
 };
 
-function info(args: Args, client: Client): Reply {
+export function info(args: Args, client: Session): Reply {
   const asked = args.slice(1).map((arg) => arg.toLowerCase());
-  const wantsAll = asked.length === 0 || asked.some((name) => EVERY_SECTION.includes(name));
+  const wantsAll = asked.some((name) => EVERY_SECTION.includes(name));
+  const wantsDefault = asked.length === 0 || asked.includes("default");
+  const isImplied = (name: string) => wantsAll || (wantsDefault && name !== "Commandstats");
   const sections = Object.entries(sectionsOf(client))
-    .filter(([name]) => wantsAll || asked.includes(name.toLowerCase()))
+    .filter(([name]) => isImplied(name) || asked.includes(name.toLowerCase()))
     .map(([name, fields]) => {
       const lines = Object.entries(fields).map((field) => `${field.join(":")}\r\n`);
       return `# ${name}\r\n${lines.join("")}`;
@@ -74,7 +79,7 @@ const SECONDS_A_DAY = 86_400;
  * kvnode does not measure is left out. Nothing here depends on the number of keys. A token with a
  * prefix gets only what clients need to connect.
  */
-function sectionsOf({ server, token }: Client): Readonly<Record<string, Fields>> {
+function sectionsOf({ server, token }: Session): Readonly<Record<string, Fields>> {
   const uptime = Math.floor(process.uptime());
   const ofHandshakes = {
     Server: {
@@ -96,7 +101,13 @@ function sectionsOf({ server, token }: Client): Readonly<Record<string, Fields>>
   const refusedWrites = status.memory?.refusedWrites ?? 0;
   const { user, system } = process.cpuUsage();
   return {
-    Server: { ...ofHandshakes.Server, process_id: process.pid },
+    Server: {
+      ...ofHandshakes.Server,
+      os: `${os.type()} ${os.release()} ${os.machine()}`,
+      arch_bits: 64,
+      process_id: process.pid,
+      run_id: RUN_ID,
+    },
     Clients: {
       connected_clients: clients.size,
       maxclients: maxConnections,
@@ -124,8 +135,11 @@ function sectionsOf({ server, token }: Client): Readonly<Record<string, Fields>>
     Stats: {
       total_connections_received: counts.connections,
       total_commands_processed: counts.commands,
+      instantaneous_ops_per_sec: counts.rate.perSecond,
       total_net_input_bytes: counts.receivedBytes,
+      total_net_output_bytes: counts.sentBytes,
       rejected_connections: counts.refused,
+      expired_keys: status.memory?.expiredKeys ?? 0,
       evicted_keys: status.memory?.evictedKeys ?? 0,
       keyspace_hits: counts.hits,
       keyspace_misses: counts.misses,
@@ -137,6 +151,7 @@ function sectionsOf({ server, token }: Client): Readonly<Record<string, Fields>>
     },
     Replication: replication(status),
     CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
+    Commandstats: commandStats(server),
     Errorstats: refusedWrites === 0 ? {} : { errorstat_OOM: `count=${refusedWrites}` },
     Cluster: ofHandshakes.Cluster,
     Keyspace: keyspace(server),
@@ -154,8 +169,10 @@ function memory({ memory: status, tombstones = 0, tombstoneBytes = 0 }: NodeStat
       "used_memory_peak",
       Math.max(used, resident, 1_024 * process.resourceUsage().maxRSS),
     ),
+    ...withHuman("total_system_memory", os.totalmem()),
     ...withHuman("maxmemory", status?.limitBytes ?? 0),
     maxmemory_policy: policyOf(status),
+    mem_fragmentation_ratio: (resident / used).toFixed(2),
     kvnode_tombstones: tombstones,
     kvnode_tombstone_bytes: tombstoneBytes,
   };
@@ -189,7 +206,15 @@ function describe({ address, synced, watermark, lagMs }: FollowerStatus): string
   return `${place},state=${state},offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
 }
 
-function keyspace({ service }: Server): Fields {
+function commandStats({ counts }: Session["server"]): Fields {
+  const fields = [...counts.byCommand].map(([typed, { calls, ms }]) => [
+    `cmdstat_${typed.toLowerCase().replace(" ", "|")}`,
+    `calls=${calls},usec=${Math.round(1e3 * ms)},usec_per_call=${((1e3 * ms) / calls).toFixed(2)}`,
+  ]);
+  return Object.fromEntries(fields);
+}
+
+function keyspace({ service }: Session["server"]): Fields {
   const fields: Record<string, string> = {};
   for (const database of ALL_DATABASES) {
     const { keys, expiring, totalTtlMs } = service.databaseStats(database);

@@ -6,13 +6,13 @@ import { KvError } from "../../base/errors.ts";
 import { madeProgress } from "../../base/progress.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { toKey } from "../arguments.ts";
-import type { Client, Command, Commands, Plan, Queue } from "../client.ts";
+import type { Client, Command, Commands, NamedCommand, Plan, Queue } from "../client.ts";
 import { errorReply, exceedsLimit } from "../errors.ts";
 import { refuseSize } from "../input-limits.ts";
 import type { Found } from "../keyspace.ts";
+import { report } from "../monitor.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../parser.ts";
-import type { Part } from "../pipeline.ts";
-import { bytesOf, planOf, replyOrError, sharesOf } from "../plans.ts";
+import { bytesOf, type Part, planOf, replyOrError, sharesOf } from "../plans.ts";
 import { joined, joinedInSlices, nil, OK, type Reply, ReplyError } from "../reply.ts";
 import { type Change, Rewind, tested } from "../rewind.ts";
 import { atNode } from "./shapes.ts";
@@ -30,7 +30,7 @@ export const TRANSACTIONS: Commands = {
 };
 
 /** Returns false if the command is to run now instead. Throws if the queue grows too large. */
-export function enqueue(client: Client, command: Command, args: Args): boolean {
+export function enqueue(client: Client, command: NamedCommand, args: Args): boolean {
   if (command.kind === "node" && command.inMulti === "immediate") return false;
   if (client.queue?.aborted === false) {
     hold(client, args);
@@ -98,7 +98,7 @@ async function execute(_: Args, client: Client): Promise<Reply> {
   }
   const steps = stepsOf(queue, client);
   const results = await transact(steps, conditions, client);
-  return results === undefined ? nil(client.protocol, "*") : finish(steps, results, client);
+  return results === undefined ? nil(client.protocol, "*") : finish(steps, results, client, report);
 }
 
 /** Plans a whole transaction for a pipeline. Throws if one of its commands can't be planned. */
@@ -116,7 +116,12 @@ export function partOfTransaction(commands: Queue["commands"], client: Client): 
 }
 
 /** After the commit, runs the commands that belong to this node, and builds the reply to EXEC. */
-async function finish(steps: Steps, results: readonly Found[], client: Client): Promise<Reply> {
+async function finish(
+  steps: Steps,
+  results: readonly Found[],
+  client: Client,
+  ran?: typeof report,
+) {
   const shares = sharesOf(steps, results);
   const changes = steps.map(
     ({ plan, tests }, index) => (tests ?? plan).changesIn?.(shares[index] ?? []) ?? NO_CHANGES,
@@ -132,6 +137,7 @@ async function finish(steps: Steps, results: readonly Found[], client: Client): 
     const run = runsHere ? (command.runInMulti ?? command.run) : undefined;
     if (run === undefined) replies.push(replyOrError(plan, tests?.ownOf(share) ?? share, client));
     else replies.push(await Promise.try(run, args, client, rewind).catch(afterwards));
+    ran?.(command, args, client);
     if (slice.over) await slice.next();
   }
   return joinedInSlices(replies);

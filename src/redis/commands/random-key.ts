@@ -60,30 +60,40 @@ const PAGE = 32;
 const PAGES_MAX = 100;
 const CODE_POINT_MAX = 0x10ffff;
 
-/** Returns a key, or undefined if there is none. */
+/** Yields each seek and receives its keys, so that a script can run it without waiting. */
+type Seeking<Result> = Generator<Parameters<Seek>, Result, string[]>;
+
 export async function pickKey(seek: Seek, random: Random) {
+  const descent = descend("", random);
+  let step = descent.next();
+  while (!step.done) step = descent.next(await seek(...step.value));
+  return step.value;
+}
+
+/** Returns a key that starts with `root`, or undefined if there is none. */
+export function* descend(root: string, random: Random): Seeking<string | undefined> {
   let picked: string | undefined;
-  for (let prefix = ""; ; ) {
-    const { keys, isComplete } = await sampleBranches(seek, prefix);
+  for (let prefix = root; ; ) {
+    const { keys, isComplete } = yield* sampleBranches(prefix);
     // If the branch has been deleted meanwhile, the key that led here did exist during the call.
     if (keys.length === 0) return picked;
     picked =
-      (isComplete ? undefined : await pickBeyond(seek, prefix, keys, random)) ??
+      (isComplete ? undefined : yield* pickBeyond(prefix, keys, random)) ??
       (keys[randomBelow(random, keys.length)] as string);
     if (picked === prefix) return picked;
     const branch = branchOf(picked, prefix);
     const own = keys.filter((key) => key.startsWith(branch));
     if (own.length > 0 && own.length < PAGE) return picked;
-    prefix = own.length === keys.length ? await sharedPrefix(seek, branch, picked) : branch;
+    prefix = own.length === keys.length ? yield* sharedPrefix(branch, picked) : branch;
   }
 }
 
 /** Lists the first page of each branch. */
-async function sampleBranches(seek: Seek, prefix: string) {
+function* sampleBranches(prefix: string): Seeking<{ keys: string[]; isComplete: boolean }> {
   const keys: string[] = [];
   let after: string | null = null;
   for (let pages = 0; pages < PAGES_MAX; pages++) {
-    const page = await seek(prefix, after, PAGE);
+    const page: string[] = yield [prefix, after, PAGE];
     if (page.length < PAGE) return { keys: [...keys, ...page], isComplete: true };
     const last = branchOf(page.at(-1) as string, prefix);
     // The last branch may be cut off, so it starts the next page, unless it fills this one.
@@ -98,33 +108,40 @@ async function sampleBranches(seek: Seek, prefix: string) {
  * For more branches than can be listed, as in Chinese text: seeks to a random character. Returns
  * undefined if that character is among those of the `listed` keys.
  */
-async function pickBeyond(seek: Seek, prefix: string, listed: readonly string[], random: Random) {
+function* pickBeyond(
+  prefix: string,
+  listed: readonly string[],
+  random: Random,
+): Seeking<string | undefined> {
   const [first = 0, last = 0] = [listed[0], listed.at(-1)].map((key) =>
     key?.codePointAt(prefix.length),
   );
-  const keyPast = async (code: number) => {
+  function* keyPast(code: number): Seeking<string | undefined> {
     // Surrogates are not characters.
     const character = String.fromCodePoint(code >= 0xd800 && code < 0xe000 ? 0xd7ff : code);
-    return (await seek(prefix, prefix + character + PAST_ALL_KEYS, 1))[0];
-  };
-  // The bytes that are not UTF-8 sort after all characters.
-  if ((await keyPast(CODE_POINT_MAX)) !== undefined && randomBelow(random, 2) === 0) {
-    const byte = String.fromCharCode(FIRST_ESCAPE + randomBelow(random, 0x80));
-    return (await seek(prefix, prefix + byte, 1))[0];
+    return (yield [prefix, prefix + character + PAST_ALL_KEYS, 1])[0];
   }
-  const highest = await lowestWhere(last, CODE_POINT_MAX, async (code) => !(await keyPast(code)));
+  // The bytes that are not UTF-8 sort after all characters.
+  if ((yield* keyPast(CODE_POINT_MAX)) !== undefined && randomBelow(random, 2) === 0) {
+    const byte = String.fromCharCode(FIRST_ESCAPE + randomBelow(random, 0x80));
+    return (yield [prefix, prefix + byte, 1])[0];
+  }
+  const highest = yield* lowestWhere(last, CODE_POINT_MAX, function* (code) {
+    return !(yield* keyPast(code));
+  });
   const code = first + randomBelow(random, highest - first + 1);
-  return code > last ? keyPast(code - 1) : undefined;
+  return code > last ? yield* keyPast(code - 1) : undefined;
 }
 
 /** Extends a prefix as far as all its keys agree, so that a long one is not walked step by step. */
-async function sharedPrefix(seek: Seek, prefix: string, sample: string): Promise<string> {
-  const [first = sample] = await seek(prefix, null, 1);
+function* sharedPrefix(prefix: string, sample: string): Seeking<string> {
+  const [first = sample] = yield [prefix, null, 1];
   const rest = [...first.slice(prefix.length)];
   const extended = (length: number) => prefix + rest.slice(0, length).join("");
-  const forksAfter = async (length: number) =>
-    (await seek(prefix, extended(length + 1) + PAST_ALL_KEYS, 1)).length > 0;
-  return extended(await lowestWhere(0, rest.length, forksAfter));
+  function* forksAfter(length: number): Seeking<boolean> {
+    return (yield [prefix, extended(length + 1) + PAST_ALL_KEYS, 1]).length > 0;
+  }
+  return extended(yield* lowestWhere(0, rest.length, forksAfter));
 }
 
 /** The prefix and the key's next character. */
@@ -133,11 +150,11 @@ function branchOf(key: string, prefix: string): string {
 }
 
 /** A binary search. The condition is taken to hold for `high`. */
-async function lowestWhere(low: number, high: number, holds: (at: number) => Promise<boolean>) {
+function* lowestWhere(low: number, high: number, holds: (at: number) => Seeking<boolean>) {
   let [from, to] = [low, high];
   while (from < to) {
     const middle = (from + to) >>> 1;
-    if (await holds(middle)) to = middle;
+    if (yield* holds(middle)) to = middle;
     else from = middle + 1;
   }
   return from;

@@ -2,7 +2,7 @@
 
 import { toDatabase, toInteger } from "../arguments.ts";
 import type { Client, Commands } from "../client.ts";
-import { lineOf, listEverywhere } from "../client-list.ts";
+import { lineOf } from "../client-list.ts";
 import { syntaxError, wrongArity } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import {
@@ -37,9 +37,6 @@ export const SESSION: Commands = {
   ),
   "client|setinfo": atNode(4, setInfo),
   "client|info": atNode(2, (_, client) => verbatim(client.protocol, lineOf(client))),
-  "client|list": atNode(2, async (_, client) =>
-    verbatim(client.protocol, await listEverywhere(client)),
-  ),
 };
 
 async function hello([, version, ...options]: Args, client: Client): Promise<Reply> {
@@ -107,6 +104,8 @@ function reset(_: Args, client: Client): Reply {
   client.discard();
   client.subscriber?.clear();
   client.useToken(undefined);
+  client.server.monitors.delete(client);
+  client.muted = 0;
   client.protocol = 2;
   client.database = 0;
   client.reads.mayBeStale = false;

@@ -11,7 +11,7 @@ import { atNode } from "./shapes.ts";
 /** How many characters of the client's arguments an error message quotes. */
 const QUOTED_MAX = 128;
 
-const WITHOUT_HELP: Commands = { ...CATALOG, ...commandsAbout(() => COMMANDS) };
+const WITHOUT_HELP: Commands = { ...CATALOG, ...commandsAbout(() => BY_NAME, findCommand) };
 const NAMES = [...new Set(Object.keys(WITHOUT_HELP).map((name) => name.replace(/\|.*/, "")))];
 const WITH_SUBCOMMANDS = NAMES.filter((name) =>
   Object.keys(WITHOUT_HELP).some((each) => each.startsWith(`${name}|`)),

@@ -6,6 +6,7 @@ import { refusal } from "../../base/errors.ts";
 import { ANYONE } from "../../base/scheduler.ts";
 import { SLICE_MS } from "../../base/time-slice.ts";
 import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
+import { REMOVALS } from "../commands/removals.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
@@ -14,7 +15,6 @@ import { prefixOf } from "../pubsub/channels.ts";
 import { isNil, type Reply, toBytes } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";
-import { REMOVALS } from "./removals.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {

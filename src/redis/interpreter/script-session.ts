@@ -6,18 +6,20 @@ import { runOperations } from "../../engine/operations/table.ts";
 import type { View } from "../../engine/view.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
+import { includesRole } from "../../security/tokens-file.ts";
 import type { NamedCommand, Session } from "../client.ts";
+import { keyArguments } from "../commands/command.ts";
+import { REMOVALS } from "../commands/removals.ts";
+import { type InScript, runsInScripts, SCRIPT_COMMANDS } from "../commands/script-commands.ts";
 import { findCommand } from "../commands/table.ts";
 import { errorReply, failsOneCommand } from "../errors.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import type { Args } from "../parser.ts";
 import { keysUsedBy } from "../plans.ts";
-import { SHARD_MARK } from "../pubsub/channels.ts";
+import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";
 import type { ChannelKind } from "../pubsub/envelope.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
 import { takeAllowanceMs } from "./allowance.ts";
-import { REMOVALS } from "./removals.ts";
-import { type InScript, SCRIPT_COMMANDS } from "./script-commands.ts";
 
 /** What delivering a message will cost. It counts toward the time budget. */
 const MS_PER_MESSAGE = 0.01;
@@ -75,6 +77,19 @@ export class ScriptSession implements InScript, ScriptHost {
     return toBytes(reply);
   }
 
+  permits(args: string[]): boolean | undefined {
+    const { token } = this;
+    const command = findCommand(args);
+    if (command === "unknown") return undefined;
+    if (token === undefined) return true;
+    if (command === "arity") return false;
+    if (command.needs === "nothing") return true;
+    if (command.needs === "admin" && token.prefix !== "") return false;
+    const names = "publishes" in command ? args.slice(1, 2) : keyArguments(command, args);
+    const prefix = prefixOf(token);
+    return includesRole(token.role, command.needs) && names.every((one) => one.startsWith(prefix));
+  }
+
   log(level: number, message: string): void {
     if (++this.#loggedLines > LOGGED.lines) return;
     const { logger } = this.server.scripts.parts;
@@ -122,7 +137,7 @@ export class ScriptSession implements InScript, ScriptHost {
     if (command === "arity") {
       throw new ReplyError("ERR Wrong number of args calling Redis command from script");
     }
-    if (command.kind !== "plan" && command.kind !== "view" && !SCRIPT_COMMANDS.has(command.typed)) {
+    if (!runsInScripts(command)) {
       throw new ReplyError("ERR This Redis command is not allowed from script");
     }
     if (this.token && command.needs !== "nothing") checkRole(this.token, command.needs);

@@ -8,6 +8,8 @@ import type { ScriptHost } from "./run.ts";
 import { untilZero } from "./to-resp.ts";
 
 const VERSION = "7.0.15";
+const NO_ARGUMENTS = "Please specify at least one argument for this redis lib call";
+const INVALID_ARGUMENTS = "Lua redis lib command arguments must be strings or integers";
 
 /** As in Redis, a longer log message is cut. */
 const MAX_LOG_BYTES = 1023;
@@ -52,6 +54,7 @@ export class RedisLibrary {
       },
       error_reply: (thread) => this.#reply(thread, "err"),
       status_reply: (thread) => this.#reply(thread, "ok"),
+      acl_check_cmd: (thread) => this.#checkCommand(thread),
       sha1hex: (thread) => this.#sha1hex(thread),
       log: (thread) => this.#log(thread),
       setresp: (thread) => this.#setResp(thread),
@@ -79,16 +82,20 @@ export class RedisLibrary {
     const machine = this.#machine;
     const args = this.#arguments(thread);
     if (args === undefined || args.length === 0) {
-      const message =
-        args === undefined
-          ? "ERR Lua redis lib command arguments must be strings or integers"
-          : "ERR Please specify at least one argument for this redis lib call";
-      pushError(machine, thread, message);
+      pushError(machine, thread, `ERR ${args ? NO_ARGUMENTS : INVALID_ARGUMENTS}`);
       return false;
     }
     const reply = this.#withHost(thread, (host) => host.call(args, this.protocol));
     pushReply(machine, thread, reply);
     return reply[0] !== "-";
+  }
+
+  #checkCommand(thread: number): number {
+    const args = this.#arguments(thread);
+    if (!args?.length) return this.#raise(thread, args ? NO_ARGUMENTS : INVALID_ARGUMENTS);
+    const isPermitted = this.#withHost(thread, (host) => host.permits?.(args));
+    if (isPermitted !== undefined) return this.#boolean(thread, isPermitted);
+    return this.#raise(thread, "Invalid command passed to redis.acl_check_cmd()");
   }
 
   /** Copies the arguments. Thousands can be the same large string, so their size has a budget. */

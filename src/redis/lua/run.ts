@@ -13,6 +13,8 @@ export interface ScriptHost {
    * the same error. It must not run or compile a script.
    */
   call(args: string[], protocol: 2 | 3): string;
+  /** `redis.acl_check_cmd`. Undefined if the command is unknown. */
+  permits?(args: string[]): boolean | undefined;
   /** Called when the script is this late. Returns the total time allowed beyond its deadline. */
   extend?(lateMs: number): number;
   /** `redis.log`. The levels are 0 (debug) to 3 (warning). */

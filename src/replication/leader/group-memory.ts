@@ -95,6 +95,10 @@ export class GroupMemory implements MemoryPressure {
     this.#own.evictedKeys += keys;
   }
 
+  expired(keys: number): void {
+    this.#own.expiredKeys += keys;
+  }
+
   otherEvictors(): Iterable<Evictor> {
     // Other partitions may have other followers, so evicting there may not help this one's.
     if (this.#needed !== undefined && isOverfull(this.#needed)) {

@@ -35,6 +35,7 @@ export class ManualLeader implements Proposer {
     fits: () => false,
     refuse: () => refusal("out_of_memory", "The group is full."),
     evicted: () => {},
+    expired: () => {},
     otherEvictors: () => [],
   };
   nowMs = 1;
