@@ -40,3 +40,15 @@ test("a scan of a small set continues after the set has grown", async () => {
   const rest = await wire.ask(`SSCAN set ${first.split("\r\n")[2]} COUNT 999`);
   expect((first + rest).match(/old\d+/g)?.toSorted()).toEqual(names.sort());
 });
+
+test("a scan returns the members that remain when most are removed at once", async () => {
+  for (const node of Object.values(await nodes.pair())) {
+    using wire = dial(node);
+    const members = times(1_000, (at) => [`${at}`, `${at < 700 ? "gone" : "kept"}${at}`]);
+    await wire.ask(["ZADD", "ranks", ...members.flat()]);
+    const first = await wire.ask("ZSCAN ranks 0 COUNT 500");
+    await wire.ask("ZREMRANGEBYSCORE ranks 0 699");
+    const rest = await wire.ask(`ZSCAN ranks ${first.split("\r\n")[2]} COUNT 999`);
+    expect(new Set((first + rest).match(/kept\d+/g)).size).toBe(300);
+  }
+});

@@ -88,6 +88,10 @@ export class Collection {
     this.#expiresAtMs = item.expiresAtMs;
   }
 
+  get id(): string {
+    return this.#id;
+  }
+
   /** Only a stream exists without members. */
   get exists(): boolean {
     return this.#exists;

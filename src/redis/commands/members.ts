@@ -54,7 +54,7 @@ export function scanning(
     const cursor = toCursor(at);
     const collection = open(key, session, view);
     const { pattern, limit } = scanOptionsOf(collection.exists ? words : [], "members");
-    const page = pageOf(collection, cursor, Math.min(limit, PAGE_SIZE_MAX));
+    const page = stampedPageOf(collection, cursor, Math.min(limit, PAGE_SIZE_MAX), view);
     const matches = pattern === "*" ? undefined : compileGlob(pattern);
     const items = page.members.flatMap((one) =>
       matches?.(one.name) === false ? [] : itemsOf(one),
@@ -63,8 +63,27 @@ export function scanning(
   });
 }
 
+/**
+ * A collection that is rewritten gets a new ID, and its members new slots. So a cursor has a stamp
+ * of the ID above its slot. If that is outdated, the scan starts over, now without a stamp so that
+ * it is certain to end. Release 0.3 takes a stamped cursor for the end.
+ */
+function stampedPageOf(
+  collection: Collection,
+  cursor: number,
+  count: number,
+  view: View,
+): MemberPage {
+  const stamp = SLOTS * (1 + (Bun.hash.crc32(collection.id) % 2 ** 20));
+  const slot = cursor % SLOTS;
+  const isStamped = cursor === 0 ? view.featureLevel >= 2 : cursor >= SLOTS;
+  if (!isStamped) return pageOf(collection, slot, count);
+  if (cursor > 0 && cursor - slot !== stamp) return pageOf(collection, 0, PAGE_SIZE_MAX);
+  const page = pageOf(collection, slot, count);
+  return { ...page, cursor: page.cursor === 0 ? 0 : stamp + page.cursor };
+}
+
 function pageOf(collection: Collection, cursor: number, count: number): MemberPage {
-  if (cursor >= SLOTS) return { members: [], cursor: 0 };
   const isOnePage =
     collection.size <= SMALL_SIZE &&
     ((cursor === 0 && collection.size <= count) || isCompact(collection));
