@@ -13,6 +13,7 @@ export type Operation =
   | CounterOperation
   | RedisCall
   | ReadMembers
+  | Browse
   | Load;
 
 /** A TTL in ms, or null for no expiry. */
@@ -106,6 +107,20 @@ export interface ReadMembers {
   readonly position: string;
   readonly skip: number;
   readonly limit: number;
+}
+
+export const GROUP_PARTS = ["groups", "consumers", "pending"] as const;
+
+/** Like ReadMembers, with `total` and each member's `index`. Only level 2 forwards it. */
+export interface Browse extends Omit<ReadMembers, "do"> {
+  readonly do: "browse";
+  /** Reads the members before the start, the nearest first. */
+  readonly reverse: boolean;
+  /** A byte string, like `group`. */
+  readonly contains: string;
+  /** What to read instead of a stream's entries. */
+  readonly part: (typeof GROUP_PARTS)[number] | undefined;
+  readonly group: string;
 }
 
 export interface Load {

@@ -77,6 +77,8 @@ export type CollectionType = keyof typeof TYPES;
 
 export const DESCRIPTORS: Readonly<Record<CollectionType, Descriptor>> = TYPES;
 export const COLLECTION_TYPES = Object.keys(TYPES) as readonly CollectionType[];
+/** As in Redis, every key that holds no collection counts as a string. */
+export const KEY_TYPES = ["string", ...COLLECTION_TYPES] as const;
 
 /** Such a collection keeps its last ID, and therefore exists even without members. */
 export function hasIds(type: CollectionType): boolean {

@@ -32,6 +32,18 @@ const valueBox = (page: Page, name = "Value") => page.getByRole("group", { name 
 const editor = (page: Page) => page.locator("textarea");
 const names = (page: Page) => page.getByRole("tree").locator(".keys-name");
 
+const rowOf = (page: Page, name: string) =>
+  page.getByRole("table", { name }).getByRole("row").nth(1).getByRole("cell");
+
+async function send(...commands: (string | string[])[]): Promise<void> {
+  const redis = new RedisClient(`redis://127.0.0.1:${leader.env.REDIS_PORT}`);
+  for (const command of commands) {
+    const [name, ...args] = Array.isArray(command) ? command : command.split(" ");
+    await redis.send(name!, args);
+  }
+  redis.close();
+}
+
 /** Waits until the elements have exactly these texts. */
 async function untilTexts(elements: Locator, texts: readonly string[]): Promise<void> {
   let last: readonly string[] = [];
@@ -101,6 +113,76 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     await button(page, "Delete …").click();
     await answerDialog(page, "Delete");
     await page.getByText("There is no such key.").waitFor();
+  });
+
+  test("reverses and searches a ranking, and pages from both of its ends", async () => {
+    const scores = Array.from({ length: 6_000 }, (_, at) => [`${at}`, `player ${at}`]);
+    await send(["ZADD", "ranking", ...scores.flat()]);
+    const page = await open({ key: "ranking" }, follower);
+    for (const [name, range, top] of [
+      ["Last", "5,951–6,000", 5950],
+      ["Previous", "5,901–5,950", 5900],
+      ["Next", "5,951–6,000", 5950],
+      ["Reverse", "1–50", 5999],
+      ["Next", "51–100", 5949],
+      ["Last", "5,951–6,000", 49],
+      ["First", "1–50", 5999],
+    ] as const) {
+      await button(page, name).click();
+      await page.getByText(`${range} of 6,000`).waitFor();
+      await untilTexts(rowOf(page, "Members"), [`${top}`, `player ${top}`]);
+    }
+    await page.getByLabel("Find text").fill("player 0");
+    await page.getByText("1 match on this page").waitFor();
+    await untilTexts(rowOf(page, "Members"), ["0", "player 0"]);
+  });
+
+  test("opens a stack trace in full, and keeps it after the job has changed", async () => {
+    const lines = Array.from({ length: 40 }, (_, at) => `at step (C:\\new.js:${at})`);
+    const stored = JSON.stringify([lines.join("\n")]);
+    await send(["HSET", "failed", "stacktrace", stored]);
+    const page = await open({ key: "failed" });
+    await pressByKeyboard(page, button(page, "stacktrace"));
+    await untilTexts(valueBox(page), [
+      `[\n  "${lines.join("\n    ").replaceAll("\\", "\\\\")}"\n]`,
+    ]);
+    await expectAccessible(page);
+    await send("HSET failed stacktrace retried");
+    await page.getByText("retried").waitFor();
+    await button(page, "Show as stored").click();
+    await untilTexts(valueBox(page), [stored]);
+    await answerDialog(page, "Close");
+  });
+
+  test("shows a stream's groups, consumers and pending entries as they change", async () => {
+    await send("XADD mail 1-0 to ada", "XADD mail 2-0 to bob", "XGROUP CREATE mail a&b 0");
+    await send("XREADGROUP GROUP a&b ann COUNT 1 STREAMS mail >");
+    const page = await open({ key: "mail" }, follower);
+    await button(page, "Groups").click();
+    await untilTexts(rowOf(page, "Groups"), ["a&b", "1", "1", "1", "1-0"]);
+    await button(page, "a&b").click();
+    await page.getByRole("row", { name: /^ann 1 \d+ s$/ }).waitFor();
+    await button(page, "Pending").click();
+    await page.getByRole("row", { name: /^1-0 ann \d+ s 1$/ }).waitFor();
+    await expectAccessible(page);
+    await button(page, "1-0").click();
+    await untilTexts(valueBox(page, "to"), ["ada"]);
+    await answerDialog(page, "Close");
+    await send("XACK mail a&b 1-0");
+    await page.getByText("Nothing here.").waitFor();
+  });
+
+  test("searches keys by pattern and type, and then offers no Delete all", async () => {
+    await send("HSET u:1:cart a 1", "SET u:1:name Ada", "SET u:2:cart none");
+    const page = await open({});
+    await page.getByRole("searchbox").fill("u:*:cart");
+    await untilTexts(names(page), ["u:1:cart", "u:2:cart"]);
+    expect(await button(page, "Delete all …").count()).toBe(0);
+    await page.getByRole("combobox", { name: "Show" }).selectOption("hash");
+    await page.reload();
+    await untilTexts(names(page), ["u:1:cart"]);
+    await send("DEL u:1:cart");
+    await page.getByText("No key matches.").waitFor();
   });
 
   test("searches, pages, opens a key and deletes a prefix by keyboard", async () => {

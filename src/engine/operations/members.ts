@@ -3,10 +3,11 @@
  * a cursor is a position in that order, so it is valid at every node and after other writes.
  */
 
-import type { ReadMembers } from "../../api/operations.ts";
+import { type Browse, GROUP_PARTS, type ReadMembers } from "../../api/operations.ts";
 import type { ReadSource } from "../../api/proposer.ts";
-import { BYTE_STRING, COUNT, constant, fields } from "../../base/codec.ts";
-import { hasIds } from "../../base/collection-types.ts";
+import { BYTE_STRING, COUNT, constant, FLAG, fields, oneOf } from "../../base/codec.ts";
+import { type CollectionType, hasIds } from "../../base/collection-types.ts";
+import { refusal } from "../../base/errors.ts";
 import {
   type CollectionMember,
   memberKey,
@@ -14,41 +15,57 @@ import {
   prefixOf,
   sortKeyOf,
 } from "../../entries/collections/member-entry.ts";
-import { memberToJson } from "../../entries/collections/member-json.ts";
+import { memberToJson, partsOf } from "../../entries/collections/member-json.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
-import { formatId, parseHistory } from "../../entries/collections/stream-entry.ts";
+import {
+  formatId,
+  idOfName,
+  parseHistory,
+  splitFields,
+} from "../../entries/collections/stream-entry.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import { absent } from "../results.ts";
 import { Collection } from "../types/collection.ts";
+import { Stream } from "../types/streams.ts";
 import { View } from "../view.ts";
+import { groupRows, type Rows } from "./group-rows.ts";
 import { type Handlers, KEY } from "./handler.ts";
 
-/** A page ends early once its names and values have this many bytes. */
+/** A page ends early once it has read this many bytes, or searched this many members. */
 const PAGE_BYTES_MAX = 1024 * 1024;
+const SEARCHED_MAX = 2_000;
 /** A cursor must fit in a URL, but a sorted set's position includes the whole member. */
 const POSITION_LENGTH_MAX = 512;
 
 type Cursor = Pick<ReadMembers, "position" | "skip">;
 
-export const MEMBER_HANDLERS: Handlers<ReadMembers> = {
-  members: {
+export type PageRead = ReadMembers | Browse;
+
+const PAGE = { key: KEY, position: BYTE_STRING, skip: COUNT, limit: COUNT };
+
+export const MEMBER_HANDLERS: Handlers<PageRead> = {
+  members: { readOnly: true, run, codec: fields({ do: constant("members"), ...PAGE }) },
+  browse: {
     readOnly: true,
-    run(operation, view) {
-      const result = absent(operation.key);
-      result.value = pageText(operation, view);
-      return result;
-    },
+    run,
     codec: fields({
-      do: constant("members"),
-      key: KEY,
-      position: BYTE_STRING,
-      skip: COUNT,
-      limit: COUNT,
+      do: constant("browse"),
+      ...PAGE,
+      reverse: FLAG,
+      contains: BYTE_STRING,
+      part: oneOf([undefined, ...GROUP_PARTS]),
+      group: BYTE_STRING,
     }),
   },
 };
+
+function run(operation: PageRead, view: View) {
+  const result = absent(operation.key);
+  result.value = pageText(operation, view);
+  return result;
+}
 
 /** Returns undefined if the text is not the `next` of a page. */
 export function parseCursor(text: string): Cursor | undefined {
@@ -59,39 +76,64 @@ export function parseCursor(text: string): Cursor | undefined {
 }
 
 /** The operation's result at a replica without gaps. Undefined if the key has another version. */
-export function pageAt(version: Version, operation: ReadMembers, source: ReadSource) {
+export function pageAt(version: Version, operation: PageRead, source: ReadSource) {
   const view = new View(source);
   const own = view.outline(operation.key)?.clientVersion;
   const isSame = own !== undefined && formatVersion(own) === formatVersion(version);
   return isSame ? pageText(operation, view) : undefined;
 }
 
-function pageText({ key, position, skip, limit }: ReadMembers, view: View) {
-  const item = view.live(view.outline(key));
+function pageText(asked: PageRead, view: View) {
+  const item = view.live(view.outline(asked.key));
   if (item === undefined || !isCollection(item.type)) return undefined;
-  const { extra, isPacked } = parseMetadata(item.value);
-  const collection = isPacked ? inStoredOrder(item.value) : new Collection(view, key, item.type);
-  const { length } = collection;
-  const offset = Math.min(length, collection.rank(position) + skip);
+  const { extra } = parseMetadata(item.value);
+  const lastId = hasIds(item.type) ? formatId(parseHistory(extra).lastId) : undefined;
+  const rows = rowsOf(asked, view, item.type, item.value);
+  return JSON.stringify({ lastId, ...pageOf(rows, asked, view) });
+}
+
+function rowsOf(asked: PageRead, view: View, type: CollectionType, metadata: string): Rows {
+  if (asked.do === "browse" && asked.part !== undefined) {
+    if (hasIds(type)) return groupRows(new Stream(view, asked.key), asked.part, asked.group);
+    throw refusal("wrong_type", "Only a stream has consumer groups; leave out the parameter part.");
+  }
+  const { isPacked } = parseMetadata(metadata);
+  return {
+    order: isPacked ? inStoredOrder(metadata) : new Collection(view, asked.key, type),
+    positionOf: (row) => positionOf(row, metadata),
+    textsOf: (row) =>
+      hasIds(type) ? [formatId(idOfName(row.name)), ...splitFields(row.value)] : partsOf(type, row),
+    toJson: (row) => memberToJson(type, row),
+  };
+}
+
+/** A cursor lies between two rows, so it serves both directions. */
+function pageOf({ order, ...rows }: Rows, asked: PageRead, view: View) {
+  const browse = asked.do === "browse" ? asked : undefined;
+  const { reverse, contains } = browse ?? {};
+  const { length } = order;
+  const start = Math.min(length, order.rank(asked.position) + asked.skip);
+  const offset = reverse ? length - start : start;
+  const touchedMax = view.touchedBytes + PAGE_BYTES_MAX;
   const members = [];
-  let bytes = 0;
   let next: string | null = null;
-  for (let rank = offset; rank < length && next === null; rank++) {
-    const member = collection.at(rank);
-    if (members.length < limit && bytes < PAGE_BYTES_MAX) {
-      members.push(memberToJson(item.type, member));
-      bytes += member.name.length + member.value.length;
+  for (let step = 0; offset + step < length && next === null; step++) {
+    const index = reverse ? start - step - 1 : start + step;
+    if (members.length < asked.limit && step < SEARCHED_MAX && view.touchedBytes < touchedMax) {
+      const row = order.at(index);
+      if (contains && !rows.textsOf(row).some((text) => text.includes(contains))) continue;
+      members.push(browse ? { index, ...rows.toJson(row) } : rows.toJson(row));
     } else {
-      const start = positionOf(member, item.value).slice(0, POSITION_LENGTH_MAX);
-      next = formatCursor({ position: start, skip: rank - collection.rank(start) });
+      const rank = reverse ? index + 1 : index;
+      const position = rows.positionOf(order.at(rank)).slice(0, POSITION_LENGTH_MAX);
+      next = formatCursor({ position, skip: rank - order.rank(position) });
     }
   }
-  const lastId = hasIds(item.type) ? formatId(parseHistory(extra).lastId) : undefined;
-  return JSON.stringify({ lastId, offset, members, next });
+  return { total: browse && length, offset, members, next };
 }
 
 /** Orders packed members as their entries would be, so a cursor survives the change of form. */
-function inStoredOrder(metadata: string): Pick<Collection, "length" | "rank" | "at"> {
+function inStoredOrder(metadata: string): Rows["order"] {
   const placed = new PackedMembers(parseMetadata(metadata).extra)
     .all()
     .map((member) => ({ member, position: positionOf(member, metadata) }))

@@ -39,6 +39,7 @@ export const OPERATION_NAMES = [
   "members",
   "load",
   "inspect",
+  "browse",
 ] as const satisfies readonly Operation["do"][];
 
 export function handlerOf(name: (typeof OPERATION_NAMES)[number]): Handler<Operation> {

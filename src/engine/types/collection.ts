@@ -226,11 +226,11 @@ export class Collection {
   }
 
   /** Like `rank`, among a stream's group records. They count toward neither `size` nor `length`. */
-  protected recordRank(name: string): number {
+  recordRank(name: string): number {
     return this.#records?.rank(this.#prefix + name) ?? 0;
   }
 
-  protected recordAt(rank: number): CollectionMember {
+  recordAt(rank: number): CollectionMember {
     return this.#held(this.#records?.at(rank) as CollectionMember);
   }
 

@@ -164,7 +164,7 @@ function base64Of(bytes: string) {
 }
 
 /** Returns a byte string, or undefined if the JSON is neither valid text nor valid base64. */
-function bytesFromJson(json: unknown): string | undefined {
+export function bytesFromJson(json: unknown): string | undefined {
   if (typeof json === "string") return json.isWellFormed() ? toByteString(json) : undefined;
   const base64 = (json as { readonly base64?: unknown } | null | undefined)?.base64;
   if (typeof base64 !== "string") return undefined;

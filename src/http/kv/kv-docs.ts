@@ -2,6 +2,7 @@
 
 import { Type } from "@sinclair/typebox";
 import type { Deleted, Written } from "../../api/answers.ts";
+import { GROUP_PARTS } from "../../api/operations.ts";
 import {
   choice,
   closed,
@@ -118,9 +119,20 @@ const MEMBER = object(
     score: optional(Type.Unsafe({ oneOf: [{ type: "number" }, choice(["inf", "-inf"])] })),
     id: optional(text("1700000000000-0")),
     fields: optional(list(BYTES, "Names and values, in turn.")),
+    index: optional(whole(0, "With `reverse`, `contains` or `part`: its place in the order.")),
+    group: optional(BYTES),
+    lastId: optional(text("1700000000000-0", "The last entry that was delivered to a group.")),
+    entriesRead: optional(whole(5)),
+    consumers: optional(whole(2)),
+    pending: optional(whole(5)),
+    lag: optional(whole(0, "The entries that a group has yet to receive, if that is known.")),
+    consumer: optional(BYTES),
+    seenAtMs: optional(whole(1700000000000)),
+    deliveredAtMs: optional(whole(1700000000000)),
+    deliveries: optional(whole(1)),
   },
   "`field` and `value` in a hash, `member` in a set, `member` and `score` in a sorted set, " +
-    "`value` in a list, and `id` and `fields` in a stream.",
+    "`value` in a list, and `id` and `fields` in a stream. `part` returns the other fields.",
 );
 
 const READ = object({
@@ -129,6 +141,7 @@ const READ = object({
   version: VERSION,
   node: text("leader"),
   lastId: rare(text("1700000000000-0", "For a stream: new entries must have a greater ID.")),
+  total: rare(whole(2, "With `reverse`, `contains` or `part`: the count before any search.")),
   offset: rare(whole(0, "How many members come before this page.")),
   members: rare(
     list(MEMBER, { example: [{ field: "name", value: "Ada" }] }),
@@ -177,6 +190,11 @@ const READ_PARAMETERS = {
   ),
   raw: text("", "Return only the value, not an object: bytes, a string without quotes, or JSON."),
   after: text("0.", "For a collection: the `next` of the previous page."),
+  reverse: flag(false, "For a collection: read from its end."),
+  contains: text("", "Only members that contain this text. A page may then be empty."),
+  part: choice(GROUP_PARTS, "For a stream: what to return as `members` instead of its entries."),
+  group: text("workers", "The group whose consumers or pending entries to return."),
+  groupBase64: text("/w==", "Replaces `group` if the name is binary."),
 };
 
 export const GET_DOC: RouteDoc = {
@@ -213,6 +231,7 @@ export const GET_DOC: RouteDoc = {
     "not_found",
     "condition_failed",
     "wrong_type",
+    "upgrade_first",
     ...UNAVAILABLE,
     "quorum_timeout",
     "leader_changed",

@@ -15,7 +15,9 @@ import {
   toKeyCursor,
 } from "../../base/binary-keys.ts";
 import { systemClock } from "../../base/clock.ts";
+import { KEY_TYPES } from "../../base/collection-types.ts";
 import { KvError } from "../../base/errors.ts";
+import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
@@ -28,8 +30,16 @@ import { tokenOf } from "../access/caller.ts";
 import { clientGone } from "../connections.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
+import { invalidField } from "../request/body.ts";
 import { boundOf, usesBase64 } from "../request/key-encoding.ts";
-import { flagOf, readDelimiters, readLimit } from "../request/query.ts";
+import {
+  choiceOf,
+  flagOf,
+  MAX_LIMIT,
+  readDelimiters,
+  readLimit,
+  searchOf,
+} from "../request/query.ts";
 import { jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { route } from "../route.ts";
@@ -52,7 +62,10 @@ export function listKeys(parts: HttpParts) {
       delimiters: readDelimiters(request.url),
       values: flagOf(query, "values"),
     };
-    const page = await listPastEmptyPages(service, options);
+    const [match, type] = [searchOf(query, "match"), choiceOf(query, "type", KEY_TYPES)];
+    const page = await (match || type
+      ? search(service, options, match || "*", type)
+      : listPastEmptyPages(service, options));
     // A response stays in memory until its client has read it, so concurrent ones share a budget.
     const share = replyBytes / (2 * (parts.connections?.underWay() || 1));
     const textMax = Math.min(PAGE_TEXT.max, Math.max(PAGE_TEXT.min, share));
@@ -91,6 +104,40 @@ async function listPastEmptyPages(
     page = await service.list({ ...options, after: page.next });
   }
   return page;
+}
+
+/** A search returns an empty page after this many full ones without a match. */
+const SEARCHED_PAGES_MAX = 10;
+
+async function search(
+  service: Pick<KeyService, "list">,
+  options: ListOptions,
+  pattern: string,
+  type: string | undefined,
+): Promise<ListPage> {
+  if (options.delimiters?.length) {
+    throw invalidField("delimiter", "A search lists keys only; leave out the delimiter.");
+  }
+  const matches = compileKeyGlob(pattern);
+  const literal = prefixOfGlob(pattern);
+  const prefix = literal.startsWith(options.prefix) ? literal : options.prefix;
+  const slice = new TimeSlice(systemClock);
+  const items: ReadEntry[] = [];
+  let { after } = options;
+  for (let pages = 0; pages < SEARCHED_PAGES_MAX && items.length === 0; pages++) {
+    await slice.next();
+    const page = await service.list({ ...options, prefix, after, limit: MAX_LIMIT });
+    for (const item of page.items) {
+      if (items.length === options.limit) return { items, next: after };
+      const isOfType = !type || type === (isCollection(item.type) ? item.type : "string");
+      if (isOfType && matches(item.key)) items.push(item);
+      after = item.key;
+      if (slice.over) await slice.next();
+    }
+    after = page.next;
+    if (after === null) break;
+  }
+  return { items, next: after };
 }
 
 function answerPage(

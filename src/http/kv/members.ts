@@ -1,15 +1,32 @@
 /** The page of members that `GET /kv/{key}` returns for a collection. */
 
-import type { ReadMembers } from "../../api/operations.ts";
+import { GROUP_PARTS } from "../../api/operations.ts";
 import type { FoundEntry, KeyService } from "../../api/service.ts";
 import type { Timing } from "../../api/timing.ts";
 import { KvError } from "../../base/errors.ts";
-import { pageAt, parseCursor } from "../../engine/operations/members.ts";
+import { type PageRead, pageAt, parseCursor } from "../../engine/operations/members.ts";
+import { bytesFromJson } from "../../entries/collections/member-json.ts";
 import { storedKey } from "../../entries/databases.ts";
 import { invalidField } from "../request/body.ts";
-import { databaseIn, queryOf, readLimit } from "../request/query.ts";
+import {
+  choiceOf,
+  databaseIn,
+  flagOf,
+  type Query,
+  queryOf,
+  readLimit,
+  searchOf,
+} from "../request/query.ts";
 
-export const PAGE_PARAMETERS = ["limit", "after"];
+export const PAGE_PARAMETERS = [
+  "limit",
+  "after",
+  "reverse",
+  "contains",
+  "part",
+  "group",
+  "groupBase64",
+];
 
 /** A key as it was at one moment. */
 export interface Paged {
@@ -34,17 +51,35 @@ export async function readMembers(
   return page === undefined ? await readAtLeader(service, operation, timing) : { entry, page };
 }
 
-function operationOf(url: string, key: string): ReadMembers {
+function operationOf(url: string, key: string): PageRead {
   const query = queryOf(url, PAGE_PARAMETERS);
   const after = query.get("after");
-  const cursor = after === undefined ? { position: "", skip: 0 } : parseCursor(after);
+  const reverse = flagOf(query, "reverse") ?? false;
+  const skip = reverse ? Number.MAX_SAFE_INTEGER : 0;
+  const cursor = after === undefined ? { position: "", skip } : parseCursor(after);
   if (cursor === undefined) {
     throw invalidField("after", "The parameter after must be the next field of an earlier page.");
   }
-  return { do: "members", key, ...cursor, limit: readLimit(query) };
+  const page = { key, ...cursor, limit: readLimit(query) };
+  const contains = searchOf(query, "contains");
+  const part = choiceOf(query, "part", GROUP_PARTS);
+  const group = groupOf(query, part === "consumers" || part === "pending");
+  if (!reverse && !contains && !part) return { do: "members", ...page };
+  return { do: "browse", ...page, reverse, contains, part, group };
 }
 
-function pageHere(service: KeyService, entry: FoundEntry, asked: ReadMembers, database: number) {
+function groupOf(query: Query, isNeeded: boolean): string {
+  const base64 = query.get("groupBase64");
+  const given = base64 === undefined ? query.get("group") : { base64 };
+  if (isNeeded !== (given !== undefined)) {
+    throw invalidField("group", "Specify a group with part=consumers or pending, and only then.");
+  }
+  const group = bytesFromJson(given ?? "");
+  if (group !== undefined) return group;
+  throw invalidField("groupBase64", "The parameter groupBase64 must be percent-encoded base64.");
+}
+
+function pageHere(service: KeyService, entry: FoundEntry, asked: PageRead, database: number) {
   try {
     const source = service.readSource?.([entry.key]);
     return source && pageAt(entry, { ...asked, key: storedKey(database, entry.key) }, source);
@@ -55,7 +90,7 @@ function pageHere(service: KeyService, entry: FoundEntry, asked: ReadMembers, da
   }
 }
 
-async function readAtLeader(service: KeyService, asked: ReadMembers, timing: Timing) {
+async function readAtLeader(service: KeyService, asked: PageRead, timing: Timing) {
   const { key } = asked;
   const transaction = { conditions: [], operations: [{ do: "get", key } as const, asked] };
   const { results, node } = await service.execute(transaction, timing).catch(failAsRead);

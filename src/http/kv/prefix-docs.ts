@@ -2,6 +2,7 @@
 import type { Usage } from "../../api/answers.ts";
 import { DELETE_STEP, DELETED_BATCH, USAGE_STEP } from "../../api/prefixes.ts";
 import {
+  choice,
   flag,
   list,
   object,
@@ -12,6 +13,7 @@ import {
   texts,
   whole,
 } from "../../api/schema.ts";
+import { KEY_TYPES } from "../../base/collection-types.ts";
 import {
   DATABASE_IN_QUERY,
   inQuery,
@@ -61,6 +63,8 @@ export const LIST_DOC: RouteDoc = {
     limitInQuery("The maximum number of keys and common prefixes in the page."),
     delimiter("The page lists each common prefix instead of its keys."),
     inQuery("values", flag(true, "With false, each key has `bytes` instead of its value.")),
+    inQuery("match", text("user:*", "Only keys that match this Redis glob pattern.")),
+    inQuery("type", choice(KEY_TYPES, "Only keys of this type. `string` is any plain value.")),
   ],
   repeatable: "delimiter",
   answer: {

@@ -5,6 +5,7 @@
 import { DELIMITERS_MAX } from "../../api/prefixes.ts";
 import { LAST_DATABASE, parseDatabase } from "../../base/databases.ts";
 import { wholeNumberOf } from "../../base/json-text.ts";
+import { toByteString } from "../../base/utf8.ts";
 import { invalidField } from "./body.ts";
 
 export type Query = ReadonlyMap<string, string>;
@@ -45,6 +46,22 @@ export function flagOf(query: Query, name: string): boolean | undefined {
   if (text === undefined) return undefined;
   if (text === "true" || text === "false") return text === "true";
   throw invalidField(name, `The query parameter ${name} must be true or false.`);
+}
+
+export function choiceOf<Choice>(query: Query, name: string, choices: readonly Choice[]) {
+  const choice = choices.find((each) => each === query.get(name));
+  if (choice !== undefined || !query.has(name)) return choice;
+  throw invalidField(name, `The parameter ${name} must be one of ${choices.join(", ")}.`);
+}
+
+/** The cost of a search grows with the length of what it looks for. */
+const SEARCH_BYTES_MAX = 256;
+
+/** Reads a pattern or a text to search for, as a byte string. It is empty if there is none. */
+export function searchOf(query: Query, name: string): string {
+  const bytes = toByteString(query.get(name) ?? "");
+  if (bytes.length <= SEARCH_BYTES_MAX) return bytes;
+  throw invalidField(name, `The search is too long; shorten ${name} to ${SEARCH_BYTES_MAX} bytes.`);
 }
 
 function pairsOf(url: string, isRead: (name: string) => boolean): [string, string][] {

@@ -1,13 +1,13 @@
 /** Building blocks for the commands on collections. */
 
 import { hasScores } from "../../base/collection-types.ts";
+import { compileGlob } from "../../base/glob.ts";
 import type { Collection, MemberPage } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { MEMBERS_READ_MAX, tooMany } from "../../engine/work.ts";
 import { type CollectionMember, SLOTS } from "../../entries/collections/member-entry.ts";
 import { toInteger } from "../arguments.ts";
 import type { Command, Session } from "../client.ts";
-import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { bulks, echoed, integer, joined, nil, type Reply, ReplyError } from "../reply.ts";
 import { scanOptionsOf, toCursor } from "./scan.ts";

@@ -1,10 +1,10 @@
 /** PUBLISH, SUBSCRIBE and their relatives; see ../pubsub/DESIGN.md. */
 
 import { systemClock } from "../../base/clock.ts";
+import { compileGlob } from "../../base/glob.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import type { Client, Command, Commands, NamedCommand } from "../client.ts";
 import { errorReply } from "../errors.ts";
-import { compileGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";

@@ -1,11 +1,11 @@
 /** Commands that iterate over keys. A token with a prefix sees only its own keys. */
 
 import { systemClock } from "../../base/clock.ts";
+import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { toInteger } from "../arguments.ts";
 import { type Client, type Commands, LEFTOVER_MS } from "../client.ts";
 import { syntaxError } from "../errors.ts";
-import { compileKeyGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import {
   bulk,

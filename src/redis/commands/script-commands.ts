@@ -1,5 +1,6 @@
 /** The commands that a script may call besides those on keys. */
 
+import { compileGlob, compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
 import { systemRandom } from "../../base/random.ts";
 import { toByteString } from "../../base/utf8.ts";
 import type { View } from "../../engine/view.ts";
@@ -9,7 +10,6 @@ import { beyondPrefix } from "../../security/scope.ts";
 import { toDatabase } from "../arguments.ts";
 import type { NamedCommand, Session } from "../client.ts";
 import { Cursors } from "../cursors.ts";
-import { compileGlob, compileKeyGlob, prefixOfGlob } from "../glob.ts";
 import type { Args } from "../parser.ts";
 import { prefixOf } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";

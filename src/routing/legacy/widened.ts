@@ -2,6 +2,7 @@
 import type { ForwardPort, Sent } from "../../api/forward-port.ts";
 import type { Operation } from "../../api/operations.ts";
 import type { Transaction, TransactionAnswer } from "../../api/transaction.ts";
+import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { narrowed } from "../../engine/operations/inspect.ts";
 
 export async function executeWidened(
@@ -10,6 +11,9 @@ export async function executeWidened(
   transaction: Transaction,
 ): Promise<Sent<TransactionAnswer>> {
   const asked = transaction.operations;
+  if (asked.some((it) => it.do === "browse")) {
+    return { kind: "error", error: needsUpgrade("The parameters reverse, contains and part") };
+  }
   const operations = asked.map(
     (it): Operation => (it.do === "inspect" ? { do: "get", key: it.key } : it),
   );

@@ -87,6 +87,8 @@ describe("a leader and a follower", () => {
         const path = `/kv/${type}?${query}`;
         expect((await get(node, path)).body).toEqual({ ...about, ...page, ...last, members });
         expect(await membersOf(node, `${path}&limit=1`)).toEqual(members);
+        const reversed = members.map((member, index) => ({ index, ...member })).reverse();
+        expect(await membersOf(node, `${path}&limit=1&reverse=true`)).toEqual(reversed);
         expect((await get(node, `${path}&raw`)).body.error).toBe("wrong_type");
       }
       const cached = await get(node, `/kv/${type}`, { "if-none-match": `"${version}"` });
@@ -114,13 +116,101 @@ describe("a leader and a follower", () => {
     await redis(leader, ["ZADD", "jobs", ...names.flatMap((name) => ["1", name])]);
     const members = await membersOf(follower, "/kv/jobs?limit=1");
     expect(members).toEqual(names.map((member) => ({ member, score: 1 })));
+    const reversed = await membersOf(follower, "/kv/jobs?limit=1&reverse=true");
+    expect(reversed.map(({ member }) => member)).toEqual(names.reverse());
   });
 
   test("a page ends early after large members", async () => {
     await redis(leader, ...times(5, () => ["RPUSH", "large", "x".repeat(600_000)]));
     const pages = await pagesOf(follower, "/kv/large?limit=100");
     expect(pages.map(({ offset }) => offset)).toEqual([0, 2, 4]);
+    expect(await pagesOf(follower, "/kv/large?contains=y")).toHaveLength(3);
     await redis(leader, "DEL large");
+  });
+
+  test("a search of members reads a bounded run per page, in both directions", async () => {
+    await redis(leader, ["RPUSH", "long", "\xc3\xa9[", ...times(4_500, String), "a\xc3\xa9[b"]);
+    const [first, last] = [
+      { index: 0, value: "é[" },
+      { index: 4_501, value: "aé[b" },
+    ];
+    const found = async (reverse: boolean) =>
+      (await pagesOf(follower, `/kv/long?contains=%C3%A9[&reverse=${reverse}`)).map(
+        (page) => page.members,
+      );
+    expect(await found(false)).toEqual([[first], [], [last]]);
+    expect(await found(true)).toEqual([[last], [], [first]]);
+  });
+
+  test("a stream's groups, consumers and pending entries are paged", async () => {
+    await redis(
+      leader,
+      ...times(4, (at) => `XADD mail ${at + 1}-0 n ${at}`),
+      "XGROUP CREATE mail g 0",
+      "XGROUP CREATE mail \xff $",
+      "XREADGROUP GROUP g ann COUNT 2 STREAMS mail >",
+      "XREADGROUP GROUP g bob COUNT 1 STREAMS mail >",
+      "XDEL mail 1-0",
+    );
+    const rows = (query: string) => membersOf(follower, `/kv/mail?limit=1&part=${query}`);
+    expect(await rows("groups")).toEqual([
+      { index: 0, group: "g", lastId: "3-0", entriesRead: 3, consumers: 2, pending: 3, lag: 1 },
+      { index: 1, group: { base64: "/w==" }, lastId: "4-0", consumers: 0, pending: 0, lag: 0 },
+    ]);
+    expect(await rows("consumers&group=g&level=linearizable")).toEqual([
+      { index: 0, group: "g", consumer: "ann", pending: 2, seenAtMs: expect.any(Number) },
+      { index: 1, group: "g", consumer: "bob", pending: 1, seenAtMs: expect.any(Number) },
+    ]);
+    const delivery = {
+      group: "g",
+      consumer: "ann",
+      deliveries: 1,
+      deliveredAtMs: expect.any(Number),
+    };
+    expect(await rows("pending&group=g&reverse=true&contains=ann")).toEqual([
+      { index: 1, id: "2-0", ...delivery, fields: ["n", "1"] },
+      { index: 0, id: "1-0", ...delivery },
+    ]);
+    expect(await rows("pending&groupBase64=%2Fw%3D%3D")).toEqual([]);
+  });
+
+  test.each([
+    ["/kv/x?reverse=1", 400, "true or false"],
+    ["/kv/x?part=all", 400, "groups, consumers, pending"],
+    ["/kv/x?part=pending", 400, "Specify a group"],
+    ["/kv/x?group=g", 400, "Specify a group"],
+    ["/kv/x?part=pending&groupBase64=!", 400, "base64"],
+    ["/kv/x?part=pending&group=g", 404, "no such group"],
+    ["/kv/y?part=groups", 409, "Only a stream"],
+    [`/kv/x?contains=${"a".repeat(257)}`, 400, "256 bytes"],
+    [`/kv?match=${"a".repeat(257)}`, 400, "256 bytes"],
+    ["/kv?type=json", 400, "string, hash"],
+    ["/kv?match=*&delimiter=/", 400, "leave out the delimiter"],
+  ])("bad search %# is explained", async (path, status, words) => {
+    await redis(leader, "XADD x * f v", "SADD y a");
+    const body = { message: expect.stringContaining(words) };
+    expect(await get(follower, path)).toMatchObject({ status, body });
+  });
+
+  test("keys are searched by pattern and type, a bounded run per page", async () => {
+    const pairs = times(10_500, (at) => [`k:${at}`, "v"]).flat();
+    await redis(
+      leader,
+      "SELECT 5",
+      ["MSET", ...pairs],
+      "HSET u:1 f v",
+      "EXPIRE u:1 999",
+      "SET u:2 v",
+    );
+    const found = async (query: string) =>
+      (await pagesOf(follower, `/kv?db=5&${query}`)).map(({ items }) =>
+        items.map(({ key }: { key: string }) => key),
+      );
+    expect(await found("type=hash&values=false")).toEqual([[], ["u:1"]]);
+    expect(await found("match=u:*&limit=1")).toEqual([["u:1"], ["u:2"]]);
+    expect(await found("match=u:*&type=string")).toEqual([["u:2"]]);
+    expect(await found("match=*1&prefix=u")).toEqual([["u:1"]]);
+    expect((await found("match=?:[12]")).flat()).toEqual(["k:1", "k:2", "u:1", "u:2"]);
   });
 
   test("a waiting read and a watch report a change", async () => {
@@ -238,8 +328,12 @@ test("every worker reads, lists and watches the collections of all partitions", 
       for (const key of keys) {
         const members = await membersOf(worker, `/kv/${key}?limit=1&${query}`);
         expect(members).toEqual([{ value: "a" }, { value: "b" }]);
+        const found = await membersOf(worker, `/kv/${key}?reverse=true&contains=a&${query}`);
+        expect(found).toEqual([{ index: 0, value: "a" }]);
+        expect((await get(worker, `/kv/${key}?part=groups`)).body.error).toBe("wrong_type");
       }
     }
+    expect((await get(worker, "/kv?match=*[0-2]&type=list")).body.items).toEqual(items.slice(0, 3));
     expect((await get(worker, "/kv")).body.items).toEqual(items);
     const sizes = (await get(worker, "/kv?values=false&delimiter=/")).body.items;
     expect(sizes).toEqual(items.map((item) => ({ ...item, bytes: 18 })));

@@ -37,6 +37,17 @@ const TRANSACTION_EXAMPLE: Transaction = {
       lastId: undefined,
       ttlMs: 5,
     },
+    {
+      do: "browse",
+      key,
+      position: "",
+      skip: Number.MAX_SAFE_INTEGER,
+      limit: 1,
+      reverse: true,
+      contains: "\xff",
+      part: "pending",
+      group: "g",
+    },
     { do: "members", key, position: "\xff\0", skip: 2, limit: 100 },
     {
       do: "call",

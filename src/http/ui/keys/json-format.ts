@@ -40,6 +40,15 @@ export function formatJson(json: string, most = Number.POSITIVE_INFINITY): strin
   return text;
 }
 
+/** Shows the line breaks and tabs in the strings of formatted JSON, as in a stack trace. */
+export function breakLines(formatted: string): string {
+  return formatted.replace(/^( *).*/gm, (line, indent) => {
+    const start = `\n${indent.slice(0, 20)}${INDENT}`;
+    const shown: Record<string, string> = { "\\r\\n": start, "\\n": start, "\\t": INDENT };
+    return line.replace(/\\r\\n|\\./g, (escaped) => shown[escaped] ?? escaped);
+  });
+}
+
 export function compactJson(json: string): string {
   let text = "";
   for (const { token } of tokensOf(json)) text += token;

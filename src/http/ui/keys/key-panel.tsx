@@ -68,7 +68,12 @@ export function KeyPanel({ name }: { readonly name: string }) {
       ) : entry?.value.type === "collection" ? (
         <>
           <p class="hint">Only Redis commands can change a collection or its TTL.</p>
-          <MembersView key={entry.value.kind} name={name} version={entry.version} />
+          <MembersView
+            key={entry.value.kind}
+            type={entry.value.kind}
+            name={name}
+            version={entry.version}
+          />
         </>
       ) : entry ? (
         <ValueView value={entry.value} label="Value" />

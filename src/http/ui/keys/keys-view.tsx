@@ -1,4 +1,6 @@
-/** `#/keys?db=&prefix=&key=`. `new=` opens New key; `node=` and `level=` control reads. */
+/**
+ * `#/keys?db=&prefix=&match=&type=&key=`. `new=` opens New key; `node=` and `level=` control reads.
+ */
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { inDatabase, parseDatabase } from "../../../base/databases.ts";
 import { ask as askNode, listen } from "../net/browser.ts";
@@ -58,7 +60,9 @@ function usePlaceOf(parameters: RouteParameters): Place {
   live.current = running;
   const isLive = useCallback(() => live.current, []);
 
-  const { node, key, prefix: searched = "" } = parameters;
+  const { node, key, match, type } = parameters;
+  const searched = match?.split(/[*?[\\]/)[0] ?? parameters.prefix ?? "";
+  const filter = String(new URLSearchParams({ ...(match && { match }), ...(type && { type }) }));
   const partitioned = session.kind === "worker" || session.reads === "/via/any";
   const reads = node ? viaNode(node) : session.reads;
   const writes = partitioned ? reads : session.writes;
@@ -73,8 +77,8 @@ function usePlaceOf(parameters: RouteParameters): Place {
 
   const onChange = useRedraw(30);
   const tree = useMemo(
-    () => new KeyTree(prefix, { ask, base: reads, isLive, onChange }),
-    [prefix, ask, reads, isLive, onChange],
+    () => new KeyTree(prefix, { ask, base: reads, filter, isLive, onChange }),
+    [prefix, ask, reads, filter, isLive, onChange],
   );
   const changes = useMemo(() => {
     const listenThere: Listen = (path, ...rest) => listen(inDatabase(path, database), ...rest);
@@ -104,6 +108,7 @@ function usePlaceOf(parameters: RouteParameters): Place {
     ask,
     partitioned,
     tree,
+    isFiltered: filter !== "",
     changes,
     isLive,
     level: level === "local" ? level : "linearizable",

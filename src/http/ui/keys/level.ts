@@ -7,7 +7,7 @@ import { exactKey } from "../../../base/binary-keys.ts";
 import { type Ask, failureNote, type Note, type Reply } from "../net/requests.ts";
 import { expiryOf } from "./entry.ts";
 import { levelQuery, prefixQuery } from "./paths.ts";
-import { Refresher } from "./refresher.ts";
+import { Refresher, restAfterSearch } from "./refresher.ts";
 import type { Collection } from "./values.ts";
 
 export type Usage = Pick<LevelUsage, "keys" | "bytes">;
@@ -27,13 +27,15 @@ export interface LevelParts {
   /** Sends one request at a time, so that slow counts never use up the browser's connections. */
   readonly askInTurn: Ask;
   readonly base: string;
+  /** The query of a search by pattern or type, whose keys are not grouped by prefix. */
+  readonly filter?: string;
   readonly isLive: () => boolean;
   readonly onChange: () => void;
 }
 
 interface Page {
   readonly items: readonly KeyInfo[];
-  readonly prefixes: readonly string[];
+  readonly prefixes?: readonly string[];
   readonly prefixesBase64?: readonly string[];
   readonly next: string | null;
 }
@@ -64,7 +66,9 @@ export class Level {
     const { isLive } = parts;
     this.#listing = new Refresher({
       run: (signal) => this.#list(signal),
-      restMs: (tookMs) => Math.min(3_000, Math.max(500, 3 * tookMs)),
+      restMs: parts.filter
+        ? restAfterSearch
+        : (tookMs) => Math.min(3_000, Math.max(500, 3 * tookMs)),
       isLive,
     });
     // Counting visits every key below the prefix.
@@ -99,14 +103,15 @@ export class Level {
   }
 
   async #list(stopped: AbortSignal): Promise<Reply | undefined> {
-    const { ask, base, onChange } = this.#parts;
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(LIST_TIMEOUT_MS)]);
+    const { ask, base, filter, onChange } = this.#parts;
+    const query = filter ? `${prefixQuery(this.prefix)}&${filter}` : levelQuery(this.prefix);
     const children: Child[] = [];
     let next: string | null = null;
     do {
       const limit = Math.min(LIMIT_MAX, this.#wanted - children.length);
       const after: string = next === null ? "" : `&after=${encodeURIComponent(next)}`;
-      const path = `${base}/kv?${levelQuery(this.prefix)}&values=false&limit=${limit}${after}`;
+      const path = `${base}/kv?${query}&values=false&limit=${limit}${after}`;
+      const signal = AbortSignal.any([stopped, AbortSignal.timeout(LIST_TIMEOUT_MS)]);
       const reply = await ask({ path, signal });
       if (stopped.aborted) return;
       if (!reply.ok) {
@@ -159,7 +164,7 @@ export class Level {
   }
 }
 
-function childrenOf({ items, prefixes, prefixesBase64 }: Page): Child[] {
+function childrenOf({ items, prefixes = [], prefixesBase64 }: Page): Child[] {
   const children: Child[] = prefixes.map((shown, at) => ({
     kind: "prefix",
     path: exactKey(shown, prefixesBase64?.[at]),

@@ -1,145 +1,195 @@
-/** The members of a collection, a page at a time. */
+/** The members of a collection, and the consumer groups of a stream, a page at a time. */
 
-import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { type CollectionType, DESCRIPTORS, hasScores } from "../../../base/collection-types.ts";
-import { failureNote, type Note } from "../net/requests.ts";
+import { useMemo, useState } from "preact/hooks";
+import {
+  type CollectionType,
+  DESCRIPTORS,
+  hasIds,
+  hasPositions,
+  hasScores,
+} from "../../../base/collection-types.ts";
+import { count } from "../../../base/words.ts";
 import { Button } from "../parts/controls.tsx";
 import { Table } from "../parts/layout.tsx";
 import { Answer } from "../parts/note.tsx";
-import { isAbsent } from "./entry.ts";
-import { fromBase64, toHex } from "./hex.ts";
-import { pathOfKey } from "./paths.ts";
-import { usePlace } from "./place.ts";
-import { Refresher } from "./refresher.ts";
-import { shorten } from "./values.ts";
+import { type Columns, cellOf, MemberDialog } from "./member.tsx";
+import { type BytesJson, type Member, type Page, type Paging, usePage } from "./use-page.ts";
+import { useNow } from "./use-redraw.ts";
+import { timeLeft } from "./values.ts";
 
-const PAGE_MEMBERS = 50;
+const GROUP_TABLES = {
+  Groups: {
+    group: "Group",
+    consumers: "Consumers",
+    pending: "Pending",
+    lag: "Lag",
+    lastId: "Last delivered",
+  },
+  Consumers: { consumer: "Consumer", pending: "Pending", seenAtMs: "Idle" },
+  Pending: { id: "ID", consumer: "Consumer", deliveredAtMs: "Idle", deliveries: "Deliveries" },
+};
 
-export function MembersView(props: { readonly name: string; readonly version: string }) {
-  /** The cursors that led to this page. */
-  const [cursors, setCursors] = useState<readonly string[]>([]);
-  const after = cursors.at(-1);
-  const { shown, failure } = usePage(props.name, props.version, after);
-  if (shown === undefined) {
-    return failure ? <Answer note={failure} /> : <p class="keys-empty">Loading …</p>;
-  }
-  const { type, size, offset, members, next } = shown.page;
-  const columns = columnsOf(type);
-  const headings = columns.map(({ heading }) => heading);
-  const [first, last, total] = [offset + 1, offset + members.length, size].map((number) =>
-    number.toLocaleString("en-US"),
+type Tab = "Members" | keyof typeof GROUP_TABLES;
+
+interface MembersProps {
+  readonly name: string;
+  readonly type: CollectionType;
+  readonly version: string;
+}
+
+export function MembersView(props: MembersProps) {
+  const [{ tab, group }, show] = useState<{ tab: Tab; group?: BytesJson }>({ tab: "Members" });
+  const [opened, setOpened] = useState<Member>();
+  const columns = useMemo(() => columnsOf(props.type), [props.type]);
+  const query = new URLSearchParams(tab === "Members" ? {} : { part: tab.toLowerCase() });
+  if (typeof group === "string") query.set("group", group);
+  else if (group) query.set("groupBase64", group.base64);
+  const openGroup = (row: Member) => show({ tab: "Consumers", group: row.group as BytesJson });
+  const tabButton = (to: { tab: Tab; group?: BytesJson }, text: string = to.tab) => (
+    <Button small pressed={to.tab === tab} onClick={() => show(to)}>
+      {text}
+    </Button>
   );
   return (
     <div class="keys-members">
+      {hasIds(props.type) && (
+        <div class="keys-line">
+          {tabButton({ tab: "Members" }, "Entries")}
+          {tabButton({ tab: "Groups" })}
+          {group !== undefined && (
+            <div class="keys-line">
+              <span class="hint keys-title">› {cellOf(group)}</span>
+              {tabButton({ tab: "Consumers", group })}
+              {tabButton({ tab: "Pending", group })}
+            </div>
+          )}
+        </div>
+      )}
+      <PagedTable
+        {...props}
+        key={tab}
+        tab={tab}
+        partQuery={String(query)}
+        columns={tab === "Members" ? columns : GROUP_TABLES[tab]}
+        onOpen={tab === "Groups" ? openGroup : tab === "Consumers" ? undefined : setOpened}
+      />
+      {opened && (
+        <MemberDialog member={opened} columns={columns} onClose={() => setOpened(undefined)} />
+      )}
+    </div>
+  );
+}
+
+/** The part that orders the members comes first. */
+function columnsOf(type: CollectionType): Columns {
+  const { name, value } = DESCRIPTORS[type];
+  const named = { [hasPositions(type) ? "index" : name.field]: name.heading };
+  const valued = value && { [value.field]: value.heading };
+  return hasScores(type) ? { ...valued, ...named } : { ...named, ...valued };
+}
+
+interface TableProps extends MembersProps {
+  readonly tab: Tab;
+  readonly partQuery: string;
+  readonly columns: Columns;
+  readonly onOpen: ((member: Member) => void) | undefined;
+}
+
+const FIRST = { isFromEnd: false, cursors: [] };
+
+function PagedTable({ name, version, tab, partQuery, columns, onOpen }: TableProps) {
+  const [paging, setPaging] = useState<Paging>({ ...FIRST, contains: "", isReversed: false });
+  const { page, failure } = usePage(name, version, partQuery, paging);
+  const change = (changed: Partial<Paging>) => setPaging({ ...paging, ...FIRST, ...changed });
+  const { contains, isReversed } = paging;
+  const [first = "", ...others] = Object.keys(columns);
+  useNow(others.some(isTime));
+  return (
+    <>
+      <div class="keys-line">
+        <input
+          type="search"
+          class="keys-wide"
+          aria-label="Find text"
+          placeholder="Find text (case-sensitive)"
+          autocapitalize="none"
+          value={contains}
+          onInput={({ currentTarget }) => change({ contains: currentTarget.value })}
+        />
+        <Button small pressed={isReversed} onClick={() => change({ isReversed: !isReversed })}>
+          Reverse
+        </Button>
+      </div>
       <Table
-        key={shown.after}
-        label="Members"
-        headings={headings}
-        class={`keys-by-${columns[0]?.form}`}
+        key={page?.paging}
+        label={tab}
+        headings={Object.values(columns)}
+        class={`keys-by-${first}`}
       >
-        {members.map((member, at) => (
+        {page?.members.map((member, at) => (
           <tr key={at}>
-            {columns.map((column) => (
-              <td key={column.field}>
-                {cellOf(column.form === "position" ? offset + at : member[column.field])}
-              </td>
+            <td>
+              {onOpen ? (
+                <button type="button" class="keys-open" title="Open" onClick={() => onOpen(member)}>
+                  {contentOf(member, first)}
+                </button>
+              ) : (
+                contentOf(member, first)
+              )}
+            </td>
+            {others.map((field) => (
+              <td key={field}>{contentOf(member, field)}</td>
             ))}
           </tr>
         ))}
       </Table>
       <Answer note={failure} />
       <div class="keys-line">
-        <span class="hint keys-wide">
-          {members.length === 0 ? "No members here." : `${first}–${last} of ${total}`}
+        <span class="hint keys-wide" role="status">
+          {page?.paging === paging ? summaryOf(page) : !failure && "Loading …"}
         </span>
-        <Button
-          small
-          disabled={after === undefined}
-          onClick={() => setCursors(cursors.slice(0, -1))}
-        >
-          Previous
-        </Button>
-        <Button
-          small
-          disabled={next === null || shown.after !== after}
-          onClick={() => next !== null && setCursors([...cursors, next])}
-        >
-          Next
-        </Button>
-      </div>
-    </div>
-  );
-}
-
-/** Reads the page again when the key's version changes. The last page stays until then. */
-function usePage(key: string, version: string, after: string | undefined) {
-  const { ask, reads, level } = usePlace();
-  const [shown, setShown] = useState<{ page: MemberPage; after: string | undefined }>();
-  const [failure, setFailure] = useState<Note>();
-  const refresher = useMemo(() => {
-    const query = `level=${level}&limit=${PAGE_MEMBERS}${after ? `&after=${after}` : ""}`;
-    async function run(signal: AbortSignal) {
-      const reply = await ask({ path: pathOfKey(reads, key, query), signal });
-      if (signal.aborted) return;
-      // If the key is gone or has become a value, the panel is about to show that.
-      setFailure(reply.ok || isAbsent(reply) ? undefined : failureNote(reply));
-      if (reply.body.members) setShown({ page: reply.body as unknown as MemberPage, after });
-      return reply;
-    }
-    return new Refresher({ run, isLive: () => true });
-  }, [ask, key, reads, level, after]);
-  useLayoutEffect(() => () => refresher.stop(), [refresher]);
-  useLayoutEffect(() => refresher.soon(), [refresher, version]);
-  return { shown, failure };
-}
-
-type BytesJson = string | { readonly base64: string };
-
-type MemberJson = Readonly<Record<string, BytesJson | BytesJson[] | number>>;
-
-interface MemberPage {
-  readonly type: CollectionType;
-  readonly size: number;
-  readonly offset: number;
-  readonly members: readonly MemberJson[];
-  readonly next: string | null;
-}
-
-/** Only the start of a member is laid out, so that a page of large ones stays quick. */
-const CHARACTERS_MAX = 500;
-const BYTES_MAX = 64;
-const PAIRS_MAX = 20;
-
-/** The part that orders the members comes first. */
-function columnsOf(type: CollectionType) {
-  const { name, value } = DESCRIPTORS[type];
-  if (value === undefined) return [name];
-  return hasScores(type) ? [value, name] : [name, value];
-}
-
-/** In a stream entry, names and values alternate. */
-function cellOf(json: MemberJson[string] | undefined) {
-  if (!Array.isArray(json)) return textOf(typeof json === "number" ? String(json) : json);
-  return (
-    <>
-      {Array.from({ length: Math.min(json.length / 2, PAIRS_MAX) }, (_, at) => (
-        <div key={at}>
-          <span class="keys-field">{textOf(json[2 * at])}</span> {textOf(json[2 * at + 1])}
+        <div class="keys-line">
+          {pageButtons(paging, page?.paging === paging ? page.next : null, change)}
         </div>
-      ))}
-      {json.length > 2 * PAIRS_MAX && "…"}
+      </div>
     </>
   );
 }
 
-function textOf(json: BytesJson | undefined) {
-  if (!json) return <i class="quiet">empty</i>;
-  if (typeof json === "string") return shorten(json, CHARACTERS_MAX);
-  const bytes = fromBase64(json.base64.slice(0, 2 * BYTES_MAX));
-  const digits = toHex(bytes.subarray(0, BYTES_MAX)).replaceAll("\n", " ");
-  return (
-    <>
-      <i class="quiet">hex</i> {bytes.length > BYTES_MAX ? `${digits} …` : digits}
-    </>
+function isTime(field: string): boolean {
+  return field.endsWith("AtMs");
+}
+
+function contentOf(member: Member, field: string) {
+  const json = member[field] ?? "unknown";
+  return isTime(field) ? timeLeft(Date.now() - Number(json)) : cellOf(json);
+}
+
+function summaryOf({ paging, total, members }: Page): string {
+  if (paging.contains !== "") return `${count(members.length, "match", "matches")} on this page`;
+  if (members.length === 0) return "Nothing here.";
+  const index = Number(members[0]?.index);
+  const start = paging.isReversed ? total - index : index + 1;
+  const [first, last, all] = [start, start + members.length - 1, total].map((number) =>
+    number.toLocaleString("en-US"),
   );
+  return `${first}–${last} of ${all}`;
+}
+
+function pageButtons(paging: Paging, next: string | null, go: (to: Partial<Paging>) => void) {
+  const { isFromEnd, cursors } = paging;
+  const onward = next !== null && { isFromEnd, cursors: [...cursors, next] };
+  const back = cursors.length > 0 && { isFromEnd, cursors: cursors.slice(0, -1) };
+  const [before, after] = isFromEnd ? [onward, back] : [back, onward];
+  const targets = {
+    First: before && FIRST,
+    Previous: before,
+    Next: after,
+    Last: after && { isFromEnd: true },
+  };
+  return Object.entries(targets).map(([text, to]) => (
+    <Button key={text} small disabled={!to} onClick={() => to && go(to)}>
+      {text}
+    </Button>
+  ));
 }

@@ -18,6 +18,8 @@ export interface Place {
   readonly partitioned: boolean;
   readonly level: "local" | "linearizable";
   readonly tree: KeyTree;
+  /** Whether the tree has only the keys of a pattern or type. */
+  readonly isFiltered: boolean;
   readonly changes: Changes;
   readonly isLive: () => boolean;
   /** The link to this view with some parameters changed. Undefined removes one. */

@@ -10,6 +10,11 @@ export interface RefresherOptions {
   readonly isLive: () => boolean;
 }
 
+/** A search may visit every key or member, so it gets at most a tenth of a node's time. */
+export function restAfterSearch(tookMs: number): number {
+  return Math.max(500, 10 * tookMs);
+}
+
 export class Refresher {
   readonly #options: RefresherOptions;
   /** Defined during a run and the rest after it. */

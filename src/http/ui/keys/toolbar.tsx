@@ -1,7 +1,8 @@
-/** The search, the database, the node to read from, and New key. */
+/** The search, the type, the database, the node to read from, and New key. */
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { DatabaseList } from "../../../api/answers.ts";
 import type { Overview } from "../../../api/overview.ts";
+import { DESCRIPTORS, KEY_TYPES } from "../../../base/collection-types.ts";
 import { LAST_DATABASE } from "../../../base/databases.ts";
 import { count } from "../../../base/words.ts";
 import { Button, Form } from "../parts/controls.tsx";
@@ -22,7 +23,23 @@ export function Toolbar({ parameters }: { readonly parameters: RouteParameters }
   const start = tree.root.prefix;
   return (
     <div class="keys-toolbar">
-      <Search prefix={parameters.prefix} />
+      <Search text={parameters.match ?? parameters.prefix} />
+      <label class="keys-choice">
+        Show
+        <select
+          value={parameters.type ?? ""}
+          onChange={({ currentTarget }) =>
+            navigate(hrefWith({ type: currentTarget.value || undefined }))
+          }
+        >
+          <option value="">all types</option>
+          {KEY_TYPES.map((type) => (
+            <option key={type} value={type}>
+              {type === "string" ? type : DESCRIPTORS[type].nouns[0]}
+            </option>
+          ))}
+        </select>
+      </label>
       <DatabaseChoice />
       <NodeChoice chosen={parameters.node ?? ""} />
       <Button
@@ -36,7 +53,13 @@ export function Toolbar({ parameters }: { readonly parameters: RouteParameters }
   );
 }
 
-function Search({ prefix }: { readonly prefix: string | undefined }) {
+/** Only `*` makes a pattern, because many keys contain `?` or `[`. */
+function routeOfSearch(text: string): RouteParameters {
+  const match = text.includes("*") ? text : undefined;
+  return { match, prefix: match ? undefined : text || undefined };
+}
+
+function Search({ text }: { readonly text: string | undefined }) {
   const { token } = useSession();
   const place = usePlace();
   const input = useRef<HTMLInputElement>(null);
@@ -44,16 +67,16 @@ function Search({ prefix }: { readonly prefix: string | undefined }) {
   state.place = place;
   // The route follows the input with a delay, so it must not be written back while the user types.
   useLayoutEffect(() => {
-    const isOwn = (prefix ?? "") === state.searched;
-    if (input.current && !isOwn) input.current.value = prefix ?? token?.prefix ?? "";
+    const isOwn = (text ?? "") === state.searched;
+    if (input.current && !isOwn) input.current.value = text ?? token?.prefix ?? "";
     state.searched = undefined;
-  }, [prefix, token, state]);
+  }, [text, token, state]);
   useLayoutEffect(() => () => clearTimeout(state.timer), [state]);
 
   function search(): string {
     clearTimeout(state.timer);
     state.searched = input.current?.value ?? "";
-    navigate(state.place.hrefWith({ prefix: state.searched || undefined }), { replace: true });
+    navigate(state.place.hrefWith(routeOfSearch(state.searched)), { replace: true });
     return state.searched;
   }
 
@@ -68,7 +91,7 @@ function Search({ prefix }: { readonly prefix: string | undefined }) {
     if (problemOfKey(key) !== undefined) return;
     const { entry } = await readKey(place.ask, place.reads, key, "level=local");
     if (entry && input.current?.value === key) {
-      navigate(state.place.hrefWith({ prefix: key, key, new: undefined }));
+      navigate(state.place.hrefWith({ ...routeOfSearch(key), key, new: undefined }));
     }
   }
 
@@ -77,8 +100,8 @@ function Search({ prefix }: { readonly prefix: string | undefined }) {
       <input
         ref={input}
         type="search"
-        aria-label="Search by prefix"
-        placeholder="Search by prefix, such as user/"
+        aria-label="Search by prefix or pattern"
+        placeholder="Search by prefix, or by a pattern such as user:*"
         autocomplete="off"
         autocapitalize="none"
         spellcheck={false}

@@ -17,12 +17,13 @@ import { shorten } from "./values.ts";
 const ADD = "Add one with New key.";
 
 export function TreeCard({ selected }: { readonly selected: string | undefined }) {
-  const { tree, database } = usePlace();
+  const { tree, database, isFiltered } = usePlace();
   const { prefix, usage, children, failure } = tree.root;
   const mayWrite = useDenial("write") === undefined;
   const [note, deletePrefix] = useDeletePrefix();
   const rows = tree.rows();
-  const totals = rows.length > 0 && (
+  // Both the totals and Delete all would include the keys that a filter hides.
+  const totals = rows.length > 0 && !isFiltered && (
     <div class="keys-totals">
       {usage && <span class="hint">{`${count(usage.keys, "key")}, ${size(usage.bytes)}`}</span>}
       {prefix !== "" && (
@@ -40,9 +41,11 @@ export function TreeCard({ selected }: { readonly selected: string | undefined }
       {children === undefined && !failure && <p class="keys-empty">Loading …</p>}
       {children?.length === 0 && !failure && (
         <p class="keys-empty">
-          {prefix === ""
-            ? `There are no keys ${database === 0 ? "" : `in database ${database} `}yet. ${ADD}`
-            : `No key starts with ${quoted(prefix)}. Shorten the search, or add a key.`}
+          {isFiltered
+            ? "No key matches. Change the search or the type."
+            : prefix === ""
+              ? `There are no keys ${database === 0 ? "" : `in database ${database} `}yet. ${ADD}`
+              : `No key starts with ${quoted(prefix)}. Shorten the search, or add a key.`}
         </p>
       )}
       <Answer note={failure ?? note} />
@@ -108,7 +111,11 @@ export function UsagePanel() {
       <ol>
         {largest.map(({ prefix, keys, bytes }) => (
           <li key={prefix}>
-            <a class="keys-name" href={hrefWith({ prefix })} title={labelOfKey(prefix)}>
+            <a
+              class="keys-name"
+              href={hrefWith({ prefix, match: undefined })}
+              title={labelOfKey(prefix)}
+            >
               {labelOfKey(prefix)}
             </a>
             <span class="keys-share">

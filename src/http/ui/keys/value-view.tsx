@@ -6,11 +6,11 @@ import { tryParse } from "../../../base/json-text.ts";
 import { Button } from "../parts/controls.tsx";
 import { useSize } from "../parts/layout.tsx";
 import { hexDump } from "./hex.ts";
-import { formatJson, splitAtNames } from "./json-format.ts";
+import { breakLines, formatJson, splitAtNames } from "./json-format.ts";
 import { previewOf, type Value } from "./values.ts";
 
-/** The characters shown at first, and added by each Show more. */
-const STEP = 32_768;
+/** The characters shown at first. Each Show more doubles them. */
+const SHOWN_AT_FIRST = 32_768;
 /** The width in pixels that a dump of 16 bytes per line needs. */
 const WIDE_DUMP = 620;
 
@@ -19,16 +19,23 @@ interface Shown {
   readonly isCut: boolean;
 }
 
-export function ValueView({ value, label }: { readonly value: Value; readonly label: string }) {
-  const [most, setMost] = useState(STEP);
+interface ValueProps {
+  readonly value: Value;
+  readonly label: string;
+  /** Whether formatted JSON shows the line breaks in its strings, and so is no longer JSON. */
+  readonly breaksLines?: boolean;
+}
+
+export function ValueView({ value, label, breaksLines = false }: ValueProps) {
+  const [most, setMost] = useState(SHOWN_AT_FIRST);
   const [isRaw, setRaw] = useState(false);
   const [measured, width] = useSize();
   const isWide = width >= WIDE_DUMP;
   const isDocument = useMemo(() => holdsDocument(value), [value]);
   const formats = isDocument && !isRaw;
   const { content, isCut } = useMemo(
-    () => show(value, { most, formats, isWide }),
-    [value, most, formats, isWide],
+    () => show(value, { most, formats, isWide, breaksLines }),
+    [value, most, formats, isWide, breaksLines],
   );
   return (
     <div class="keys-value" ref={measured}>
@@ -45,7 +52,7 @@ export function ValueView({ value, label }: { readonly value: Value; readonly la
           )}
           {isCut && (
             <>
-              <Button small onClick={() => setMost(most + STEP)}>
+              <Button small onClick={() => setMost(2 * most)}>
                 Show more
               </Button>
               <span class="hint">This is only the start of the value.</span>
@@ -63,8 +70,11 @@ function holdsDocument(value: Value): boolean {
   return value.type === "json" || tryParse(value.text) !== undefined;
 }
 
-function show(value: Value, how: { most: number; formats: boolean; isWide: boolean }): Shown {
-  const { most, formats, isWide } = how;
+function show(
+  value: Value,
+  how: { most: number; formats: boolean; isWide: boolean; breaksLines: boolean },
+): Shown {
+  const { most, formats, isWide, breaksLines } = how;
   switch (value.type) {
     case "collection":
       return { content: previewOf(value), isCut: false };
@@ -73,7 +83,8 @@ function show(value: Value, how: { most: number; formats: boolean; isWide: boole
       if (value.text === "") return { content: <i class="quiet">empty string</i>, isCut: false };
       const whole = formats ? formatJson(value.text, most) : value.text;
       const text = whole.slice(0, most);
-      return { content: formats ? withNames(text) : text, isCut: whole.length > most };
+      const content = formats ? withNames(breaksLines ? breakLines(text) : text) : text;
+      return { content, isCut: whole.length > most };
     }
     case "bytes": {
       if (value.bytes.length === 0) return { content: <i class="quiet">no bytes</i>, isCut: false };

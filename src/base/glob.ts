@@ -5,7 +5,7 @@
  * states advance together as the bits of a few words (the Shift-And algorithm). So each byte costs
  * one word operation for every 32 elements.
  */
-import { bytesOfKey, KEY_BYTES_MAX, TEXT_KEY_BYTES_MAX } from "../base/binary-keys.ts";
+import { bytesOfKey, KEY_BYTES_MAX, TEXT_KEY_BYTES_MAX } from "./binary-keys.ts";
 
 const BYTES = 256;
 
