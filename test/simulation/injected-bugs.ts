@@ -88,6 +88,8 @@ const COLLECTION_BUGS = {
   "collection-id-reused": "a new collection gets the ID of a deleted one, and with it its members",
   "cleaned-early": "the members of a collection are deleted before its deletion is committed",
   "pop-unconfirmed": "a command that removes a member is answered before it is committed",
+  "delivery-unconfirmed": "a blocked XREADGROUP is answered before its delivery is committed",
+  "claim-keeps-owner": "a claimed entry also stays pending for its previous consumer",
   "receipt-outdated": "the receipt for an earlier pop releases the reply of a later one",
   "release-overwrites": "the delayed release of a pop's reply replaces the record of a later pop",
   "release-deletes": "a receipt deletes the record of a pop, so that a late attempt pops again",

@@ -1,4 +1,5 @@
 /** One attempt of a blocking command at this leader, from its arrival to its answer. */
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Proposer } from "../../api/proposer.ts";
 import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import {
@@ -114,6 +115,8 @@ export class WaitRequest implements Request, Waiting {
       return;
     }
     this.#decide(reply ?? "");
+    if (INJECTED_BUG === "delivery-unconfirmed" && readsGroup(this.wait))
+      this.resolve({ version: null, acks: 0, required: 0 });
     // With a record, an earlier attempt that is still on its way can take nothing.
     if (earlier === undefined && (view.writes.items.length > 0 || this.#isInDoubt)) {
       this.#record(view);

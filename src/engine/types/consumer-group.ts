@@ -2,6 +2,7 @@
  * A consumer group of a stream. Delivering and acknowledging find their records by name, so their
  * cost does not depend on the number of pending entries.
  */
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import {
   type Delivery,
   formatDelivery,
@@ -131,7 +132,8 @@ export class ConsumerGroup {
     const previous = this.deliveryOf(id)?.consumer;
     this.stream.set(RECORDS.pending(this.name) + name, formatDelivery(delivery));
     if (previous === delivery.consumer) return;
-    if (previous !== undefined) this.stream.delete(this.#pendingOf(previous) + name);
+    if (previous !== undefined && INJECTED_BUG !== "claim-keeps-owner")
+      this.stream.delete(this.#pendingOf(previous) + name);
     this.stream.set(this.#pendingOf(delivery.consumer) + name, "");
   }
 

@@ -4,19 +4,21 @@
  * on timing, so these requests are not replayed. Instead, each element is accounted for.
  */
 import type { RedisCall } from "../../../src/api/operations.ts";
-import type { TransactionAnswer } from "../../../src/api/transaction.ts";
+import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
+import type { Wait } from "../../../src/api/wait.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
 import { call, requestOf } from "./workload.ts";
 
-interface Sent {
-  readonly does: "push" | "pop" | "move" | "read";
+export interface Sent {
+  readonly does: "push" | "pop" | "move" | "read" | "claim" | "ack";
   readonly site: Site;
-  /** The elements that it pushes, or that it was given. */
+  /** The elements that it pushes or acknowledges, or that it was given. */
   elements: readonly string[];
   outcome: "ok" | "refused" | "unknown" | undefined;
+  replies?: readonly string[];
   cancel?(): void;
 }
 
@@ -25,23 +27,23 @@ const BLOCKED_MAX = 6;
 const PROGRESS_MS = 60_000;
 
 export class BlockedClients {
-  readonly #world: CollectionWorld;
-  readonly #random: Random;
-  readonly #queue: string;
+  protected readonly world: CollectionWorld;
+  protected readonly random: Random;
+  protected readonly queue: string;
   /** The list that elements are moved to. Nothing removes them from it. */
   readonly #taken: string;
-  readonly #sent: Sent[] = [];
+  protected readonly sent: Sent[] = [];
   #unique = 0;
   #working = true;
 
   constructor(world: CollectionWorld) {
-    this.#world = world;
-    this.#random = createStream(world.parameters.seed, "blocked clients");
-    [this.#queue = "", this.#taken = ""] = world.collections.blockingKeys;
+    this.world = world;
+    this.random = createStream(world.parameters.seed, "blocked clients");
+    [this.queue = "", this.#taken = ""] = world.collections.blockingKeys;
   }
 
   start(): void {
-    if (this.#world.parameters.collections.blocks) this.#later();
+    if (this.world.parameters.collections.blocks) this.#later();
   }
 
   stop(): void {
@@ -50,102 +52,120 @@ export class BlockedClients {
 
   /** After recovery, ends all waits and accounts for the elements. */
   conclude(): void {
-    const world = this.#world;
-    if (this.#sent.length === 0) return;
-    const isServed = () => this.#blocked().length === 0 || this.#read(this.#queue).length === 0;
+    const world = this.world;
+    if (this.sent.length === 0) return;
+    const isServed = () => this.#blocked().length === 0 || this.stored(this.queue).length === 0;
     if (!world.pollUntil(isServed, PROGRESS_MS)) {
-      world.broken("blocked", "a client is still blocked although its list has elements");
+      world.broken("blocked", "a client is still blocked although its queue has elements");
     }
     for (const sent of this.#blocked()) sent.site.gate.run(() => sent.cancel?.());
     if (!world.pollUntil(() => this.#blocked().length === 0, PROGRESS_MS)) {
       world.broken("blocked", "a wait has not ended although its client has disconnected");
     }
-    const fault = findFault(this.#sent, this.#read(this.#queue, this.#taken));
+    const fault = findFault(this.sent, this.stored(this.queue, this.#taken));
     if (fault !== undefined) world.broken("blocked", fault);
   }
 
   #later(): void {
-    const { clock, parameters } = this.#world;
-    clock.after(untilNextMs(this.#random, 2_000 / parameters.collections.thinkMs), () => {
+    const { clock, parameters } = this.world;
+    clock.after(untilNextMs(this.random, 2_000 / parameters.collections.thinkMs), () => {
       if (!this.#working) return;
-      const site = anySite(this.#world, this.#random);
-      const blocks = chance(this.#random, 0.65);
-      if (site && !blocks) this.#push(site);
-      else if (site && this.#blocked().length < BLOCKED_MAX) this.#block(site);
+      const site = anySite(this.world, this.random);
+      if (site) this.act(site);
       this.#later();
     });
   }
 
+  protected act(site: Site): void {
+    if (!chance(this.random, 0.65)) this.#push(site);
+    else if (this.#blocked().length < BLOCKED_MAX) this.#block(site);
+  }
+
+  protected adding(elements: readonly string[]): Transaction {
+    return requestOf(call("RPUSH", this.queue, ...elements));
+  }
+
+  protected drawWait(): Pick<Sent, "does"> & Pick<Wait, "call" | "type"> {
+    const { random, queue } = this;
+    const does = pick(random, ["pop", "move"] as const);
+    const args = does === "pop" ? ["BLPOP", queue, "0"] : ["BRPOPLPUSH", queue, this.#taken, "0"];
+    return { does, call: call(...args) as RedisCall, type: "list" };
+  }
+
+  /** The elements that these keys have yet to give out. */
+  protected stored(...keys: string[]): readonly string[] {
+    const request = requestOf(...keys.map((key) => call("LRANGE", key, "0", "-1")));
+    return this.read(request)?.elements ?? [];
+  }
+
+  protected execute(site: Site, does: Sent["does"], request: Transaction, elements: string[] = []) {
+    const sent: Sent = { does, site, elements, outcome: undefined };
+    this.#send(sent, (service) => service.execute(request));
+    return sent;
+  }
+
   #push(site: Site): void {
-    const length = between(this.#random, 1, 2);
+    const length = between(this.random, 1, 2);
     const elements = Array.from({ length }, () => `e${this.#unique++}`);
-    const request = requestOf(call("RPUSH", this.#queue, ...elements));
-    this.#send({ does: "push", site, elements, outcome: undefined }, (to) => to.execute(request));
+    this.execute(site, "push", this.adding(elements), elements);
   }
 
   #block(site: Site): void {
-    const [random, queue] = [this.#random, this.#queue];
-    const does = pick(random, ["pop", "move"] as const);
-    const args = does === "pop" ? ["BLPOP", queue, "0"] : ["BRPOPLPUSH", queue, this.#taken, "0"];
+    const { random, queue } = this;
+    const { does, ...wait } = this.drawWait();
     const timeoutMs = chance(random, 0.5) ? Infinity : logUniform(random, 1, 2_000);
     const sent: Sent = { does, site, elements: [], outcome: undefined };
     this.#send(sent, (service) => {
-      const wait = { call: call(...args) as RedisCall, awaited: [queue], timeoutMs };
-      const waiting = service.block({ ...wait, type: "list" });
+      const waiting = service.block({ ...wait, awaited: [queue], timeoutMs });
       sent.cancel = () => waiting.cancel();
       return waiting.answer;
     });
     if (chance(random, 0.7)) return;
     const disconnect = () => site.gate.run(() => sent.cancel?.());
-    this.#world.clock.after(logUniform(random, 0.1, 1_000), disconnect);
+    this.world.clock.after(logUniform(random, 0.1, 1_000), disconnect);
   }
 
-  /** Reads these lists atomically, and retries until that succeeds. */
-  #read(...keys: string[]): readonly string[] {
-    const world = this.#world;
-    const request = requestOf(...keys.map((key) => call("LRANGE", key, "0", "-1")));
+  /** Retries until it succeeds. */
+  protected read(request: Transaction): Sent | undefined {
+    const world = this.world;
     let read: Sent | undefined;
     const isRead = world.pollUntil(() => {
       if (read?.outcome === "ok") return true;
-      const site = read && isOpen(read) ? undefined : anySite(world, this.#random);
+      const site = read && isOpen(read) ? undefined : anySite(world, this.random);
       if (site === undefined) return false;
-      read = { does: "read", site, elements: [], outcome: undefined };
-      this.#send(read, (service) => service.execute(request));
+      read = this.execute(site, "read", request);
       return false;
     }, PROGRESS_MS);
     if (!isRead) world.broken("progress", "the lists of the blocked clients could not be read");
-    return read?.elements ?? [];
+    return read;
   }
 
   #send(sent: Sent, perform: (to: Service) => Promise<TransactionAnswer | undefined>): void {
     const { name, gate, service } = sent.site;
-    this.#sent.push(sent);
+    this.sent.push(sent);
     const ask = async () => {
       try {
         const answer = await perform(service as Service);
         if (!gate.alive) return;
         sent.outcome = "ok";
-        if (sent.does !== "push") sent.elements = elementsIn(answer);
+        sent.replies = answer?.results.map(({ value }) => value ?? "") ?? [];
+        if (sent.elements.length === 0) sent.elements = sent.replies.join().match(/^e\d+/gm) ?? [];
       } catch (error) {
         if (!gate.alive) return;
         const isExpected = isClientError(error);
         sent.outcome = isExpected && error.outcome === "refused" ? "refused" : "unknown";
-        if (!isExpected) this.#world.unexpectedError(name, error);
+        if (!isExpected) this.world.unexpectedError(name, error);
       }
     };
     gate.run(() => void ask());
   }
 
   #blocked(): Sent[] {
-    return this.#sent.filter((sent) => isWait(sent) && isOpen(sent));
+    return this.sent.filter((sent) => isWait(sent) && isOpen(sent));
   }
 }
 
 type Service = NonNullable<Site["service"]>;
-
-function elementsIn(answer: TransactionAnswer | undefined): string[] {
-  return answer?.results.flatMap(({ value }) => value?.match(/^e\d+/gm) ?? []) ?? [];
-}
 
 function isOpen({ outcome, site }: Sent): boolean {
   return outcome === undefined && site.gate.alive;
@@ -163,7 +183,7 @@ function findFault(all: readonly Sent[], stored: readonly string[]): string | un
   const found = [...popped, ...stored];
   const isRepeated = (element: string, at: number, list: string[]) => list.indexOf(element) < at;
   const twice = found.find(isRepeated) ?? moved.find(isRepeated);
-  if (twice !== undefined) return `${twice} was given out twice, or is also still in a list`;
+  if (twice !== undefined) return `${twice} was given out twice, or is also still queued`;
   const pushed = new Set(elementsOf("push", "ok", "unknown", undefined));
   const refused = found.find((element) => !pushed.has(element));
   if (refused !== undefined) return `${refused} exists although its push was refused`;

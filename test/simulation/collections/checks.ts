@@ -1,12 +1,20 @@
 /** Creates the engines of a run, and checks the collections that they write and nodes show. */
+
 import type { Engine } from "../../../src/api/engine.ts";
 import type { Proposer, ReadSource } from "../../../src/api/proposer.ts";
 import { MemberOrder } from "../../../src/engine/collections/member-order.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
-import { prefixOf } from "../../../src/entries/collections/member-entry.ts";
-import { parseMetadata } from "../../../src/entries/collections/metadata.ts";
+import {
+  GROUP_MARK,
+  parentOf,
+  parseRecord,
+  RECORDS,
+} from "../../../src/entries/collections/group-records.ts";
+import { type CollectionMember, prefixOf } from "../../../src/entries/collections/member-entry.ts";
+import { MEMBER_BYTES, parseMetadata } from "../../../src/entries/collections/metadata.ts";
 import { PackedMembers } from "../../../src/entries/collections/packed-members.ts";
+import { nameOfId, splitId } from "../../../src/entries/collections/stream-entry.ts";
 import { isCollection } from "../../../src/entries/value.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
@@ -21,9 +29,20 @@ type Replica = ReadSource["replica"];
 const SERVER = { maxValueBytes: 2 ** 26, counts: { hits: 0, misses: 0 } };
 const REDIS = createInterpreter({ server: SERVER } as InterpreterParts);
 
-const INTERPRETER: Interpreter = {
-  run: (call, view) => (call.script ? SCRIPT_INTERPRETER : REDIS).run(call, view),
-};
+/** Stream commands store the time of day. It must be simulated, and differs between leaders. */
+function interpreterAt(leader: Proposer): Interpreter {
+  return {
+    run(call, view) {
+      const { now } = Date;
+      Date.now = () => 1_700_000_000_000 + Math.floor(leader.monotonicMs());
+      try {
+        return (call.script ? SCRIPT_INTERPRETER : REDIS).run(call, view);
+      } finally {
+        Date.now = now;
+      }
+    },
+  };
+}
 
 export class CollectionChecks {
   readonly keys: readonly string[];
@@ -48,11 +67,14 @@ export class CollectionChecks {
     leader.propose = (writes, waiter) => {
       const sequence = propose(writes, waiter);
       for (const { key, type } of writes) {
-        if (isCollection(type)) this.#written.add(read(leader.replica, key)?.text ?? "");
+        if (!isCollection(type)) continue;
+        const { text = "", records = [] } = read(leader.replica, key) ?? {};
+        this.#written.add(text);
+        if (!agree(records)) this.#broken("pending", `the group records disagree: ${text}`, key);
       }
       return sequence;
     };
-    const engine = createEngine(leader, INTERPRETER);
+    const engine = createEngine(leader, interpreterAt(leader));
     this.history.observe(engine, leader.epoch, process);
     return engine;
   }
@@ -92,12 +114,30 @@ function read(replica: Replica, key: string) {
   const entry = replica.get(key);
   if (entry?.value === undefined || !isCollection(entry.type)) return undefined;
   const { id, size, bytes, extra, isPacked } = parseMetadata(entry.value);
-  const order = new MemberOrder(replica.collections, prefixOf(id));
-  const members = isPacked
-    ? new PackedMembers(extra).all()
-    : Array.from({ length: order.size }, (_, rank) => order.at(rank));
+  const stored = (start: string) => {
+    const order = new MemberOrder(replica.collections, prefixOf(id) + start);
+    return Array.from({ length: order.size }, (_, rank) => order.at(rank));
+  };
+  const own = isPacked ? new PackedMembers(extra).all() : stored("");
+  const records = entry.type === "stream" ? stored(GROUP_MARK) : [];
+  const members = [...own, ...records];
   const found = members.reduce((sum, { name, value }) => sum + name.length + value.length, 0);
   const items = members.map(({ name, value }) => (entry.type === "list" ? value : [name, value]));
   const text = `${key}, a ${entry.type} of ${size}, has ${JSON.stringify(items)}`;
-  return { text, size: isPacked ? 0 : size, isWhole: members.length === size && found === bytes };
+  const isWhole = own.length === size && found + records.length * MEMBER_BYTES === bytes;
+  return { text, records, size: isPacked ? 0 : size + records.length, isWhole };
+}
+
+/** Whether each record has its group and consumer, and the derived ones match the pending ones. */
+function agree(records: readonly CollectionMember[]): boolean {
+  const names = records.map(({ name }) => name);
+  const derived = names.filter((name) => name.startsWith(RECORDS.derived));
+  const primary = records.filter(({ name }) => !derived.includes(name));
+  const expected = primary
+    .map(parseRecord)
+    .flatMap((it) =>
+      "id" in it ? RECORDS.owned(it.group, it.consumer) + nameOfId(splitId(it.id)) : [],
+    );
+  const hasParents = primary.every((record) => names.includes(parentOf(record) ?? record.name));
+  return hasParents && expected.sort().join() === derived.join();
 }

@@ -8,6 +8,7 @@ import type { Random } from "../../../src/base/random.ts";
 import { between, createStream, untilNextMs } from "../draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { BlockedClients } from "./blocked-clients.ts";
+import { Consumers } from "./consumers.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
 import { drawRequest, readAll } from "./workload.ts";
 
@@ -28,7 +29,7 @@ export class CollectionClients {
   constructor(world: CollectionWorld) {
     this.#world = world;
     this.#random = createStream(world.parameters.seed, "collections");
-    this.#blocked = new BlockedClients(world);
+    this.#blocked = new (world.parameters.collections.streams ? Consumers : BlockedClients)(world);
   }
 
   start(): void {

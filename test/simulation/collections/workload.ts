@@ -22,6 +22,8 @@ export interface CollectionParameters {
   readonly wholeShare: number;
   /** Whether there are blocked clients too. */
   readonly blocks: boolean;
+  /** Whether their queue is a stream instead of a list. */
+  readonly streams: boolean;
 }
 
 export function drawCollections(seed: number): CollectionParameters {
@@ -31,7 +33,8 @@ export function drawCollections(seed: number): CollectionParameters {
     clients,
     thinkMs: logUniform(random, 30, 300),
     wholeShare: pick(random, [0.03, 0.15, 0.4]),
-    blocks: clients > 0 && chance(random, 0.6),
+    blocks: clients > 0 && chance(random, 0.8),
+    streams: chance(random, 0.5),
   };
 }
 
@@ -49,7 +52,8 @@ const NAMES = ["a", "b", "c", "d", "e", "f".repeat(INLINE_LENGTH + 1)];
 
 /** A Redis command as the port hands it to the engine. */
 export function call(...args: string[]): Operation {
-  const keys = args.slice(1, TWO_KEYS.includes(args[0] ?? "") ? 3 : 2);
+  const at = args[0] === "XGROUP" ? 2 : args.indexOf("STREAMS") + 1 || 1;
+  const keys = args.slice(at, at + (TWO_KEYS.includes(args[0] ?? "") ? 2 : 1));
   return {
     do: "call",
     key: keys[0] ?? "",

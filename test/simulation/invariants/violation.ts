@@ -24,6 +24,7 @@ export const RULES = {
   collection: "a node shows a collection only as a leader had it, and as its metadata describes it",
   orphans: "after the faults heal, all replicas have the same members, and each belongs to a key",
   blocked: "a blocked client is served, and no element is given out twice or taken for nobody",
+  pending: "a delivered entry is pending for exactly one consumer until it is acknowledged",
   names: "a version never names two values of a key",
   clock: "a TTL rests on a recent clock that is committed or in the same batch",
   once: "a request with an idempotency key is applied at most once, and never after it is voided",

@@ -24,6 +24,8 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "cutoff-apart",
   "evicted-uncommitted",
   "collection-id-reused",
+  "delivery-unconfirmed",
+  "claim-keeps-owner",
   "largest-report",
   "downtime-shown",
   "downtime-ages-records",
