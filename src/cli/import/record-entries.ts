@@ -168,8 +168,16 @@ function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefine
   return { ttl: withTtlUnit(typeof ttl === "string" ? ttl : JSON.stringify(ttl)) };
 }
 
-/** The last three are in the response of `GET /kv/{key}`. */
-const COLLECTION_FIELDS = ["type", "members", ...HISTORY_FIELDS, "size", "offset", "next"];
+/** The last four are in the response of `GET /kv/{key}`. */
+const COLLECTION_FIELDS = [
+  "type",
+  "members",
+  ...HISTORY_FIELDS,
+  "size",
+  "offset",
+  "next",
+  "groups",
+];
 
 type Fail = (problem: string) => Error;
 
@@ -180,7 +188,7 @@ function readContents(record: JsonRecord, fail: Fail): Contents {
   }
   const [listed, size] = [fieldOf(record, "members"), fieldOf(record, "size")];
   const isPart = size !== null && size !== (Array.isArray(listed) ? listed.length : undefined);
-  if (isPart || fieldOf(record, "next") !== null) {
+  if (isPart || fieldOf(record, "next") !== null || record.fields.has("groups")) {
     throw fail(`this ${type} lacks members; import the output of kvnode export instead.`);
   }
   if (!Array.isArray(listed)) throw fail('expected an array in the field "members".');

@@ -7,7 +7,11 @@ import { hasScores } from "../../base/collection-types.ts";
 import { elementTexts, memberTexts } from "../../base/json-text.ts";
 import type { Query } from "../../client/keys.ts";
 import { type CollectionMember, shortName } from "../../entries/collections/member-entry.ts";
-import { memberFromJson, memberToJson } from "../../entries/collections/member-json.ts";
+import {
+  bytesFromJson,
+  memberFromJson,
+  memberToJson,
+} from "../../entries/collections/member-json.ts";
 import { historyIn } from "../../entries/collections/stream-history.ts";
 import { selectedDatabase } from "../database.ts";
 import { linesOf } from "../input.ts";
@@ -115,9 +119,40 @@ async function readCollection(client: NodeClient, item: string): Promise<StoredE
     if (reply.body.type === undefined) return entryOf(reply.text);
     if (reply.body.type !== type) return readCollection(client, reply.text);
     pushAll(members, elementTexts(memberTexts(reply.text).get("members") ?? "[]"));
-    const { next, lastId } = reply.body as { next: string | null; lastId?: string };
-    if (next === null) return { ...entryOf(reply.text), collection: { type, members, lastId } };
-    after = next;
+    after = (reply.body.next as string | null) ?? undefined;
+    if (after !== undefined) continue;
+    if (reply.body.groups) {
+      for await (const record of readGroups(client, key)) members.push(JSON.stringify(record));
+    }
+    return { ...entryOf(reply.text), collection: { type, members, ...historyIn(reply.body) } };
+  }
+}
+
+/** A group's position is read before its pending entries, so that no delivery falls in between. */
+async function* readGroups(client: NodeClient, key: string): AsyncGenerator<object> {
+  async function* rows(part: string, groupBase64?: string) {
+    for (let after: string | null | undefined; after !== null; ) {
+      const path = pathOfListed(key, { part, groupBase64, limit: 1000, after });
+      const reply = await requestKeys(client, { path });
+      if (reply.status === 404) return;
+      if (!reply.ok) throw refusal(reply);
+      yield* (reply.body.members ?? []) as Record<string, unknown>[];
+      after = (reply.body.next ?? null) as string | null;
+    }
+  }
+  for await (const { group, lastId, entriesRead } of rows("groups")) {
+    yield { group, lastId, entriesRead };
+    const name = btoa(bytesFromJson(group) ?? "");
+    const consumers = new Map<unknown, object>();
+    const see = (consumer: unknown, seenAtMs: unknown) =>
+      consumers.set(bytesFromJson(consumer), { group, consumer, seenAtMs });
+    for await (const { id, consumer, deliveredAtMs, deliveries } of rows("pending", name)) {
+      yield { group, id, consumer, deliveredAtMs, deliveries };
+      // It may be deleted before the consumers are listed.
+      see(consumer, deliveredAtMs);
+    }
+    for await (const { consumer, seenAtMs } of rows("consumers", name)) see(consumer, seenAtMs);
+    yield* consumers.values();
   }
 }
 

@@ -8,6 +8,7 @@ import type { ReadSource } from "../../api/proposer.ts";
 import { BYTE_STRING, COUNT, constant, FLAG, fields, oneOf } from "../../base/codec.ts";
 import { type CollectionType, hasIds } from "../../base/collection-types.ts";
 import { refusal } from "../../base/errors.ts";
+import { RECORDS } from "../../entries/collections/group-records.ts";
 import {
   type CollectionMember,
   memberKey,
@@ -18,12 +19,8 @@ import {
 import { memberToJson, partsOf } from "../../entries/collections/member-json.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
-import {
-  formatId,
-  idOfName,
-  parseHistory,
-  splitFields,
-} from "../../entries/collections/stream-entry.ts";
+import { formatId, idOfName, splitFields } from "../../entries/collections/stream-entry.ts";
+import { historyToJson } from "../../entries/collections/stream-history.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion, type Version } from "../../entries/version.ts";
 import { absent } from "../results.ts";
@@ -86,10 +83,10 @@ export function pageAt(version: Version, operation: PageRead, source: ReadSource
 function pageText(asked: PageRead, view: View) {
   const item = view.live(view.outline(asked.key));
   if (item === undefined || !isCollection(item.type)) return undefined;
-  const { extra } = parseMetadata(item.value);
-  const lastId = hasIds(item.type) ? formatId(parseHistory(extra).lastId) : undefined;
+  const history = historyToJson(item.type, item.value);
+  const groups = hasIds(item.type) && new Stream(view, asked.key).countRecords(RECORDS.groups);
   const rows = rowsOf(asked, view, item.type, item.value);
-  return JSON.stringify({ lastId, ...pageOf(rows, asked, view) });
+  return JSON.stringify({ ...history, groups: groups || undefined, ...pageOf(rows, asked, view) });
 }
 
 function rowsOf(asked: PageRead, view: View, type: CollectionType, metadata: string): Rows {

@@ -141,6 +141,9 @@ const READ = object({
   version: VERSION,
   node: text("leader"),
   lastId: rare(text("1700000000000-0", "For a stream: new entries must have a greater ID.")),
+  entriesAdded: rare(whole(7, "For a stream from which entries were removed.")),
+  maxDeletedId: rare(text("0-0", "With `entriesAdded`: the greatest ID that XDEL has removed.")),
+  groups: rare(whole(1, "For a stream with consumer groups: their number.")),
   total: rare(whole(2, "With `reverse`, `contains` or `part`: the count before any search.")),
   offset: rare(whole(0, "How many members come before this page.")),
   members: rare(

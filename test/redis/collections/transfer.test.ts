@@ -309,7 +309,20 @@ test("a token with a prefix exports and imports only its own collections", async
   const { access, tokens } = nodes.credentials;
   const node = await nodes.alone({ ...PATIENT, ...access });
   const members = MANY.map((value) => ({ value }));
+  const records = ["", { base64: "+/8=" }].flatMap((group) => [
+    { group, lastId: "2000-0", entriesRead: 5 },
+    ...times(1_100, (at) => ({
+      group,
+      id: `${at}-1`,
+      consumer: "c",
+      deliveredAtMs: at,
+      deliveries: 2,
+    })),
+    { group, consumer: "c", seenAtMs: 9 },
+  ]);
+  const history = { lastId: "3000-0", entriesAdded: 3_000, maxDeletedId: "5-1" };
   const entries = [
+    { key: "app/jobs", type: "stream", ...history, members: records },
     { key: "app/list", type: "list", members },
     { key: "app/stream", type: "stream", lastId: "7-0", members: [] },
   ];
