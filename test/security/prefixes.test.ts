@@ -34,6 +34,8 @@ beforeEach(async () => {
 test("a token with a prefix sees, counts and deletes only its own keys", async () => {
   expect(await ask("GET /kv?delimiter=/", "app")).toMatchObject({ items: [], prefixes: ["app/"] });
   expect(await ask("GET /kv?delimiter=/&after=app/", "app")).toMatchObject({ prefixes: [] });
+  expect((await ask("GET /kv?match=*&type=string", "app")).items).toHaveLength(3);
+  expect((await ask("GET /kv?match=other/*", "app")).error).toBe("forbidden");
   expect(await ask("GET /usage", "app")).toMatchObject({
     keys: 3,
     prefixes: [{ prefix: "app/", keys: 3, bytes: 22 }],
