@@ -12,11 +12,15 @@ import { SECOND_KEY, writes } from "./shapes.ts";
 import { byStream, parseRead, READS_STREAMS } from "./stream-reads.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
 
+/** These keep a command within the limit on written members, of which a pending entry has two. */
+const DROPPED_MAX = 450_000;
+const DELIVERED_MAX = 100_000;
+
 export const STREAM_GROUPS: Commands = {
   "xgroup|create": writes(-5, create, SECOND_KEY),
   "xgroup|setid": writes(-5, setId, SECOND_KEY),
   "xgroup|destroy": managing(4, (group) => {
-    if (group.exists) group.destroy();
+    if (group.exists) droppable(group).destroy();
     return group.exists;
   }),
   "xgroup|createconsumer": managing(5, (group, args) => {
@@ -25,7 +29,7 @@ export const STREAM_GROUPS: Commands = {
     return isNew;
   }),
   "xgroup|delconsumer": managing(5, (group, args) =>
-    existing(group, args).deleteConsumer(toName(args[4])),
+    droppable(existing(group, args), toName(args[4])).deleteConsumer(toName(args[4])),
   ),
   xreadgroup: writes(-7, read, {
     ...READS_STREAMS,
@@ -57,6 +61,15 @@ export function badSubcommand([name = "", subcommand]: Args): ReplyError {
   return new ReplyError(
     `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. ` +
       `Try ${name.toUpperCase()} HELP.`,
+  );
+}
+
+function droppable(group: ConsumerGroup, consumer?: string): ConsumerGroup {
+  const count = group.countPending(consumer);
+  if (count <= DROPPED_MAX) return group;
+  throw new ReplyError(
+    `ERR This would drop ${count} pending entries, but the limit is ${DROPPED_MAX}; ` +
+      "acknowledge some with XACK first, or delete the stream.",
   );
 }
 
@@ -121,6 +134,7 @@ function read(args: Args, session: Session, view: View): Reply {
   const reading = parseRead(args);
   const { names, ids } = reading;
   toName(reading.consumer);
+  reading.count = Math.min(reading.count, DELIVERED_MAX);
   // All arguments are checked before anything is delivered. A key may be named twice.
   const groups = new Map<string, ConsumerGroup>();
   const sources = names.flatMap((name, at) => {
