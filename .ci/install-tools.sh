@@ -3,8 +3,9 @@
 
 debian_packages=(
   chromium curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl php-cli
-  php-predis php-redis procps prometheus prometheus-redis-exporter python3-redis redis-server
-  ruby-activesupport ruby-redis ruby-sidekiq systemd zip zsh zstd
+  php-predis php-redis php-symfony-event-dispatcher php-symfony-redis-messenger
+  php-symfony-service-contracts procps prometheus prometheus-redis-exporter python3-redis
+  redis-server ruby-activesupport ruby-redis ruby-sidekiq systemd zip zsh zstd
 )
 
 install_debian_packages() {
@@ -32,7 +33,7 @@ install_conda_packages() {
 if command -v apt-get >/dev/null; then install_debian_packages; fi
 if command -v micromamba >/dev/null; then
   # The Django of Debian 12 has no Redis backend.
-  install_conda_packages python rq celery=5.6 django=6.0 redis-py=7.4 rq=2.4
+  install_conda_packages python docket celery=5.6 django=6.0 pydocket=0.18 redis-py=7.4 rq=2.4
   export TEST_PYTHON="$conda_root/python/bin/python"
   install_conda_packages deno deno deno=2
   PATH="$PATH:$conda_root/deno/bin"

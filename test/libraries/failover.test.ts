@@ -1,11 +1,16 @@
-/** A lock library and a rate limiter at every node of a group whose leader is killed. */
+/** Unmodified libraries at a group whose leader is killed. */
 import { expect, test } from "bun:test";
+import { Redis } from "ioredis";
 import { RateLimiterRedis } from "rate-limiter-flexible";
 import Redlock from "redlock";
 import { portOf, redisNodes } from "../redis/nodes.ts";
+import { type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
+import { DOCKET, findProgram, MESSENGER } from "./interpreters.ts";
 import { Connections } from "./npm/connections.ts";
 import { tryLock } from "./npm/redlock.ts";
+import { createChat } from "./npm/socket-io.ts";
+import { HOST } from "./places.ts";
 
 const { nodes } = redisNodes();
 /** With random delays, the newest acknowledged writes are on only one of the two followers. */
@@ -32,7 +37,17 @@ async function startGroup(open: Connections) {
     leader.kill("SIGKILL");
     await leader.finished;
   };
-  return { clients, killLeader };
+  /** The leader's port comes first. */
+  const findPorts = async () => {
+    for (const node of group) {
+      const isUpgraded = async () => (await nodes.ask(node, "GET /status")).body.upgraded;
+      await waitUntil(isUpgraded, { what: "the upgrade marker" });
+    }
+    const leader = await waitUntil(findLeader, { what: "a leader" });
+    const [first = 0, second = 0] = group.filter((node) => node !== leader).map(portOf);
+    return [portOf(leader), first, second] as const;
+  };
+  return { clients, killLeader, findPorts };
 }
 
 /** Runs all `steps` in parallel: STEPS times before the kill, during it, and STEPS times after. */
@@ -109,3 +124,76 @@ test("rate-limiter-flexible loses no acknowledged increment if the leader is kil
   expect(counts.at(-1)).toBe(Math.max(...counts));
   expect(counts.at(-1)).toBeWithin(counts.length, sent + 1);
 });
+
+for (const [title, program] of Object.entries({ Symfony: MESSENGER, pydocket: DOCKET })) {
+  const { command, skip } = findProgram(program);
+
+  test.skipIf(skip)(
+    `${title} runs every job and reclaims a pending one in a failover`,
+    async () => {
+      using open = new Connections();
+      const { findPorts, killLeader } = await startGroup(open);
+      const [leader, first, second] = await findPorts();
+      const children: KvnodeProcess[] = [];
+      /** Each process prints the numbers of the jobs that it has sent or started. */
+      const start = (ROLE: "send" | "hold" | "work" | "rescue", port: number) => {
+        const child = startKvnode([`redis://${HOST}:${port}`], { command, env: { ROLE } });
+        children.push(open.adopt(child, () => child.kill("SIGKILL")));
+        return { ...child, jobs: () => child.stdout().split("\n").slice(0, -1).map(Number) };
+      };
+      const errors = () => children.map(({ stderr }) => stderr()).join("");
+      const until = async (what: string, holds: () => unknown) => {
+        await waitUntil(() => errors() || holds(), { what });
+        expect(errors()).toBe("");
+      };
+      const [producer, holder] = [start("send", first), start("hold", leader)];
+      await until("a pending job", holder.stdout);
+      const workers = [start("work", first), start("work", second)];
+      await until("both workers", () => workers.every(({ stdout }) => stdout()));
+      holder.kill("SIGKILL");
+      await killLeader();
+      const count = producer.jobs().length + STEPS;
+      await until("new jobs", () => producer.jobs().length >= count);
+      producer.kill("SIGKILL");
+
+      const ran = () => workers.flatMap(({ jobs }) => jobs()).filter((job) => job < count);
+      await until("the other jobs", () => new Set(ran()).size === count - 1);
+      // Only this worker has a short redelivery timeout, so any repeat above is the server's doing.
+      const rescuer = start("rescue", second);
+      await until("the reclaimed job", rescuer.stdout);
+      expect([holder.jobs(), rescuer.jobs()[0]]).toEqual([[0], 0]);
+      expect(ran().sort((a, b) => a - b)).toEqual(producer.jobs().slice(1, count));
+    },
+  );
+}
+
+for (const adapter of ["sharded", "streams"] as const) {
+  test(`Socket.IO's ${adapter} adapter keeps broadcasting if the leader is killed`, async () => {
+    using open = new Connections();
+    const { findPorts, killLeader } = await startGroup(open);
+    const ports = await findPorts();
+    const sentinels = ports.map((port) => ({ host: HOST, port }));
+    await using chat = createChat(open, adapter, "chat");
+    const { io } = await chat.serve(() => open.nodeRedis(ports[1]));
+    const atFollower = await chat.serve(() => open.nodeRedis(ports[2]));
+    const atLeader = await chat.serve(() => {
+      const client = new Redis({ name: "mymaster", sentinels }).on("error", () => {});
+      return open.adopt(client, () => client.disconnect());
+    });
+    await atFollower.join("stays", "red");
+    await atLeader.join("moves", "red");
+    await chat.reachAll(io);
+
+    const sent: number[] = [];
+    const broadcast = async () => {
+      io.to("red").emit("news", sent.length);
+      sent.push(sent.length);
+      await waitUntil(() => chat.received.stays?.length === sent.length, { what: "the news" });
+    };
+    await repeatThrough(killLeader, [broadcast]);
+    await chat.reachAll(io);
+    expect(chat.received.stays).toEqual(sent);
+    // Pub/sub keeps nothing for a subscriber that is reconnecting.
+    if (adapter === "streams") expect(chat.received.moves).toEqual(sent);
+  });
+}

@@ -1,35 +1,23 @@
 /** Unmodified libraries for Python, PHP and Ruby. docs/redis/migrating.md lists them. */
-import { join } from "node:path";
 import { runKvnode } from "../support/kvnode-process.ts";
-import { has, succeeds } from "../support/needs.ts";
+import { has } from "../support/needs.ts";
+import { DOCKET, findProgram, MESSENGER, type Program, PYTHONS } from "./interpreters.ts";
 import { atEveryPlace, type CheckOptions, HOST, type Place } from "./places.ts";
+import { sidekiq, springSession } from "./replays.ts";
 
 const check = atEveryPlace();
-/** .ci/install-tools.sh sets it, to an environment with newer libraries than Debian 12 has. */
-const PYTHONS = [process.env.TEST_PYTHON ?? "python3", "/usr/bin/python3"];
 
-interface Program extends Omit<CheckOptions, "skip"> {
-  readonly file: string;
-  /** The first of these interpreters that exits with 0 for the arguments in `probe` is used. */
-  readonly interpreters: readonly string[];
-  readonly probe: readonly string[];
-  readonly needs: string;
-  readonly expected: unknown;
-}
-
-function checkProgram(title: string, program: Program) {
-  const { file, interpreters, probe, needs, expected, ...options } = program;
-  const found = interpreters.find((each) => succeeds(each, ...probe));
+function checkProgram(title: string, program: Program & CheckOptions & { expected: unknown }) {
+  const { command, skip } = findProgram(program);
   const run = async ({ name, port, otherPort, database }: Place) => {
     const urls = [port, otherPort].map((each) => `redis://${HOST}:${each}`);
-    const command = [found ?? "", join(import.meta.dir, "programs", file)];
     const env = { DATABASE: String(database), PYTHONDONTWRITEBYTECODE: "1" };
     const { code, stdout, stderr } = await runKvnode([name, ...urls], { command, env });
     // PHP reports a failed session only as a warning.
     if (code !== 0 || stderr !== "" || !stdout.startsWith("{")) throw new Error(stdout + stderr);
     return JSON.parse(stdout);
   };
-  check(title, { run, expected }, { ...options, skip: !has(needs, found !== undefined) });
+  check(title, { run, expected: program.expected }, { ...program, skip });
 }
 
 checkProgram("redis-py's Lock", {
@@ -141,6 +129,31 @@ checkProgram("RQ", {
   },
 });
 
+checkProgram("Symfony Messenger", {
+  ...MESSENGER,
+  concurrent: true,
+  expected: {
+    attempts: { Zoë: 1, delayed: 1, flaky: 2, hopeless: 3 },
+    early: false,
+    failed: "hopeless",
+    left: [],
+  },
+});
+
+checkProgram("pydocket", {
+  ...DOCKET,
+  concurrent: true,
+  expected: {
+    sum: 3,
+    early: false,
+    attempts: 3,
+    failure: "ValueError('no luck')",
+    first: 1,
+    second: 1,
+    counts: [7, 0],
+  },
+});
+
 check(
   "redis-benchmark's default tests",
   {
@@ -161,3 +174,7 @@ check(
   },
   { skip: !has("redis-benchmark") },
 );
+
+check("the commands of Sidekiq 7 and 8", sidekiq, { partitioned: false });
+// This comes last, because it leaves notifications on.
+check("the commands of Spring Session", springSession);

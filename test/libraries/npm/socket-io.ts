@@ -1,6 +1,7 @@
-/** Two Socket.IO servers that share their clients through the Redis adapter. */
+/** Socket.IO servers that share their clients through one of its Redis adapters. */
 import { createServer } from "node:http";
-import { createAdapter } from "@socket.io/redis-adapter";
+import { createAdapter, createShardedAdapter } from "@socket.io/redis-adapter";
+import { createAdapter as createStreamsAdapter } from "@socket.io/redis-streams-adapter";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
 import { waitUntil } from "../../support/wait-until.ts";
@@ -13,52 +14,86 @@ interface Client {
   ping(): Promise<unknown>;
 }
 
-export const socketIo: Scenario = {
-  async run({ name, port, otherPort }) {
-    using open = new Connections();
-    const serve = async (pubClient: Client, subClient: Client) => {
-      const http = createServer();
-      const options = { key: name, requestsTimeout: TIMEOUT_MS };
-      const io = new Server(http, { adapter: createAdapter(pubClient, subClient, options) });
-      io.on("connection", (socket) => {
-        socket.data.user = socket.handshake.auth.user;
-        void socket.join(socket.handshake.auth.room);
-      });
-      // The adapter does not wait for its subscriptions. This reply follows their confirmations.
-      await subClient.ping();
-      return { io, pubClient, url: await open.listen(http) };
-    };
-    const subscriber = open.ioredis(port);
-    await subscriber.ping();
-    const first = await serve(open.ioredis(port), subscriber);
-    const second = await serve(await open.nodeRedis(otherPort), await open.nodeRedis(otherPort));
+const ADAPTERS = {
+  Redis: (key, pub, sub) => createAdapter(pub, sub, { key, requestsTimeout: TIMEOUT_MS }),
+  sharded: (channelPrefix, pub, sub) => createShardedAdapter(pub, sub, { channelPrefix }),
+  // After it is closed, the adapter keeps a connection until its XREAD times out.
+  streams: (name, client) =>
+    createStreamsAdapter(client, { streamName: name, channelPrefix: name, blockTimeInMs: 200 }),
+} satisfies Record<string, (name: string, pub: Client, sub: Client) => unknown>;
 
-    const received: Record<string, unknown[]> = {};
-    const join = async (url: string, user: string, room: string) => {
+type AdapterName = keyof typeof ADAPTERS;
+
+/** The servers and users of one application. Dispose of it before `open`. */
+export function createChat(open: Connections, adapter: AdapterName, name: string) {
+  const servers = new AsyncDisposableStack();
+  const received: Record<string, unknown[]> = {};
+  const unreached = new Set<string>();
+
+  async function serve(dial: () => Client | Promise<Client>) {
+    const [http, pub, sub] = [createServer(), await dial(), await dial()];
+    // The adapters do not wait for their commands. These replies follow those of the commands.
+    const settle = () => Promise.all([pub.ping(), sub.ping()]);
+    await settle();
+    const io = new Server(http, { adapter: ADAPTERS[adapter](`${name}-${adapter}`, pub, sub) });
+    servers.defer(async () => {
+      for (const socket of io.sockets.sockets.values()) socket.disconnect(true);
+      await io.sockets.adapter.close();
+      await settle();
+    });
+    io.on("connection", (socket) => {
+      socket.data.user = socket.handshake.auth.user;
+      void socket.join(socket.handshake.auth.room);
+    });
+    const url = await open.listen(http);
+    const join = async (user: string, room: string) => {
       const options = { auth: { user, room }, transports: ["websocket"], timeout: TIMEOUT_MS };
       const socket = open.adopt(connect(url, options), (each) => each.disconnect());
       const news: unknown[] = [];
       received[user] = news;
       socket.on("news", (item) => news.push(item)).on("name", (answer) => answer(user));
+      socket.on("probe", (id) => unreached.delete(user + id));
       await waitUntil(() => socket.connected, { what: `${user} to connect` });
+      await settle();
     };
-    await join(first.url, "ada", "red");
-    await join(second.url, "bob", "red");
-    await join(second.url, "eve", "blue");
+    return { io, join };
+  }
+
+  /** Broadcasts until every user hears it, and so has all earlier broadcasts that it will get. */
+  async function reachAll(io: Server) {
+    const id = crypto.randomUUID();
+    for (const user of Object.keys(received)) unreached.add(user + id);
+    await waitUntil(() => unreached.size === 0 || !io.emit("probe", id), { what: "a broadcast" });
+  }
+
+  return { serve, reachAll, received, [Symbol.asyncDispose]: () => servers.disposeAsync() };
+}
+
+export const socketIo = (adapter: AdapterName): Scenario => ({
+  async run({ name, port, otherPort }) {
+    using open = new Connections();
+    await using chat = createChat(open, adapter, name);
+    const first = await chat.serve(() => open.ioredis(port));
+    const second = await chat.serve(() => open.nodeRedis(otherPort));
+    await first.join("ada", "red");
+    await second.join("bob", "red");
+    await second.join("eve", "blue");
+    // The streams adapter opens its own connections in the background.
+    await chat.reachAll(first.io);
+    const seesBoth = async () => (await first.io.sockets.adapter.serverCount()) === 2;
+    if (adapter === "streams") await waitUntil(seesBoth, { what: "both subscriptions" });
 
     const usersOf = (sockets: { data: { user: string } }[]) => {
       return sockets.map(({ data }) => data.user).sort();
     };
-    const everyone = usersOf(await first.io.fetchSockets());
-    const inRed = usersOf(await second.io.in("red").fetchSockets());
+    const everyone = usersOf(await first.io.timeout(TIMEOUT_MS).fetchSockets());
+    const inRed = usersOf(await second.io.in("red").timeout(TIMEOUT_MS).fetchSockets());
     first.io.emit("news", "to all");
     first.io.to("red").emit("news", "to red");
     first.io.except("red").emit("news", Buffer.from([0, 255]));
-    // Messages arrive in order, so each client answers after it has received the news.
+    await chat.reachAll(first.io);
     const answers: string[] = await first.io.timeout(TIMEOUT_MS).emitWithAck("name");
-    // Nor does the adapter wait for PUBLISH, which would be rejected if its client closed first.
-    await Promise.all([first.pubClient.ping(), second.pubClient.ping()]);
-    return { everyone, inRed, received, answers: answers.sort() };
+    return { everyone, inRed, received: chat.received, answers: answers.sort() };
   },
   expected: {
     everyone: ["ada", "bob", "eve"],
@@ -70,4 +105,4 @@ export const socketIo: Scenario = {
     },
     answers: ["ada", "bob", "eve"],
   },
-};
+});
