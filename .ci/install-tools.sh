@@ -33,8 +33,11 @@ install_conda_packages() {
 if command -v apt-get >/dev/null; then install_debian_packages; fi
 if command -v micromamba >/dev/null; then
   # The Django of Debian 12 has no Redis backend.
-  install_conda_packages python docket celery=5.6 django=6.0 pydocket=0.18 redis-py=7.4 rq=2.4
+  install_conda_packages python rq celery=5.6 django=6.0 redis-py=7.4 rq=2.4
   export TEST_PYTHON="$conda_root/python/bin/python"
+  # Django 6 needs a newer Python than this build of pydocket.
+  install_conda_packages docket docket pydocket=0.18 python=3.11 redis-py=7.4
+  export TEST_DOCKET_PYTHON="$conda_root/docket/bin/python"
   install_conda_packages deno deno deno=2
   PATH="$PATH:$conda_root/deno/bin"
   if [ "${1:-}" != test:all ]; then

@@ -34,7 +34,7 @@ export const MESSENGER: Program = {
 
 export const DOCKET: Program = {
   file: "docket_tasks.py",
-  interpreters: PYTHONS,
+  interpreters: [process.env.TEST_DOCKET_PYTHON ?? "python3"],
   probe: ["-c", "import docket"],
-  needs: "pydocket, in python3 or TEST_PYTHON",
+  needs: "pydocket, in python3 or TEST_DOCKET_PYTHON",
 };
