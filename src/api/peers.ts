@@ -14,6 +14,7 @@ export const TOPICS = [
   // From feature level 2 on:
   "discovery",
   "clients",
+  "keyspace",
 ] as const;
 
 export type Topic = (typeof TOPICS)[number];

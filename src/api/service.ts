@@ -257,6 +257,7 @@ export interface PartitionedService {
   readonly here: KvService;
   /** Throws `recovering` until the worker has joined a cluster. */
   partitionOf(key: string): number;
+  countPartitions(): number;
   /** Like KvService.entries, for the keys of all local replicas in key order. */
   keys(): Iterable<string | undefined>;
   /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */

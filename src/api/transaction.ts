@@ -105,6 +105,8 @@ export interface Transaction {
   readonly holdersOf?: number | undefined;
   /** Set by the node that forwards it, from feature level 2 on, so that it can be sent again. */
   readonly attempt?: SlotAttempt | undefined;
+  /** It causes no keyspace events. This field is not forwarded. */
+  readonly silent?: true;
 }
 
 const NO_CONDITIONS: readonly Condition[] = [];

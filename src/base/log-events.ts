@@ -71,6 +71,7 @@ const OF_NODES_AND_WORKERS = [
   "leader.foreign",
   "peer.connected",
   "peer.outdated",
+  "notifications.dropped",
   "subscriber.dropped",
   "subscribers.isolated",
   "peer.missed",

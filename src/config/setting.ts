@@ -1,6 +1,8 @@
 /** Parsers for single values, shared by the settings table and the command options. */
+
 import { formatBytes, readBytes } from "../base/bytes.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
+import { EVENT_FLAGS, parseEventFlags } from "../base/event-flags.ts";
 
 /** An invalid setting. The one-line message names the variable, its value and what was expected. */
 export class SettingError extends Error {
@@ -76,6 +78,12 @@ export function parsePort(text: string): number {
 export function parseName(text: string): string {
   if (/^[A-Za-z0-9._-]{1,64}$/.test(text)) return text;
   throw new NotAllowed("expected 1 to 64 letters, digits, dots, hyphens or underscores");
+}
+
+export function parseEvents(text: string): string {
+  const flags = parseEventFlags(text);
+  if (flags !== undefined) return flags;
+  throw new NotAllowed(`expected letters from ${EVENT_FLAGS}, such as Ex`);
 }
 
 /** Returns a hint for an amount whose notation is ambiguous, or an empty string. */

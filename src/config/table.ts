@@ -37,7 +37,7 @@ import {
   size,
   timeout,
 } from "./row.ts";
-import { NotAllowed, parseName, parsePort, parseSize } from "./setting.ts";
+import { NotAllowed, parseEvents, parseName, parsePort, parseSize } from "./setting.ts";
 
 /** Well below the time for which nodes keep a silent link to a peer that reports progress. */
 const SCRIPT_MS_MAX = 60_000;
@@ -439,6 +439,13 @@ export const SETTINGS = {
     meaning:
       "How much memory a Lua script may use, and how much it may write, before it is stopped " +
       "and its writes are discarded.",
+    roles: REPLICA_ROLES,
+  }),
+  NOTIFY_KEYSPACE_EVENTS: setting(kind("letters", parseEvents), {
+    field: "notifyKeyspaceEvents",
+    meaning:
+      "Which keyspace notifications Redis clients get, such as `Ex` for expired keys. Use the " +
+      "same value on all nodes. `CONFIG SET notify-keyspace-events` overrides it permanently.",
     roles: REPLICA_ROLES,
   }),
   WARM_UP: setting(timeout(0, 60_000), {

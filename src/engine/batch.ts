@@ -16,6 +16,7 @@ import type { Waiters } from "./blocking/waiters.ts";
 import type { ByKey } from "./by-key.ts";
 import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
+import type { KeyEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { checkOldFeatures, checkOldKeys } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
@@ -55,6 +56,7 @@ export interface BatchParts {
   readonly cleanup: Cleanup;
   readonly waiters: Waiters;
   readonly receipts: Receipts;
+  readonly events: KeyEvents;
 }
 
 export class Batch implements Waiter, KeyFilter, OpenBatch {
@@ -120,6 +122,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    */
   add(request: Request): boolean {
     const view = this.#newView();
+    view.events = this.#parts.events.begin();
     const { expensive } = request;
     const startedAtMs = expensive ? this.#leader.monotonicMs() : 0;
     let error: KvError | undefined;
@@ -262,6 +265,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     this.#evictBytes += evictBytes;
     this.#pending?.endRequest(true);
     this.#parts.waiters.written(view.writes.items);
+    this.#parts.events.written(view.writes, view.events);
     this.#parts.receipts.written(view.writes.items);
     if (this.#writes === undefined) {
       this.#writes = view.writes;

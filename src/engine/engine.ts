@@ -24,6 +24,7 @@ import { Waiters } from "./blocking/waiters.ts";
 import { Cleanup } from "./collections/cleanup.ts";
 import { Eviction } from "./eviction.ts";
 import { Expiry } from "./expiry.ts";
+import { KeyEvents } from "./key-events.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { needsUpgrade } from "./legacy/old-features.ts";
 import { MemoryGuard } from "./memory-guard.ts";
@@ -55,13 +56,14 @@ class LeaderEngine implements Engine {
   constructor(leader: Proposer, interpreter: Interpreter) {
     this.#leader = leader;
     const queues = this.#queues;
-    this.evictor = new Eviction(leader, queues);
+    const events = new KeyEvents(leader, interpreter.eventSink);
+    this.evictor = new Eviction(leader, queues, events);
     const clock = new StoredClock(leader);
     const receipts = new Receipts(leader, clock);
     const guard = new MemoryGuard(leader, this.evictor, receipts);
     const waiters = new Waiters(leader, (request) => this.#submit(request));
     const cleanup = new Cleanup(leader);
-    this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters, receipts };
+    this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters, receipts, events };
     this.#expiry = new Expiry(this.#parts);
     this.#serving = new Serving(this.#parts, this.#advance);
   }
@@ -109,6 +111,7 @@ class LeaderEngine implements Engine {
   }
 
   committed(): void {
+    this.#parts.events.committed();
     if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
   }

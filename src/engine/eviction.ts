@@ -5,10 +5,12 @@
  * eviction rests could be lost in an election while the deletion survives. A key is also skipped if
  * a request is waiting for it, because that request may remove its TTL.
  */
+
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Evictor } from "../api/memory.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Write } from "../entries/entry.ts";
+import type { KeyEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { bytesOf } from "./memory-guard.ts";
 
@@ -20,10 +22,12 @@ const KEY_UNITS_MAX = 16 * 1024 * 1024;
 export class Eviction implements Evictor {
   readonly #leader: Proposer;
   readonly #queues: KeyQueues;
+  readonly #events: KeyEvents;
 
-  constructor(leader: Proposer, queues: KeyQueues) {
+  constructor(leader: Proposer, queues: KeyQueues, events: KeyEvents) {
     this.#leader = leader;
     this.#queues = queues;
+    this.#events = events;
   }
 
   get canEvict(): boolean {
@@ -46,6 +50,7 @@ export class Eviction implements Evictor {
     }
     if (tombstones.length > 0) {
       leader.propose(tombstones, undefined);
+      this.#events.removed("e evicted", tombstones);
       leader.memory.evicted(tombstones.length);
     }
     return freed;

@@ -66,6 +66,7 @@ export class Expiry {
       leader.propose([tombstone], undefined);
     }
     leader.memory.expired(keys.length);
+    this.#parts.events.removed("x expired", keys);
     if (records.length + slots + keys.length >= REMOVED_AT_ONCE) {
       this.#quota.carryOver();
       this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {

@@ -135,6 +135,7 @@ export class TransactionRequest implements Request {
     }
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
     if (bytesMax !== undefined) view.touchedBytesMax = bytesMax;
+    if (this.#transaction.silent) view.events = undefined;
     const results = runOperations(operations, view);
     const collection = valuesOnly && results.find(({ type }) => isCollection(type));
     if (collection) throw wrongType(collection.key);

@@ -20,7 +20,7 @@ import {
   type WalkedEntry,
   type Write,
 } from "../entries/entry.ts";
-import { covers } from "../entries/internal-keys.ts";
+import { covers, isInternal } from "../entries/internal-keys.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import { bytesOf, isCollection, type PresentValue } from "../entries/value.ts";
@@ -28,6 +28,7 @@ import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
+import type { EventSink, RequestEvents } from "./key-events.ts";
 import { createDraft, type Draft } from "./types/draft.ts";
 import { Work } from "./work.ts";
 
@@ -60,6 +61,7 @@ export const NO_INTERPRETER: Interpreter = {
 
 /** Runs the Redis commands of `call` operations. */
 export interface Interpreter {
+  readonly eventSink?: EventSink;
   /** Throws a refusal to abort the whole transaction. */
   run(call: RedisCall, view: View): Interpreted;
   /** Whether a request that may be expensive may start. If not, `retry` is called once it may. */
@@ -114,6 +116,8 @@ export class View {
   addsFirst = false;
   /** Whether a member was removed without leaving a tombstone among the writes. */
   removedPacked = false;
+  /** Undefined while keyspace notifications are off. */
+  events: RequestEvents | undefined;
 
   constructor(source: ReadSource, interpreter = NO_INTERPRETER, batch = noBatch()) {
     this.#batch = batch;
@@ -221,7 +225,10 @@ export class View {
     this.addsFirst ||= !this.isRemoving;
     const earlier = this.#drafts?.get(key);
     const drafted = earlier?.bytes(least);
-    if (drafted !== undefined) return drafted;
+    if (drafted !== undefined) {
+      this.events?.changed.set(key, earlier?.write);
+      return drafted;
+    }
     const old = this.string(key) ?? "";
     const length = Math.max(least, old.length);
     this.touchedBytes += length;
@@ -364,7 +371,17 @@ export class View {
   #write(write: Write): boolean {
     checkWritable(write.key);
     this.#drafts?.delete(write.key);
+    if (this.events !== undefined) this.#noteChange(write.key, this.events);
     return this.#writes.set(write);
+  }
+
+  #noteChange(key: string, events: RequestEvents): void {
+    if (isInternal(key) || events.changed.has(key)) return;
+    const stored = this.written(key) ?? this.#source.replica.outline(key);
+    const before = this.live(stored);
+    events.changed.set(key, before);
+    // No sweep will find an expired key that is overwritten first.
+    if (before === undefined && stored?.value !== undefined) events.add("x expired", key);
   }
 
   #committed(key: string): Write | undefined {

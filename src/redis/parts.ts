@@ -7,6 +7,7 @@ import type { ReadStalls } from "../api/status.ts";
 import type { Logger } from "../base/log.ts";
 import type { Access } from "../security/access.ts";
 import type { Channels } from "./pubsub/channels.ts";
+import type { Notifier } from "./pubsub/notifier.ts";
 import type { Scripts } from "./scripts/scripts.ts";
 import type { Discovery } from "./sentinel/discovery.ts";
 
@@ -16,6 +17,7 @@ export interface RedisParts {
   readonly peers: Peers;
   readonly scripts: Scripts;
   readonly channels: Channels;
+  readonly notifier: Notifier;
   readonly discovery: Discovery;
   readonly counts: Counts;
   readonly meter: WriteMeter;

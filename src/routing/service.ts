@@ -51,7 +51,7 @@ const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
 const REPEATS: Required<LeaderCall<Transaction, TransactionAnswer>>["repeats"] = {
   onlyReads: ({ operations, once }) => once === undefined && !operations.some(mayWrite),
   // Unlike a spread, this gives all forwarded transactions one shape.
-  withAttempt: (it, attempt): Required<Transaction> => {
+  withAttempt: (it, attempt): Required<Omit<Transaction, "silent">> => {
     const { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf } = it;
     return { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf, attempt };
   },

@@ -1,12 +1,15 @@
 /** What Redis commands need on every node. A leader runs them even without a Redis port. */
+
 import type { KvService } from "../api/service.ts";
 import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
+import { EVENT_FLAGS_KEY } from "../engine/key-events.ts";
 import type { Client } from "../redis/client.ts";
 import { createInterpreter } from "../redis/interpreter/interpreter.ts";
 import { Counts, type RedisParts } from "../redis/parts.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
+import { Notifier } from "../redis/pubsub/notifier.ts";
 import { Scripts } from "../redis/scripts/scripts.ts";
 import { Discovery, type Term } from "../redis/sentinel/discovery.ts";
 import { endpointOf } from "../redis/sentinel/endpoint.ts";
@@ -28,6 +31,8 @@ export function createCommands(options: CommandParts) {
   const { settings, service, node, peers, logger, stalls, version, durable } = options;
   const parts = { ...settings, peers, logger, clock: systemClock };
   const channels = new Channels(parts);
+  const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
+  const notifier = new Notifier({ ...parts, channels, storedFlags });
   const term = settings.role === "worker" ? undefined : () => termOf(node);
   const server = {
     service,
@@ -42,10 +47,12 @@ export function createCommands(options: CommandParts) {
     maxValueBytes: settings.maxValueBytes,
     scripts: new Scripts(parts),
     channels,
+    notifier,
     discovery: new Discovery({ ...parts, channels, term, own: endpointOf(settings) }),
   };
   const partitionOf = (key: string) => service.partitioned?.partitionOf(key) ?? 0;
-  return { server, interpreter: createInterpreter({ server, partitionOf }) };
+  const interpreter = { ...createInterpreter({ server, partitionOf }), eventSink: notifier };
+  return { server, interpreter };
 }
 
 /** Tells the clients of a Redis port when the leader changes or the node is isolated. */

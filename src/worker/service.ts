@@ -31,6 +31,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     hold,
     usagePage,
     partitionOf: (key) => topology.partitionOf(key),
+    countPartitions: () => topology.partitionsWith("").length,
     hasReadableCopy: (partition) => topology.readable(partition) !== undefined,
     workersWith: (partition) => topology.workersWith(partition),
     assignments: () => [...parts.map.assignments.values()],

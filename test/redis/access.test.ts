@@ -48,7 +48,7 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
   using wire = await dialAs(holder);
   const replies = await wire.pipelined(LINES);
   const forbidden = LINES.filter((line) => {
-    if (/^(slowlog (get|len|reset)|client kill)/.test(line)) return holder !== "admin";
+    if (/^(slowlog (get|len|reset)|client kill|config set)/.test(line)) return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
     if (/^(getbit|bit\w+|pfcount|getrange|substr|touch|memory usage|p?expiretime) /.test(line))
       return true;
@@ -56,6 +56,21 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
     return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
   });
   expect(LINES.filter((_, at) => replies[at]?.startsWith("-NOPERM "))).toEqual(forbidden);
+});
+
+test("a token with a prefix gets only the keyspace events of its own keys", async () => {
+  using admin = await dialAs("admin");
+  using app = await dialAs("app");
+  expect(await admin.ask("CONFIG SET notify-keyspace-events KEg")).toBe(OK);
+  expect(await app.ask("CONFIG GET notify-keyspace-events")).toEndWith(bulk("gKE"));
+  await app.oneByOne(["SUBSCRIBE __keyevent@0__:del", "PSUBSCRIBE __keys*"]);
+  await admin.oneByOne([
+    "MSET secret 1 app/e 1",
+    "DEL secret app/e",
+    "CONFIG SET notify-keyspace-events ",
+  ]);
+  expect(await app.reply()).toBe(encode("pmessage __keys* __keyspace@0__:app/e del"));
+  expect(await app.reply()).toBe(encode("message __keyevent@0__:del app/e"));
 });
 
 test("a token with a prefix sees and changes only its own keys", async () => {

@@ -66,6 +66,7 @@ export function runOperations(operations: readonly Operation[], view: View): Dra
       continue;
     }
     results.push(handlerOf(operation.do).run(operation, view));
+    view.events?.ran(operation);
     view.checkTouched();
   }
   return results;

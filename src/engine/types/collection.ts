@@ -92,6 +92,10 @@ export class Collection {
     return this.#id;
   }
 
+  get events(): View["events"] {
+    return this.#view.events;
+  }
+
   /** Only a stream exists without members. */
   get exists(): boolean {
     return this.#exists;

@@ -96,7 +96,8 @@ export class ConsumerGroup {
 
   /** Creates the consumer if it is absent. */
   setSeen(consumer: string, seenAtMs: number): void {
-    this.stream.set(RECORDS.consumers(this.name) + consumer, String(seenAtMs));
+    const isNew = this.stream.set(RECORDS.consumers(this.name) + consumer, String(seenAtMs));
+    if (isNew) this.stream.events?.add("t xgroup-createconsumer", this.stream.key);
   }
 
   /** Also drops its pending entries, and returns their number. */

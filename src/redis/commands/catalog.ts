@@ -1,7 +1,9 @@
 /** All commands, and a line of documentation for each. */
+
 import type { Commands } from "../client.ts";
 import { BITMAPS } from "./bitmaps.ts";
 import { CLIENTS } from "./clients.ts";
+import { CONFIG } from "./config.ts";
 import { COUNTERS } from "./counters.ts";
 import { EXPIRY } from "./expiry.ts";
 import { FLUSHES } from "./flush.ts";
@@ -58,6 +60,7 @@ export const CATALOG: Commands = {
   ...SESSION,
   ...CLIENTS,
   ...INFO,
+  ...CONFIG,
   ...SENTINEL,
   ...SLOWLOG,
   ...FLUSHES,
@@ -346,8 +349,9 @@ export const MANUAL: Readonly<Record<string, string>> = {
 1.0.0 MONITOR: Streams the commands of this node's clients.
 1.0.0 INFO [section [section ...]]: Reports this node's state and counters.
 2.6.0 TIME: Reads this node's wall clock.
-2.0.0 CONFIG: Reads settings.
+2.0.0 CONFIG: Reads and changes settings.
 2.0.0 CONFIG GET parameter [parameter ...]: Returns the settings that match a glob.
+2.0.0 CONFIG SET parameter value [parameter value ...]: Sets notify-keyspace-events at all nodes.
 5.0.0 CONFIG HELP: Lists the subcommands of CONFIG.
 4.0.0 MEMORY: Reports on memory.
 4.0.0 MEMORY USAGE key [SAMPLES count]: Returns the bytes that kvnode counts for a key.

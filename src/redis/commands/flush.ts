@@ -88,8 +88,12 @@ function databasesOf(name: string, { database }: Session): readonly number[] {
 }
 
 /** Returns the function that logs the outcome. */
-function auditOf(what: string, { server, token, ip: from, database }: Client) {
-  const asked = what === "FLUSHDB" ? { db: database } : undefined;
+export function auditOf(
+  what: string,
+  { server, token, ip: from, database }: Client,
+  given?: object,
+) {
+  const asked = what === "FLUSHDB" ? { db: database } : given;
   return (error?: unknown) => {
     const failure = error instanceof KvError ? error.code : "internal";
     const outcome = error === undefined ? "done" : failure;

@@ -5,14 +5,12 @@
 import { randomBytes } from "node:crypto";
 import os from "node:os";
 import type { MemoryStatus } from "../../api/memory.ts";
-import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
 import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
-import { compileGlob } from "../../base/glob.ts";
 import { hostnameOf } from "../../base/loopback.ts";
-import { ALL_DATABASES, DATABASES } from "../../entries/databases.ts";
-import type { Client, Commands, Session } from "../client.ts";
+import { ALL_DATABASES } from "../../entries/databases.ts";
+import type { Commands, Session } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { array, bulk, map, type Reply, verbatim } from "../reply.ts";
+import { array, bulk, type Reply, verbatim } from "../reply.ts";
 import { atNode } from "./shapes.ts";
 
 const EVERY_SECTION = ["all", "everything"];
@@ -20,7 +18,6 @@ const RUN_ID = randomBytes(20).toString("hex");
 
 export const INFO: Commands = {
   info: atNode(-1, info),
-  "config|get": atNode(-3, config),
   time: atNode(1, time),
 };
 
@@ -36,30 +33,6 @@ export function info(args: Args, client: Session): Reply {
       return `# ${name}\r\n${lines.join("")}`;
     });
   return verbatim(client.protocol, sections.join("\r\n"));
-}
-
-function config(args: Args, { server, protocol }: Client): Reply {
-  const { memory } = server.service.status();
-  const policy = policyOf(memory);
-  const settings = {
-    save: "",
-    appendonly: server.durable ? "yes" : "no",
-    appendfsync: "always",
-    databases: DATABASES,
-    timeout: 0,
-    maxmemory: memory?.limitBytes ?? 0,
-    "maxmemory-policy": policy,
-    maxclients: server.maxConnections,
-    "proto-max-bulk-len": server.maxValueBytes,
-    port: server.port,
-    "cluster-enabled": "no",
-    "notify-keyspace-events": "",
-    "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
-    "slowlog-max-len": SLOW_REQUESTS_KEPT,
-  };
-  const patterns = args.slice(2).map((arg) => compileGlob(arg.toLowerCase()));
-  const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
-  return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
 }
 
 export function time(): Reply {
@@ -183,7 +156,7 @@ function withHuman(name: string, bytes: number): Fields {
   return { [name]: bytes, [`${name}_human`]: `${(bytes / unit).toFixed(2)}${letter}` };
 }
 
-function policyOf(status: MemoryStatus | undefined): string {
+export function policyOf(status: MemoryStatus | undefined): string {
   return status?.eviction === "expiring" ? "volatile-ttl" : "noeviction";
 }
 

@@ -28,6 +28,9 @@ export const PUBSUB: Commands = {
   "pubsub|numpat": atNode(2, countPatterns),
 };
 
+/** Any token may subscribe to these, because each event is checked by its key. */
+const OF_KEYSPACE = /^__key(space|event)@/;
+
 const WHILE_SUBSCRIBED = /^([PS]?(UN)?SUBSCRIBE|PING|QUIT|RESET)$/;
 
 /** Throws unless the command may run in subscriber mode. */
@@ -62,9 +65,11 @@ function publishing(kind: ChannelKind): Command {
 function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
   const check = (args: Args, { server, token }: Client) => {
     if (verb === "unsubscribe") return;
-    const names = args.slice(1).filter((name) => !SENTINEL_CHANNELS.has(name));
-    if (names.length > 0)
-      server.channels.check(names, kind === "pattern" ? undefined : token, kind);
+    for (const name of args.slice(1)) {
+      const isOpen = kind === "pattern" || OF_KEYSPACE.test(name);
+      if (!SENTINEL_CHANNELS.has(name))
+        server.channels.check([name], isOpen ? undefined : token, kind);
+    }
   };
   const confirmations = (args: Args, client: Client) =>
     client.toSubscriber()[verb](kind, args.slice(1));

@@ -15,6 +15,7 @@ import { prefixOf } from "../pubsub/channels.ts";
 import { isNil, type Reply, toBytes } from "../reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";
+import { addEvents } from "./command-events.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
@@ -56,6 +57,7 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
     }
     view.isRemoving = REMOVALS.has(command.typed);
     reply = command.evaluate(args, session, view);
+    addEvents(command.typed, args, view);
     if (command.kind === "view" && isNil(reply)) group = command.blocking?.group?.(args);
   } catch (error) {
     if (!failsOneCommand(error)) throw error;

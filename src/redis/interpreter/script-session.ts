@@ -20,6 +20,7 @@ import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";
 import type { ChannelKind } from "../pubsub/envelope.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../reply.ts";
 import { takeAllowanceMs } from "./allowance.ts";
+import { addEvents } from "./command-events.ts";
 
 /** What delivering a message will cost. It counts toward the time budget. */
 const MS_PER_MESSAGE = 0.01;
@@ -150,9 +151,12 @@ export class ScriptSession implements InScript, ScriptHost {
   #execute(command: NamedCommand, args: Args): Reply {
     this.view.isRemoving ||= REMOVALS.has(command.typed);
     switch (command.kind) {
-      case "view":
+      case "view": {
         for (const key of keysUsedBy(command, args, this)) this.#use(key);
-        return command.evaluate(args, this, this.view);
+        const reply = command.evaluate(args, this, this.view);
+        addEvents(command.typed, args, this.view);
+        return reply;
+      }
       case "plan": {
         const plan = command.plan(args, this);
         for (const { key } of plan.operations) this.#use(key);

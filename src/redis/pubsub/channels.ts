@@ -107,7 +107,12 @@ export class Channels {
 
   /** Delivers a Sentinel event to this node's subscribers, whatever their prefix. */
   announce(channel: string, message: string): void {
-    this.#visit("channel", channel, new Envelope(channel, message), true);
+    this.#visit("channel", channel, new Envelope(channel, message), null);
+  }
+
+  /** Delivers a keyspace event to those of this node's subscribers that may read the key. */
+  notify(channel: string, message: string, key: string): void {
+    if (channel.length <= TEXT_KEY_BYTES_MAX) this.#deliver(channel, message, "channel", key);
   }
 
   /** Disconnects the subscribers of an isolated node, which would otherwise wait forever. */
@@ -136,7 +141,7 @@ export class Channels {
 
   /** Returns what `publish` would, without sending anything. */
   countSubscribers(channel: string, kind: ChannelKind = "channel"): number {
-    return this.#visit(kind, channel, undefined);
+    return this.#visit(kind, channel, undefined, channel);
   }
 
   /**
@@ -189,23 +194,25 @@ export class Channels {
     if (kind === "pattern") held.weight += sign * weightOf(name);
   }
 
-  #deliver(channel: string, message: string, kind: ChannelKind): number {
+  #deliver(channel: string, message: string, kind: ChannelKind, scope = channel): number {
     if (this.#subscriptionBytes === 0) return 0;
-    const count = this.#visit(kind, channel, new Envelope(channel, message, kind));
+    const count = this.#visit(kind, channel, new Envelope(channel, message, kind), scope);
     this.deliveries.limit();
     return count;
   }
 
+  /** A recipient's prefix must cover `scope`, unless that is null. */
   #visit(
     kind: ChannelKind,
     channel: string,
     envelope: Envelope | undefined,
-    isPublic = false,
+    scope: string | null,
   ): number {
     let count = 0;
     const visit = (recipients: Iterable<Recipient> = [], pattern?: string) => {
       for (const { mailbox, client, prefix } of recipients) {
-        if (client.quits || (prefix !== "" && !isPublic && !channel.startsWith(prefix))) continue;
+        if (client.quits || (prefix !== "" && scope !== null && !scope.startsWith(prefix)))
+          continue;
         envelope?.deliver(mailbox, client.protocol, pattern);
         count += 1;
       }

@@ -22,7 +22,7 @@ export async function deleteBatch(leader: GroupLeader, step: DeleteStep): Promis
     return { deleted: 0, next };
   }
   const operations = keys.map((key) => ({ do: "delete", key }) as const);
-  const { results } = await leader.engine.execute({ conditions: [], operations });
+  const { results } = await leader.engine.execute({ conditions: [], operations, silent: true });
   return { deleted: results.filter(({ existed }) => existed).length, next };
 }
 

@@ -1,0 +1,125 @@
+/** Collects keyspace events, and holds them until their commit; see redis/pubsub/DESIGN.md. */
+import type { Operation } from "../api/operations.ts";
+import type { Proposer } from "../api/proposer.ts";
+import { expandEventFlags } from "../base/event-flags.ts";
+import type { Write } from "../entries/entry.ts";
+import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
+import type { ByKey } from "./by-key.ts";
+
+/** Holds the value of the last CONFIG SET. */
+export const EVENT_FLAGS_KEY = `${INTERNAL_PREFIX}notify`;
+
+/** The letter of an event's class, and its name. */
+export type EventType = `${string} ${string}`;
+
+export interface KeyEvent {
+  readonly type: EventType;
+  readonly key: string;
+}
+
+export interface EventSink {
+  /** They apply until the first CONFIG SET. */
+  readonly defaultFlags: string;
+  send(events: readonly KeyEvent[], flags: string): void;
+}
+
+/** A script may write one key again and again, so the limits on writes do not bound its events. */
+const REQUEST_EVENTS_MAX = 1_000_000;
+
+const OF_OPERATIONS: Partial<Record<Operation["do"], EventType>> = {
+  put: "$ set",
+  append: "$ append",
+  add: "$ incrby",
+  increment: "$ incrby",
+  addDecimal: "$ incrbyfloat",
+  load: "g restore",
+};
+
+/** The events of one request. */
+export class RequestEvents {
+  readonly list: KeyEvent[] = [];
+  /** The keys that the current command has written, with what they held if they existed. */
+  readonly changed = new Map<string, Write | undefined>();
+  readonly #flags: string;
+
+  constructor(flags: string) {
+    this.#flags = flags;
+  }
+
+  add(type: EventType, key: string): void {
+    const isWanted = this.#flags.includes(type.charAt(0));
+    if (isWanted && this.list.length < REQUEST_EVENTS_MAX) this.list.push({ type, key });
+  }
+
+  /** Like `add`, for a write that may have created the key. */
+  stored(type: EventType, key: string): void {
+    if (this.changed.get(key) === undefined) this.add("n new", key);
+    this.add(type, key);
+  }
+
+  /** Adds the events of an operation that has just run. The interpreter adds those of a call. */
+  ran(operation: Operation): void {
+    const { key } = operation;
+    if (this.changed.has(key)) {
+      const [type, before] = [OF_OPERATIONS[operation.do], this.changed.get(key)];
+      const ttlMs = "ttlMs" in operation ? operation.ttlMs : undefined;
+      if (type !== undefined) this.stored(type, key);
+      if (operation.do === "delete" && before) this.add("g del", key);
+      else if (typeof ttlMs === "number") this.add("g expire", key);
+      else if (operation.do === "renew" && before?.expiresAtMs) this.add("g persist", key);
+    }
+    this.changed.clear();
+  }
+}
+
+/** The events of one leadership. Those that are uncommitted when it ends are never sent. */
+export class KeyEvents {
+  readonly #leader: Proposer;
+  readonly #sink: EventSink | undefined;
+  readonly #held: { sequence: number; list: readonly KeyEvent[]; flags: string }[] = [];
+  /** Empty while notifications are off. */
+  #flags = "";
+
+  constructor(leader: Proposer, sink: EventSink | undefined) {
+    this.#leader = leader;
+    this.#sink = sink;
+    this.#use(leader.replica.get(EVENT_FLAGS_KEY)?.value ?? sink?.defaultFlags ?? "");
+  }
+
+  /** Returns undefined while notifications are off. */
+  begin(): RequestEvents | undefined {
+    const isOn = this.#flags !== "" && this.#leader.featureLevel >= 2;
+    return isOn ? new RequestEvents(this.#flags) : undefined;
+  }
+
+  /** Takes the events of a request whose writes will be in the next proposal. */
+  written(writes: ByKey<Write>, events: RequestEvents | undefined): void {
+    this.#hold(events, this.#leader.sequence + 1);
+    const flags = writes.get(EVENT_FLAGS_KEY)?.value;
+    if (flags !== undefined) this.#use(flags);
+  }
+
+  /** Adds an event for each of the tombstones that were just proposed. */
+  removed(type: EventType, tombstones: readonly Write[]): void {
+    const events = this.begin();
+    if (events) for (const { key } of tombstones) events.add(type, key);
+    this.#hold(events, this.#leader.sequence);
+  }
+
+  /** Batches commit in any order, so the watermark keeps their events in the order of writes. */
+  committed(): void {
+    const held = this.#held;
+    if (held.length === 0) return;
+    const end = held.findIndex(({ sequence }) => sequence > this.#leader.commitWatermark);
+    const due = held.splice(0, end < 0 ? held.length : end);
+    for (const { list, flags } of due) this.#sink?.send(list, flags);
+  }
+
+  #hold(events: RequestEvents | undefined, sequence: number): void {
+    if (events?.list.length) this.#held.push({ sequence, list: events.list, flags: this.#flags });
+  }
+
+  #use(flags: string): void {
+    this.#flags = /[KE]/.test(flags) ? expandEventFlags(flags) : "";
+  }
+}

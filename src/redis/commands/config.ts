@@ -1,0 +1,97 @@
+/** CONFIG. Only `notify-keyspace-events` can be set, and every partition stores its own copy. */
+import type { RedisCall } from "../../api/operations.ts";
+import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
+import { transactionOf } from "../../api/transaction.ts";
+import { EVENT_FLAGS, parseEventFlags } from "../../base/event-flags.ts";
+import { compileGlob } from "../../base/glob.ts";
+import { EVENT_FLAGS_KEY } from "../../engine/key-events.ts";
+import { needsUpgrade } from "../../engine/legacy/old-features.ts";
+import type { View } from "../../engine/view.ts";
+import { DATABASES } from "../../entries/databases.ts";
+import type { Client, Commands, Server, Session } from "../client.ts";
+import { syntaxError } from "../errors.ts";
+import type { Args } from "../parser.ts";
+import { bulk, map, OK, type Reply, ReplyError } from "../reply.ts";
+import { auditOf } from "./flush.ts";
+import { policyOf } from "./info.ts";
+import { atNode } from "./shapes.ts";
+
+const NOTIFY = "notify-keyspace-events";
+/** Its partition is written last and answers reads, so an incomplete change never looks done. */
+const FIRST_KEY = "0";
+
+export const CONFIG: Commands = {
+  "config|get": atNode(-3, get, { evaluate }),
+  "config|set": atNode(-4, set, { needs: "admin", evaluate }),
+};
+
+async function get(args: Args, { server, protocol }: Client): Promise<Reply> {
+  const names = args.slice(2).map((arg) => arg.toLowerCase());
+  // Dashboards send `CONFIG GET *`, which must work without a leader.
+  const asksLeader = names.includes(NOTIFY) && server.peers.featureLevel >= 2;
+  const { memory } = server.service.status();
+  const settings = {
+    save: "",
+    appendonly: server.durable ? "yes" : "no",
+    appendfsync: "always",
+    databases: DATABASES,
+    timeout: 0,
+    maxmemory: memory?.limitBytes ?? 0,
+    "maxmemory-policy": policyOf(memory),
+    maxclients: server.maxConnections,
+    "proto-max-bulk-len": server.maxValueBytes,
+    port: server.port,
+    "cluster-enabled": "no",
+    [NOTIFY]: asksLeader ? await atLeader(server, FIRST_KEY) : server.notifier.localFlags,
+    "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
+    "slowlog-max-len": SLOW_REQUESTS_KEPT,
+  };
+  const patterns = names.map((name) => compileGlob(name));
+  const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
+  return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
+}
+
+async function set(args: Args, client: Client): Promise<Reply> {
+  const { server, keyspace } = client;
+  if (args.length % 2 === 1) throw syntaxError();
+  if (args.length > 4 || args[2]?.toLowerCase() !== NOTIFY) {
+    throw new ReplyError(`ERR CONFIG SET changes only ${NOTIFY}; use flags for other settings.`);
+  }
+  const flags = parseEventFlags(args[3] ?? "");
+  if (flags === undefined) {
+    throw new ReplyError(`ERR Invalid event class; use only the letters ${EVENT_FLAGS}.`);
+  }
+  if (server.peers.featureLevel < 2) throw needsUpgrade("Keyspace notifications");
+  // A request is routed by its key, so this finds one for each partition.
+  const keys = new Map<number, string>();
+  const count = server.service.partitioned?.countPartitions() ?? 1;
+  for (let key = 0; keys.size < count; key++) keys.set(keyspace.partitionOf(`${key}`), `${key}`);
+  keys.delete(keyspace.partitionOf(FIRST_KEY));
+  const audit = auditOf("CONFIG SET", client, { [NOTIFY]: flags });
+  try {
+    await Promise.all(keys.values().map((key) => atLeader(server, key, flags)));
+    await atLeader(server, FIRST_KEY, flags);
+  } catch (error) {
+    audit(error);
+    if (count === 1) throw error;
+    throw new ReplyError("ERR Only some partitions may have the new value; repeat the command.");
+  }
+  audit();
+  return OK;
+}
+
+/** Runs `evaluate` in the key's partition. */
+async function atLeader({ service }: Server, key: string, flags?: string): Promise<string> {
+  const writes = flags !== undefined;
+  const args = writes ? ["CONFIG", "SET", NOTIFY, flags] : ["CONFIG", "GET", NOTIFY];
+  const session = { protocol: 2, database: 0, script: undefined, grant: undefined } as const;
+  const call: RedisCall = { do: "call", key, keys: [key], args, writes, ...session };
+  return (await service.execute(transactionOf(call))).results[0]?.value ?? "";
+}
+
+/** Stores the flags if there are any. Its reply is not for the client: it is the bare value. */
+function evaluate([, , , flags]: Args, _: Session, view: View): Reply {
+  view.discover(EVENT_FLAGS_KEY);
+  if (flags !== undefined) view.put(EVENT_FLAGS_KEY, { value: flags, type: "bytes" });
+  return view.get(EVENT_FLAGS_KEY)?.value ?? view.interpreter.eventSink?.defaultFlags ?? "";
+}

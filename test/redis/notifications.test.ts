@@ -1,0 +1,234 @@
+/** Keyspace notifications and shard channels on real nodes, and compared with Redis 7.0. */
+
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import fc from "fast-check";
+import { COMMANDS } from "../../src/redis/commands/table.ts";
+import { EVENT_RULES } from "../../src/redis/interpreter/command-events.ts";
+import { freePort } from "../support/free-port.ts";
+import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
+import { SEED } from "../support/seed.ts";
+import { waitUntil } from "../support/wait-until.ts";
+import { BITMAPS, HYPERLOGLOGS } from "./collections/bits.ts";
+import { HASHES } from "./collections/hashes.ts";
+import { LISTS } from "./collections/lists.ts";
+import { key, line, of, often, type RandomCommands } from "./collections/random-lines.ts";
+import { SETS } from "./collections/sets.ts";
+import { SORTED_SETS } from "./collections/sorted-sets.ts";
+import { STREAM_GROUPS } from "./collections/stream-groups.ts";
+import { STREAMS } from "./collections/streams.ts";
+import { dial, hasRedis70, portOf, redisNodes } from "./nodes.ts";
+import { bulk, encode, OK, times, Wire } from "./wire.ts";
+
+const { nodes, directory } = redisNodes();
+const SET = "CONFIG SET notify-keyspace-events";
+const GET = "CONFIG GET notify-keyspace-events";
+let pair: Record<"leader" | "follower", GroupNode>;
+
+beforeAll(async () => {
+  pair = await nodes.pair();
+  await configure(pair.follower, "");
+});
+
+async function configure(node: GroupNode, flags: string): Promise<void> {
+  using wire = dial(node);
+  await waitUntil(async () => (await wire.ask(`${SET} ${flags}`)) === OK, { what: SET });
+}
+
+async function listen(port: number): Promise<Wire> {
+  const wire = new Wire(port);
+  wire.socket.setTimeout(20_000, () => wire.socket.destroy());
+  expect(await wire.ask("PSUBSCRIBE __key*")).toContain("psubscribe");
+  return wire;
+}
+
+/** The next channel and message. The prefix for the events of database 0 is left out. */
+async function next(wire: Wire): Promise<string> {
+  const [channel, , message] = (await wire.reply()).split("\r\n").slice(6);
+  if (channel === undefined) throw new Error("No event arrived.");
+  return `${channel.replace("__keyevent@0__:", "")} ${message}`;
+}
+
+async function expectEvents(wire: Wire, events: string): Promise<void> {
+  for (const event of events.split(", ")) expect(await next(wire)).toBe(event);
+}
+
+test("every command that writes to a view has a rule, or at most creates a consumer", () => {
+  const without = Object.entries(COMMANDS)
+    .filter(([, { kind, needs }]) => kind === "view" && needs === "write")
+    .map(([name]) => name.toUpperCase().replace("|", " "))
+    .filter((name) => !EVENT_RULES.has(name));
+  expect(without.sort().join()).toBe("XACK,XAUTOCLAIM,XCLAIM,XGROUP CREATECONSUMER,XREADGROUP");
+});
+
+test("HTTP writes, served pops and expiry send events, and discarded writes do not", async () => {
+  await configure(pair.follower, "EA");
+  using events = await listen(portOf(pair.follower));
+  using wire = dial(pair.follower);
+  using blocked = dial(pair.follower);
+  for (const bad of [`${SET} Em`, "CONFIG SET port 1"])
+    expect(await wire.ask(bad)).toStartWith("-ERR");
+  await nodes.ask(pair.leader, "PUT /kv/h", { body: { value: 1 } });
+  await nodes.ask(pair.leader, "DELETE /kv/h");
+  await expectEvents(events, "set h, del h");
+  const popped = blocked.ask("BLPOP other q 0");
+  await waitUntil(async () => /blocked_clients:1/.test(await wire.ask("INFO")), { what: "BLPOP" });
+  await wire.ask("RPUSH q 1 2");
+  await popped;
+  await wire.ask("LTRIM q 1 0");
+  await expectEvents(events, "rpush q, lpop q, ltrim q, del q");
+  await wire.pipelined([
+    "SETBIT b 1 1",
+    "SETBIT b 2 1",
+    "BITOP NOT c b",
+    "PFMERGE p",
+    "SADD s 1",
+    "SPOP s",
+  ]);
+  await expectEvents(events, "setbit b, setbit b, set c, pfadd p, sadd s, spop s, del s");
+  await wire.ask(["EVAL", "redis.call('SET', 'lost', 1) while true do end", "0"]);
+  await wire.ask("SET \xff 1 PX 1");
+  await waitUntil(async () => (await wire.ask("TTL \xff")) === ":-2\r\n", { what: "expiry" });
+  await wire.ask("SET \xff 2 PX 1");
+  for (const _ of [1, 2]) await expectEvents(events, "set \xff, expire \xff, expired \xff");
+});
+
+test("an event waits for its commit", async () => {
+  await configure(pair.leader, "EA");
+  using events = await listen(portOf(pair.leader));
+  using writer = dial(pair.leader);
+  using wire = dial(pair.leader);
+  await wire.ask("READONLY");
+  process.kill(pair.follower.pid, "SIGSTOP");
+  try {
+    void writer.ask("SET held 1");
+    await waitUntil(async () => (await wire.ask("GET held")) === bulk("1"), { what: "the write" });
+    await wire.ask("PUBLISH __key first");
+  } finally {
+    process.kill(pair.follower.pid, "SIGCONT");
+  }
+  await expectEvents(events, "__key first, set held");
+});
+
+test("NOTIFY_KEYSPACE_EVENTS reports evicted keys", async () => {
+  const env = { NOTIFY_KEYSPACE_EVENTS: "Ee", MAX_MEMORY: "256MiB", EVICTION: "expiring" };
+  const node = await nodes.alone(env);
+  using events = await listen(portOf(node));
+  using wire = dial(node);
+  expect(await wire.ask(GET)).toEndWith(bulk("eE"));
+  for (let at = 0; at < 300; at++) await wire.ask(`SET k${at} ${"x".repeat(1e6)} EX ${900 + at}`);
+  await expectEvents(events, "evicted k0, evicted k1");
+});
+
+test("the setting survives a failover, and the next leader reports expired keys", async () => {
+  const [leader, second, third] = await nodes.group({ FAILOVER_TIMEOUT: "1s" });
+  await configure(second, "Egx");
+  using events = await listen(portOf(third));
+  using wire = dial(second);
+  await wire.ask("SET session 1 PX 2000");
+  await expectEvents(events, "expire session");
+  leader.kill("SIGKILL");
+  await expectEvents(events, "expired session");
+  for (const asked of [GET, "CONFIG GET notify*"])
+    expect(await wire.ask(asked)).toEndWith(bulk("gxE"));
+});
+
+test("in a partitioned cluster, every partition sends each event once", async () => {
+  const { workers } = await nodes.cluster(directory(), {});
+  await configure(workers[0], "E$");
+  using events = await listen(portOf(workers[1]));
+  using wire = dial(workers[2]);
+  expect(await wire.ask(GET)).toEndWith(bulk("$E"));
+  expect(await wire.ask("DBSIZE")).toBe(":0\r\n");
+  for (const name of times(100, String)) {
+    await wire.ask(`SET ${name} 1`);
+    await expectEvents(events, `set ${name}`);
+  }
+});
+
+const GENERIC = fc.oneof(
+  line(of("DEL|UNLINK|INCR|DECR|GETDEL|PERSIST"), key),
+  line(of("RENAME|RENAMENX|COPY|DEL"), key, key),
+  line(of("COPY"), key, key, of("REPLACE|DB 1")),
+  line(of("EXPIRE"), key, of("5000|5000 NX|0")),
+  line(of("GETEX"), key, of("EX 5000|PERSIST")),
+  line(of("APPEND|GETSET|SETNX|INCRBYFLOAT|MOVE|MSET|MSETNX"), key, of("1")),
+  line(of("SET"), key, of("v GET|v NX|1 EX 5000|1 KEEPTTL")),
+  line(of("SETRANGE|SETEX"), key, of("500 1")),
+  of("DEL @a @b @c|FLUSHALL"),
+);
+/**
+ * Scripts can't flush. Redis reports a BITOP or PFMERGE that changes nothing, but not a BITFIELD
+ * that grows its string and then fails.
+ */
+const [STRINGS, BITS, COUNTS] = [GENERIC, BITMAPS.command, HYPERLOGLOGS.command].map((all) => ({
+  command: all.filter((one) => !/^(FLUSHALL|BITOP|PFMERGE)| FAIL/i.test(one)),
+}));
+const TYPES = { STRINGS, BITS, COUNTS, HASHES, SETS, LISTS, SORTED_SETS, STREAMS, STREAM_GROUPS };
+/** Redis sends this even if nothing has changed. */
+const WITHOUT_CHANGE = /\bltrim\b/;
+
+async function eventsOf(port: number, lines: readonly string[]): Promise<string[]> {
+  using wire = new Wire(port);
+  await wire.oneByOne(["FLUSHALL", `${SET} KEAn`]);
+  using events = await listen(port);
+  await wire.pipelined([...lines, "SET end 1"]);
+  const found: string[] = [];
+  while (found.at(-1) !== "set end") found.push(await next(events));
+  return found.filter((event) => !WITHOUT_CHANGE.test(event));
+}
+
+describe.skipIf(!hasRedis70())("as in Redis 7.0", () => {
+  const redisPort = freePort();
+  let redis: KvnodeProcess;
+
+  beforeAll(async () => {
+    const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
+    redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
+    await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis" });
+  });
+
+  afterAll(() => redis.kill("SIGKILL"));
+
+  test.each(Object.entries(TYPES))(
+    "random commands on %s send the same events",
+    async (_, type) => {
+      const { command, blocking = command } = type as RandomCommands;
+      const block = fc.oneof(
+        often(command, 8),
+        // Unlike Redis, PFADD always notices a damaged value.
+        GENERIC.filter((one) => type !== COUNTS || !/^(APPEND|SETRANGE)/.test(one)),
+        line(of("EVAL return(redis.pcall(unpack(ARGV))) 0"), command),
+        fc.tuple(command, blocking).map((both) => ["MULTI", ...both, "EXEC"]),
+      );
+      // A write before each block puts its text among the events, so a difference shows its cause.
+      const lines = fc
+        .sample(block, { seed: SEED, numRuns: 2_000 })
+        .flatMap((one) => [`INCR ${`${one}`.replace(/\s/g, "_").slice(0, 200)}`, one].flat());
+      const expected = await eventsOf(redisPort, lines);
+      const found = await eventsOf(portOf(pair.follower), lines);
+      const end = found.findIndex((event, at) => event !== expected[at]) + 1 || expected.length;
+      const start = Math.max(0, end - 6);
+      expect(found.slice(start, end)).toEqual(expected.slice(start, end));
+    },
+  );
+
+  test.each([2, 3])("random commands on shard channels get the same RESP%d", async (protocol) => {
+    const command = fc.oneof(
+      line(
+        of("SSUBSCRIBE|SUBSCRIBE|PSUBSCRIBE|PUBSUB SHARDCHANNELS|PUBSUB SHARDNUMSUB"),
+        of("a|b"),
+      ),
+      line(of("SUNSUBSCRIBE|UNSUBSCRIBE|PUNSUBSCRIBE"), of("a|a b")),
+      line(of("SPUBLISH|PUBLISH"), of("a 1|b 2|a")),
+      of(`${GET}|${SET} Egx|${SET} KAg|${SET} `),
+    );
+    const lines = [`${SET} `, ...fc.sample(command, { seed: SEED, numRuns: 1_000 }), "QUIT"];
+    async function play(port: number) {
+      using wire = new Wire(port);
+      await wire.ask(`HELLO ${protocol}`);
+      await wire.send(lines.map(encode).join(""));
+      return wire.rest();
+    }
+    expect(await play(portOf(pair.follower))).toBe(await play(redisPort));
+  });
+});
