@@ -14,7 +14,8 @@ export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
  *
  *   0  releases 0.1 and 0.2
  *   1  release 0.3: protocol 4, node file 4, collections, databases and changes of members
- *   2  release 0.4: node file 5, receipts of blocking pops, binary keys, and `inspect`
+ *   2  release 0.4: node file 5, receipts of blocking pops, binary keys, `inspect`, packed
+ *      collections, consumer groups and keyspace notifications
  */
 export const FEATURE_LEVEL_MAX = 2;
 

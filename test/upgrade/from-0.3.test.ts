@@ -2,13 +2,15 @@
 import { describe, expect, test } from "bun:test";
 import { times, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
-import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { clusterOf, failoverGroupOf, groupOf, releaseOf } from "./deployments.ts";
 import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
 import { SAMPLES } from "./samples.ts";
 
 const old = releaseOf("0.3");
+const directory = temporaryDirectories();
 
 describe.if(old.isAvailable)("from 0.3", () => {
   test.each([
@@ -34,6 +36,29 @@ describe.if(old.isAvailable)("from 0.3", () => {
     await fleet.killAll();
     await fleet.startAll(KVNODE_COMMAND);
     for (const place of fleet.writable) await SAMPLES["0.3"].check(place, "stored", place);
+  });
+
+  test("a stream from its files or its backup can get a consumer group", async () => {
+    const fleet = failoverGroupOf("on disk");
+    const { url, redisPort } = fleet.writable[0]!;
+    const backup = [`${directory()}/old.kvbackup`, "--node", url];
+    await fleet.startAll(old.command);
+    await fleet.untilUpgraded();
+    using before = new Wire(redisPort!);
+    await before.oneByOne(["XADD s 1-0 f v", "XADD s 2-0 f v"]);
+    await runKvnode(["backup", ...backup], { command: old.command });
+    await fleet.killAll();
+    await fleet.startAll(KVNODE_COMMAND);
+    await fleet.untilUpgraded();
+    using wire = new Wire(redisPort!);
+    const consume = async () => {
+      await wire.oneByOne(["XGROUP CREATE s g 0", "XREADGROUP GROUP g a COUNT 1 STREAMS s >"]);
+      expect(await wire.ask("XINFO GROUPS s")).toMatch(/pending\r\n:1.*1-0.*lag\r\n:1/s);
+      await wire.ask("DEL s");
+    };
+    await consume();
+    await runKvnode(["restore", ...backup]);
+    await consume();
   });
 
   test("a worker pages the members at an old primary, but does not ask it to search", async () => {
