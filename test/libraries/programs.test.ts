@@ -3,7 +3,7 @@ import { runKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { DOCKET, findProgram, MESSENGER, type Program, PYTHONS } from "./interpreters.ts";
 import { atEveryPlace, type CheckOptions, HOST, type Place } from "./places.ts";
-import { sidekiq } from "./replays.ts";
+import { sidekiq, springSession } from "./replays.ts";
 
 const check = atEveryPlace();
 
@@ -176,3 +176,5 @@ check(
 );
 
 check("the commands of Sidekiq 7 and 8", sidekiq, { partitioned: false });
+// This comes last, because it leaves notifications on.
+check("the commands of Spring Session", springSession);
