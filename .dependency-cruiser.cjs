@@ -162,7 +162,7 @@ module.exports = {
       to: [
         inside("engine", "api", "entries"),
         PURE_BASE,
-        "^src/base/(json-text|long-double|same-json)\\.ts$",
+        "^src/base/(event-flags|json-text|long-double|same-json)\\.ts$",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
     }),
@@ -198,7 +198,7 @@ module.exports = {
       to: [
         inside("redis", "engine/operations", "engine/types", "security", "api", "entries", "base"),
         // Scripts and the commands on collections are functions over the view.
-        "^src/engine/(view|work|legacy/old-features)\\.ts$",
+        "^src/engine/(view|work|key-events|legacy/old-features)\\.ts$",
         ...OUTSIDE,
       ],
     }),
@@ -252,7 +252,7 @@ module.exports = {
         // The limits of keys and TTLs, which an import checks before it writes.
         "^src/api/(keys|transaction)\\.ts$",
         // The forms of members, which backups, exports and imports read and write.
-        "^src/entries/(value|collections/(member-[a-z]+|metadata|stream-entry))\\.ts$",
+        "^src/entries/(value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.
         "^src/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",

@@ -28,8 +28,8 @@ import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
+import { createDraft, type Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
-import { createDraft, type Draft } from "./types/draft.ts";
 import { Work } from "./work.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
