@@ -42,8 +42,6 @@ const ADDRESS_SPACE = 2 ** 31 - PAGE_BYTES;
 /** The heap may grow to this percentage of the live data before garbage is collected. */
 const GC_PAUSE = 200;
 const GC_PAUSE_NEAR_LIMIT = 115;
-/** A small heap waits for this much more garbage, since a collection also frees recurring keys. */
-const GC_SLACK_BYTES = 512 * 1024;
 
 /** Up to this length, a loop copies a string faster than a native call. */
 const SHORT_STRING = 24;
@@ -129,7 +127,7 @@ export class Machine {
     // Collect in one step. Incremental steps fall behind a script that allocates large strings.
     this.setInt(global + GC.step, 0);
     const liveBytes = this.int(global + GC.liveBytes);
-    this.setInt(global + GC.threshold, (liveBytes * GC_PAUSE) / 100 + GC_SLACK_BYTES);
+    this.setInt(global + GC.threshold, (liveBytes * GC_PAUSE) / 100);
   }
 
   /** Throws if the script's time is up. */
