@@ -1,6 +1,7 @@
 /** Requests that followers forward over call links, on real processes. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { GroupNode } from "../support/kvnode-process.ts";
+import { waitUntil } from "../support/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { encode, OK, times } from "./wire.ts";
 
@@ -23,7 +24,9 @@ test("with TLS, tokens and a peer secret, a follower forwards over a link", asyn
   expect([write.body, read.body]).toMatchObject([{ node: "node1" }, { node: "node1", value: 1 }]);
   const metrics = await (await nodes.open(leader, "GET /metrics", { as: "read" })).text();
   expect(metrics).not.toContain('method="PUT"');
-  expect(metrics).toContain("\nkvnode_peer_links 0\n");
+  // A link from the group's startup may still be closing. The call link stays, and is not counted.
+  const hasNoLinks = async () => (await metric(leader, "kvnode_peer_links")) === 0;
+  await waitUntil(hasNoLinks, { what: "the leader to count no links" });
   const acknowledged = 'kvnode_writes_total{outcome="acknowledged"}';
   expect([await metric(follower, acknowledged), await metric(leader, acknowledged)]).toEqual([
     1, 0,

@@ -10,7 +10,7 @@ const KEY = /^(key|source|destination|dst|src)$/;
 const READS = new RegExp(
   "^(h(get|mget|exists|strlen|len|keys|vals|getall|randfield|scan)|l(len|index|range|pos)|" +
     "s(card|m?ismember|members|randmember|scan|union|inter|diff|intercard)|" +
-    "x(len|(rev)?range|read)|" +
+    "x(len|(rev)?range|read|pending|info)|" +
     "z(card|m?score|(lex)?count|(rev)?(rank|range(by\\w+)?)|randmember|scan|union|inter|diff|" +
     "intercard))$",
 );
@@ -18,14 +18,15 @@ const READS = new RegExp(
 /** The required arguments of a command according to its manual, with `key` for each key. */
 function wordsOf(name: string): string[] {
   const manual = Object.values(MANUAL).join("").replaceAll("\n  ", " ");
-  let syntax = new RegExp(`^\\S+ ${name.toUpperCase()} ([^:]*):`, "m").exec(manual)?.[1] ?? "";
+  const typed = name.toUpperCase().replace("|", " ");
+  let syntax = new RegExp(`^\\S+ ${typed} ([^:]*):`, "m").exec(manual)?.[1] ?? "";
   while (syntax.includes("[")) syntax = syntax.replace(/ ?\[[^[\]]*\]/g, "");
   const words = syntax
     .replace(/<([^|>]+) \|[^>]*>/g, "$1")
     .trim()
     .split(" ");
   return [
-    name,
+    ...name.split("|"),
     ...words.map((word) => (KEY.test(word) ? "key" : /^[a-z]/.test(word) ? "1" : word)),
   ];
 }
