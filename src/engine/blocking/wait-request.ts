@@ -28,7 +28,7 @@ export interface WaitLists {
   ended(request: WaitRequest): void;
 }
 
-/** Such a wait fails when its stream is gone, whereas any other goes on. */
+/** XREADGROUP fails when its stream is deleted. Other blocked commands keep waiting. */
 function readsGroup({ type, call }: Wait): boolean {
   return type === "stream" && call.writes;
 }

@@ -113,7 +113,7 @@ export class Stream extends Collection {
     return this.recordRank(start + AFTER_ALL) - this.recordRank(start);
   }
 
-  /** Yields those records with the rest of their names, from this rest on, until the next write. */
+  /** Yields those records from `start + from` on, without `start`. A write invalidates it. */
   *records(start: string, from = "", skip = 0): Generator<CollectionMember> {
     const end = this.recordRank(start + AFTER_ALL);
     for (let rank = this.recordRank(start + from) + skip; rank < end; rank++) {
