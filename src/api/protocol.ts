@@ -16,8 +16,9 @@ export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
  *   1  release 0.3: protocol 4, node file 4, collections, databases and changes of members
  *   2  release 0.4: node file 5, receipts of blocking pops, binary keys, `inspect`, packed
  *      collections, consumer groups and keyspace notifications
+ *   3  release 0.5: node file 6
  */
-export const FEATURE_LEVEL_MAX = 2;
+export const FEATURE_LEVEL_MAX = 3;
 
 /** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
 export const REFUSED = "the connection was refused; start the node, or check the address";

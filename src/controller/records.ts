@@ -25,11 +25,11 @@ export function movedRecord(value: Moved): RecordChange {
 
 /**
  * A release that lacks the level would admit workers that the others reject, so it must refuse the
- * file. In etcd, a standby of release 0.3 takes any level for 1. That is safe, because the workers
- * keep their own level.
+ * file. Levels 1 to 3 have the file versions 3 to 5. In etcd, a standby of release 0.3 takes any
+ * level for 1. That is safe, because the workers keep their own level.
  */
 export function levelRecord(featureLevel: number): RecordChange {
-  return { kind: "upgrade", id: "marker", value: featureLevel, since: featureLevel < 2 ? 3 : 4 };
+  return { kind: "upgrade", id: "marker", value: featureLevel, since: featureLevel + 2 };
 }
 
 /** The store's checksums have verified each record, so their shape is not validated again. */

@@ -80,6 +80,7 @@ const MIGRATIONS: readonly string[] = [
      PRIMARY KEY (side, key)
    ) STRICT;`,
   "",
+  "",
 ];
 
 /** The first version of a node's file whose log and table hold bodies (see src/entries/body.ts). */
@@ -87,7 +88,8 @@ export const BODY_VERSION = 4;
 
 /** The version of a node's file from this feature level on, which older releases refuse to open. */
 export function fileVersionOf(featureLevel: number): number {
-  return featureLevel < 2 ? BODY_VERSION : 5;
+  if (featureLevel < 2) return BODY_VERSION;
+  return featureLevel < 3 ? 5 : 6;
 }
 
 /** The schema of a node's file. */
@@ -114,6 +116,7 @@ export const CONTROLLER_SCHEMA: Schema = {
        checksum INTEGER NOT NULL,
        PRIMARY KEY (kind, id)
      ) STRICT, WITHOUT ROWID;`,
+    "",
     "",
     "",
     "",

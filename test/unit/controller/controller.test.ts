@@ -512,7 +512,7 @@ describe("the feature level", () => {
     expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ upgraded: true });
     store.close();
     const file = new Database(join(directory, "kvnode.db"));
-    expect(versionOf(file)).toBe(4);
+    expect(versionOf(file)).toBe(5);
     file.close();
   });
 

@@ -111,7 +111,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "a file from a newer kvnode",
     (directory) => inSqlite(databaseIn(directory), "PRAGMA user_version = 99"),
     "was written by a newer kvnode (its format is version 99, " +
-      "and this kvnode supports up to 5); use",
+      "and this kvnode supports up to 6); use",
   ],
   [
     "a directory in place of the file",
