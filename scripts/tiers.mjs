@@ -49,6 +49,7 @@ export const LISTED = {
     // Upgrades from the releases before the last.
     "upgrade/from-0.1.test.ts",
     "upgrade/from-0.2.test.ts",
+    "upgrade/from-0.3.test.ts",
     // The lab and the stories in Chromium.
     "browser/lab-faults.test.ts",
     "browser/lab-quorum.test.ts",

@@ -8,7 +8,13 @@ import { has, succeeds } from "../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
-const COMMITS = { "0.1": "c7471e3", "0.2": "d57c9d0", "0.3": "84dc74a3" } as const;
+const COMMITS = {
+  "0.1": "c7471e3",
+  "0.2": "d57c9d0",
+  "0.3": "84dc74a3",
+  "0.4": "62582fbd",
+} as const;
+const LEVELS = { "0.1": 0, "0.2": 0, "0.3": 1, "0.4": 2 } as const;
 const BUILD_MS = 300_000;
 export const PARTITIONS = 8;
 
@@ -16,6 +22,7 @@ export type Version = keyof typeof COMMITS;
 
 export interface Release {
   readonly version: Version;
+  readonly featureLevel: number;
   /** False in a clone without the history. */
   readonly isAvailable: boolean;
   readonly command: readonly string[];
@@ -40,7 +47,7 @@ export function releaseOf(version: Version): Release {
     if (isAvailable) command.push((await takeOther({ against }, build)).executable);
   }, BUILD_MS);
   afterEach(() => Promise.all(fleets.splice(0).map((fleet) => fleet.killAll())));
-  return { version, isAvailable, command };
+  return { version, featureLevel: LEVELS[version], isAvailable, command };
 }
 
 export function newDirectory(): string {

@@ -5,38 +5,14 @@ import { call } from "../support/call.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
-import { clusterOf, failoverGroupOf, groupOf, releaseOf } from "./deployments.ts";
-import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
-import { SAMPLES } from "./samples.ts";
+import { clusterOf, failoverGroupOf, releaseOf } from "./deployments.ts";
+import { testUpgradesFrom } from "./scenarios.ts";
 
 const old = releaseOf("0.3");
 const directory = temporaryDirectories();
 
 describe.if(old.isAvailable)("from 0.3", () => {
-  test.each([
-    ["a group", "on disk", "leader last", groupOf, undefined],
-    ["a group with automatic failover", "in memory", "leader first", failoverGroupOf, promote],
-    ["a partitioned cluster", "on disk", "leader first", clusterOf, undefined],
-  ] as const)(
-    "%s %s is upgraded node by node, %s",
-    (...[, kind, order, fleetOf, whileMixed]) =>
-      new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
-    UPGRADE_MS,
-  );
-
-  test.each([
-    ["a group", failoverGroupOf],
-    ["a partitioned cluster", clusterOf],
-  ])("what %s has written before kill -9 is opened whole", async (_, fleetOf) => {
-    const fleet = fleetOf("on disk");
-    const [first] = fleet.writable;
-    await fleet.startAll(old.command);
-    await fleet.untilUpgraded();
-    await SAMPLES["0.3"].store(first!, "stored");
-    await fleet.killAll();
-    await fleet.startAll(KVNODE_COMMAND);
-    for (const place of fleet.writable) await SAMPLES["0.3"].check(place, "stored", place);
-  });
+  testUpgradesFrom(old);
 
   test("a stream from its files or its backup can get a consumer group", async () => {
     const fleet = failoverGroupOf("on disk");

@@ -36,7 +36,7 @@ export class RollingUpgrade {
 
   /** `whileMixed` is called when the first node has been upgraded. */
   async run(order: Order, whileMixed = async (_upgraded: Place) => {}): Promise<void> {
-    const oldLevel = this.#release.version === "0.3" ? 1 : 0;
+    const oldLevel = this.#release.featureLevel;
     await this.#fleet.startAll(this.#release.command);
     if (oldLevel > 0) await this.#fleet.untilUpgraded();
     const leader = await this.#fleet.leader();
@@ -74,10 +74,10 @@ export class RollingUpgrade {
       return running[count++ % running.length] ?? (places[0] as Place);
     };
     this.#writers = [new Writer(httpWrite(() => next(this.#fleet.writable).url))];
-    const { version } = this.#release;
+    const { version, featureLevel } = this.#release;
     const port = () => next(this.#nodes).redisPort;
     if (version !== "0.1") this.#writers.push(new Writer(redisWrite(port), "redis"));
-    if (version === "0.3") this.#writers.push(new Writer(scriptWrite(port), "script"));
+    if (featureLevel > 0) this.#writers.push(new Writer(scriptWrite(port), "script"));
   }
 
   /** In a partitioned cluster, and when a follower restarts, no write may fail. */
@@ -97,7 +97,7 @@ export class RollingUpgrade {
   /** Stores a sample through each node, reads it at the next, and compares the replicas. */
   async #useEveryNode(): Promise<void> {
     const isComplete = this.#upgraded.size === this.#fleet.places.length;
-    const sample = SAMPLES[isComplete ? "0.3" : this.#release.version];
+    const sample = SAMPLES[isComplete ? "0.4" : this.#release.version];
     const round = this.#samples.size;
     await Promise.all(
       this.#nodes.map(async (place, index) => {
@@ -108,7 +108,7 @@ export class RollingUpgrade {
         await sample.check(this.#readerAt(next), name, this.#writerAt(next));
       }),
     );
-    if (this.#release.version === "0.3") await this.#useScript();
+    if (this.#release.featureLevel > 0) await this.#useScript();
     await Promise.all(this.#writers.map((writer) => writer.more(50)));
     await this.#pause(() => this.#untilEqual());
   }

@@ -156,7 +156,7 @@ const COLLECTIONS: Sample = {
   async check(at, name, writer) {
     await STRINGS.check(at, name, writer);
     const key = (kind: string) => keyOf(name, kind);
-    const expected = {
+    await untilReplies(at, {
       [`EVAL ${SCRIPT} 1 ${key("hash")}`]: bulk(TEXT),
       [`HVALS ${key("hash")}`]: list(TEXT, BYTES.toString("latin1")),
       [`TTL ${key("hash")}`]: expect.stringMatching(/^:3\d{3}\r/),
@@ -169,14 +169,48 @@ const COLLECTIONS: Sample = {
       "SELECT 2": OK,
       [`GET ${key("list")}`]: bulk("elsewhere"),
       [`HGETALL ${key("hash")}`]: list("c", "3"),
-    };
-    // A follower may answer from its own replica, which can be behind.
-    const isComplete = async () => {
-      using wire = new Wire(at.redisPort ?? 0);
-      expect(await wire.oneByOne(Object.keys(expected))).toEqual(Object.values(expected));
-      return true;
-    };
-    await waitUntil(isComplete, { what: `the collections of ${name} at ${at.url}` });
+    });
+  },
+};
+
+/** Waits for these replies, because a follower's own replica can be behind. */
+async function untilReplies(at: Endpoint, expected: Record<string, string>): Promise<void> {
+  const isComplete = async () => {
+    using wire = new Wire(at.redisPort ?? 0);
+    expect(await wire.oneByOne(Object.keys(expected))).toEqual(Object.values(expected));
+    return true;
+  };
+  await waitUntil(isComplete, { what: `${Object.keys(expected)[0]} at ${at.url}` });
+}
+
+const CONSUMER_GROUPS: Sample = {
+  async store(at, name) {
+    await COLLECTIONS.store(at, name);
+    const key = (kind: string) => keyOf(name, kind);
+    using wire = new Wire(at.redisPort ?? 0);
+    const replies = await wire.oneByOne([
+      ...times(3, (index) => `XADD ${key("jobs")} ${index + 1}-0 job ${index}`),
+      `XGROUP CREATE ${key("jobs")} workers 0`,
+      `XREADGROUP GROUP workers one COUNT 2 STREAMS ${key("jobs")} >`,
+      `XACK ${key("jobs")} workers 1-0`,
+      `XDEL ${key("jobs")} 1-0`,
+      `SETBIT ${key("bitmap")} 800000 1`,
+      `PFADD ${key("visitors")} a b c`,
+      `SET ${key("\xff")} binary`,
+    ]);
+    expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
+  },
+  async check(at, name, writer) {
+    await COLLECTIONS.check(at, name, writer);
+    const key = (kind: string) => keyOf(name, kind);
+    const pending = `*4\r\n:1\r\n${bulk("2-0").repeat(2)}*1\r\n${list("one", "1")}`;
+    await untilReplies(at, {
+      [`XPENDING ${key("jobs")} workers`]: pending,
+      [`XINFO STREAM ${key("jobs")}`]: expect.stringMatching(/deleted.*\n1-0\r.*added\r\n:3/s),
+      [`BITPOS ${key("bitmap")} 1`]: ":800000\r\n",
+      [`PFCOUNT ${key("visitors")}`]: ":3\r\n",
+      [`GET ${key("\xff")}`]: bulk("binary"),
+    });
   },
 };
 
@@ -185,4 +219,5 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
   "0.2": STRINGS,
   "0.3": COLLECTIONS,
+  "0.4": CONSUMER_GROUPS,
 };

@@ -1,0 +1,33 @@
+/** The upgrades that are tested from each release with feature levels. */
+import { test } from "bun:test";
+import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { clusterOf, failoverGroupOf, groupOf, type Release } from "./deployments.ts";
+import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
+import { SAMPLES } from "./samples.ts";
+
+export function testUpgradesFrom(old: Release): void {
+  test.each([
+    ["a group", "on disk", "leader last", groupOf, undefined],
+    ["a group with automatic failover", "in memory", "leader first", failoverGroupOf, promote],
+    ["a partitioned cluster", "on disk", "leader first", clusterOf, undefined],
+  ] as const)(
+    "%s %s is upgraded node by node, %s",
+    (...[, kind, order, fleetOf, whileMixed]) =>
+      new RollingUpgrade(fleetOf(kind), old).run(order, whileMixed),
+    UPGRADE_MS,
+  );
+
+  test.each([
+    ["a group", failoverGroupOf],
+    ["a partitioned cluster", clusterOf],
+  ])("what %s has written before kill -9 is opened whole", async (_, fleetOf) => {
+    const fleet = fleetOf("on disk");
+    const [first] = fleet.writable;
+    await fleet.startAll(old.command);
+    await fleet.untilUpgraded();
+    await SAMPLES[old.version].store(first!, "stored");
+    await fleet.killAll();
+    await fleet.startAll(KVNODE_COMMAND);
+    for (const place of fleet.writable) await SAMPLES[old.version].check(place, "stored", place);
+  });
+}
