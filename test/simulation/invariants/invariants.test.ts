@@ -1,6 +1,9 @@
 /** Unit tests of the invariant checkers: what they must report and what they must allow. */
 import { describe, expect, test } from "bun:test";
+import type { Operation } from "../../../src/api/operations.ts";
+import { transactionOf } from "../../../src/api/transaction.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
+import { type Arrival, replay } from "../hot-keys/replay.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { findLoss } from "./final-state.ts";
 import { type LoggedOperation, OperationLog } from "./operation-log.ts";
@@ -213,5 +216,27 @@ describe("the final state", () => {
     expect(findLoss("k", undefined, [change(1, {}), unseen])).toBeUndefined();
     expect(findLoss("k", undefined, [removal(1), change(2, {})])).toContain("absent");
     expect(findLoss("k", '"w1"', [change(1, {}), removal(2)])).toContain("older value w1");
+  });
+});
+
+describe("the replay of hot keys, if a leader goes on after a later one was forgotten,", () => {
+  const request = (epoch: number, operation: Operation, result: string): Arrival => {
+    const written = operation.do === "get" ? [] : ["h0"];
+    const transaction = transactionOf(operation);
+    const end = { is: "ok", results: [result], written, atMs: 0 } as const;
+    return { id: 0, epoch, transaction, expected: undefined, arrivedAtMs: 0, end };
+  };
+  const add = (epoch: number, sum: string) =>
+    request(epoch, { do: "increment", key: "h0", by: "1" }, sum);
+  const get = (value: string) => request(2, { do: "get", key: "h0" }, value);
+
+  test("checks the later one's reads against the state at that time", () => {
+    expect(replay([add(1, "1"), get("1"), add(1, "2")])).toBeUndefined();
+    expect(replay([add(1, "1"), get("2"), add(1, "2")])).toBeString();
+    expect(replay([add(1, "1"), get("1"), add(1, "2"), get("1")])).toBeString();
+  });
+
+  test("does not allow the later one's acknowledged writes to be lost", () => {
+    expect(replay([add(1, "1"), add(2, "2"), add(1, "2")])).toBeString();
   });
 });

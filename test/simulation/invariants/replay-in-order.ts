@@ -29,6 +29,15 @@ export function replayInOrder<State, Arrival extends { readonly epoch: number }>
   const distinct = (all: readonly State[]) =>
     all.length < 2 ? all : [...new Map(all.map((one) => [model.stateText(one), one])).values()];
   const epochs = [...Map.groupBy(arrivals, ({ epoch }) => epoch)].sort(([a], [b]) => a - b);
+  for (const [epoch] of epochs.filter(([, each]) => !each.some(model.wrote))) {
+    // If a leader and its voters lose their data, an earlier one may go on. Its later writes then
+    // follow this epoch's reads.
+    const end = arrivals.findLastIndex((each) => each.epoch === epoch) + 1;
+    if (arrivals.slice(end).some((each) => each.epoch < epoch && model.wrote(each))) {
+      const others = arrivals.filter((each) => each.epoch !== epoch);
+      return replayInOrder(arrivals.slice(0, end), model) ?? replayInOrder(others, model);
+    }
+  }
   let states: readonly State[] = [model.initial];
   for (const [, ofEpoch] of epochs) {
     const inherited = distinct(states.map(model.forNextLeader));
