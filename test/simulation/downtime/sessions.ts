@@ -66,11 +66,12 @@ export class Sessions implements Disposable {
       const shown = readShown(service, key);
       const isWhole = node.group.leader !== undefined || !node.group.follower.core.catchingUp;
       const ageMs = Math.round(world.trueMs - sentMs);
+      const mustExist = ageMs < ttlMs && sentMs > world.wrongClockTrustedAtMs;
       if (shown !== "refused" && shown?.value !== undefined) {
         if (!mayBeLate && world.skippedMs - skippedMs > ttlMs + LATE_MS) {
           world.broken("downtime", `${name} shows ${key} after ${ageMs} of ${ttlMs} ms`, key);
         }
-      } else if (shown !== "refused" && held !== undefined && isWhole && ageMs < ttlMs) {
+      } else if (shown !== "refused" && held !== undefined && isWhole && mustExist) {
         world.broken("downtime", `${key} expired at ${name} after ${ageMs} of ${ttlMs} ms`, key);
       }
       const record = replica.get(recordKeyOf(key));

@@ -27,6 +27,23 @@ export function missedOutage(stage: Stage): void {
   });
 }
 
+/**
+ * The group shrinks to node 0, whose slow wall clock is corrected just before an outage. It takes
+ * the correction for downtime, so a key expires early, as the guarantees allow.
+ */
+export function onlyVoter(stage: Stage): void {
+  const member = stage.at(0);
+  stage.removeMember(0, 1);
+  stage.pass(500);
+  withSessions(stage, (sessions) => {
+    Object.assign(member, { wallErrorMs: -YEAR_MS, hadWrongClock: true });
+    sessions.write(HOUR_MS);
+    member.wallErrorMs = 0;
+    outage(stage, 1_000);
+    startLeader(stage, []);
+  });
+}
+
 function withSessions({ world }: Stage, play: (sessions: Sessions) => void): void {
   world.events.add(WRONG_CLOCK);
   using sessions = new Sessions(world);

@@ -188,6 +188,11 @@ export const SCHEDULES = {
   "dies-inheriting": { finds: undefined, needs: THREE, play: elections.crashWhileMerging },
   "only-report": { finds: "one-report", needs: ASYNCHRONOUS, play: outages.onlyReport },
   "missed-outage": { finds: "stale-report", needs: ASYNCHRONOUS, play: outages.missedOutage },
+  "only-voter": {
+    finds: undefined,
+    needs: { ...CHANGING, nodes: 2, writeQuorum: 0 },
+    play: outages.onlyVoter,
+  },
   "replaced-at-once": { finds: "two-changes", needs: CHANGING, play: members.replacedAtOnce },
   "learner-confirms": {
     finds: "joining-counts",

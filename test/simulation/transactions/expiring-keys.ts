@@ -105,8 +105,8 @@ export class ExpiringKeys {
     });
   }
 
-  #checkExpiredAfter({ key, ttlMs }: ExpiringKey, ageMs: number): void {
-    if (this.#isExact && ageMs < ttlMs) {
+  #checkExpiredAfter({ key, ttlMs, writtenAtMs }: ExpiringKey, ageMs: number): void {
+    if (this.#isExact && ageMs < ttlMs && writtenAtMs > this.#world.wrongClockTrustedAtMs) {
       this.#world.broken(
         "expiry",
         `${key} expired after ${ageMs} ms, but its TTL is ${ttlMs} ms`,

@@ -34,7 +34,7 @@ export interface Surroundings extends MachineWorld {
   readonly hasLostFounder: boolean;
   stepped(process: SimulatedProcess): void;
   died(member: Member): void;
-  logged(event: string): void;
+  logged(event: string, member: Member): void;
   broken(rule: "settled", message: string): void;
 }
 
@@ -50,6 +50,8 @@ export class Member extends NodeMachine<SimulatedProcess> {
   moving = false;
   /** How many names of other nodes resolve to it. */
   aliases = 0;
+  /** Whether the fault `wrongWallClock` has hit it. */
+  hadWrongClock = false;
 
   constructor(world: Surroundings, slot: number) {
     super(world, slot, `node${slot}`);
@@ -76,7 +78,7 @@ export class Member extends NodeMachine<SimulatedProcess> {
       if (event === "leader.gave_up" && ledMs < (world.parameters.failoverMs ?? 0)) {
         world.broken("settled", `${name} gave up ${Math.round(ledMs)} ms after its election`);
       }
-      world.logged(event);
+      world.logged(event, this);
     });
     const node = new Node({
       createEngine(leader) {

@@ -70,6 +70,11 @@ export class World extends SimulatedWorld<Member> {
   votersMin: number;
   /** The names of the events that any node has logged. */
   readonly events = new Set<string>();
+  /**
+   * The true time at which a single voter last measured its downtime with a clock that had been
+   * wrong. The guarantees allow the keys that were written before then to expire early.
+   */
+  wrongClockTrustedAtMs = Number.NEGATIVE_INFINITY;
   readonly #sabotage: Sabotage;
 
   constructor({ parameters, keepsTrace, sabotage = {} }: WorldOptions) {
@@ -173,8 +178,12 @@ export class World extends SimulatedWorld<Member> {
     }
   }
 
-  logged(event: string): void {
+  logged(event: string, { process, hadWrongClock }: Member): void {
     this.events.add(event);
+    if (event === "clock.advanced" && hadWrongClock) {
+      const isOnlyVoter = process?.node.group.roster.voterAddresses.length === 1;
+      if (isOnlyVoter) this.wrongClockTrustedAtMs = this.trueMs;
+    }
   }
 
   died({ slot }: Member): void {
