@@ -10,21 +10,28 @@ import { readOptions, type SimulateOptions } from "./command/options.ts";
 import { runPool } from "./command/pool.ts";
 import { ProgressLine } from "./command/progress.ts";
 import { count, formatRun, formatSums } from "./command/report.ts";
-import { serveBatches } from "./command/worker.ts";
-import { INJECTED_BUGS } from "./injected-bugs.ts";
+import { serveSeeds } from "./command/worker.ts";
+import { drawParameters } from "./draw-parameters.ts";
+import { CLUSTER_BUGS, INJECTED_BUGS } from "./injected-bugs.ts";
+import { drawClusterParameters } from "./partitioned/draw-parameters.ts";
 import { runClusterSeed } from "./partitioned/run.ts";
+import { CLUSTER_SCHEDULES } from "./partitioned/schedules/schedules.ts";
 import { runSeed } from "./run.ts";
+import { SCHEDULES } from "./schedules/schedules.ts";
 
 const SELF = import.meta.path;
 
 async function main(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   if (options.isWorker) {
-    serveBatches(runnerOf(options));
+    serveSeeds(runnerOf(options));
     return new Promise(() => {});
   }
   if (options.listsBugs) {
     return listBugs();
+  }
+  if (options.measuresBugs) {
+    return measureBugs(options);
   }
   const { bug } = options;
   if (bug !== undefined && !Object.hasOwn(INJECTED_BUGS, bug)) {
@@ -44,6 +51,21 @@ function listBugs(): number {
   return 0;
 }
 
+/** Prints the rows of the tables in DESIGN.md and partitioned/DESIGN.md. */
+async function measureBugs(options: SimulateOptions): Promise<number> {
+  for (const bug of Object.keys(INJECTED_BUGS)) {
+    const partitioned = Object.hasOwn(CLUSTER_BUGS, bug);
+    const schedules = Object.entries(partitioned ? CLUSTER_SCHEDULES : SCHEDULES);
+    const [schedule] = schedules.find(([, { finds }]) => finds === bug) ?? [];
+    const draw = partitioned ? drawClusterParameters : drawParameters;
+    const { failure } = await runPool({ ...options, ...commandsOf(bug, partitioned) });
+    const mark = failure && draw(failure.seed).schedule === schedule ? " (scripted)" : "";
+    const seeds = failure ? `${failure.seed - options.seed + 1}${mark}` : "";
+    console.log(`| \`${bug}\` | ${seeds} | ${schedule ? `\`${schedule}\`` : ""} |`);
+  }
+  return 0;
+}
+
 /** An injected bug is a compile-time constant, so it needs a new process. */
 async function runWithBug(name: string | undefined, args: readonly string[]): Promise<number> {
   const child = Bun.spawn([...runtime(name), ...args], {
@@ -55,6 +77,13 @@ async function runWithBug(name: string | undefined, args: readonly string[]): Pr
 function runtime(bug: string | undefined): string[] {
   const define = bug === undefined ? [] : ["--define", `KVNODE_SHORTCUT="${bug}"`];
   return [process.execPath, ...define, SELF];
+}
+
+/** The commands that start the workers of a search. */
+function commandsOf(bug: string | undefined, partitioned: boolean) {
+  const flags = ["--worker", ...(partitioned ? ["--partitioned"] : [])];
+  const control = bug === undefined ? undefined : [...runtime(undefined), ...flags];
+  return { command: [...runtime(bug), ...flags], control };
 }
 
 function runnerOf({ partitioned }: SimulateOptions) {
@@ -71,18 +100,14 @@ async function search(options: SimulateOptions): Promise<number> {
   const line = new ProgressLine();
   const done = await runPool({
     ...options,
-    command: [
-      ...runtime(INJECTED_BUG),
-      "--worker",
-      ...(options.partitioned ? ["--partitioned"] : []),
-    ],
+    ...commandsOf(INJECTED_BUG, options.partitioned),
     progress: ({ runs, sums }) => {
       const speed = `${(runs / line.seconds).toFixed(0)} runs/s`;
       line.show(`${count(runs)} runs, ${speed}, ${formatSums(sums)}`);
     },
   });
   line.clear();
-  const { failure, runs, sums } = done;
+  const { failure, runs, sums, failingAnyway } = done;
   if (failure !== undefined) {
     const again = runnerOf(options)({ seed: failure.seed, keepsTrace: true });
     const shown = again.violation === undefined ? { ...again, ...failure } : again;
@@ -90,6 +115,9 @@ async function search(options: SimulateOptions): Promise<number> {
   }
   const speed = `${(runs / line.seconds).toFixed(0)} runs/s`;
   console.log(`${count(runs)} runs from seed ${options.seed} (${speed}): ${formatSums(sums)}`);
+  for (const seed of failingAnyway) {
+    console.log(`Seed ${seed} does not count, because it also fails without the injected bug.`);
+  }
   console.log(verdict(options, failure?.seed));
   return (failure === undefined) === (INJECTED_BUG === undefined) ? 0 : 1;
 }

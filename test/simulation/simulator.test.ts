@@ -9,6 +9,7 @@ import type { Operation } from "../../src/api/operations.ts";
 import { type TransactionAnswer, transactionOf } from "../../src/api/transaction.ts";
 import { KvError } from "../../src/base/errors.ts";
 import type { Entry } from "../../src/entries/entry.ts";
+import { runPool } from "./command/pool.ts";
 import { FAULTS } from "./faults/names.ts";
 import type { Rule } from "./invariants/violation.ts";
 import type { Parameters as SimulationParameters } from "./parameters.ts";
@@ -101,6 +102,15 @@ describe("a run", () => {
     expect(printed).toMatch(/^run +seed=4 nodes=\d writeQuorum=\d/m);
     expect(await child.exited).toBe(0);
   });
+});
+
+test("a search does not count a seed that also fails without the injected bug", async () => {
+  const command = [process.execPath, "--define", 'KVNODE_SHORTCUT="no-fence"', MAIN, "--worker"];
+  const search = { command, seed: 1, runs: 1_000, minutes: Infinity, workers: 1 };
+  const found = await runPool({ ...search, control: [process.execPath, MAIN, "--worker"] });
+  const seed = found.failure?.seed ?? 0;
+  const again = await runPool({ ...search, seed, runs: 1, control: command });
+  expect(again).toMatchObject({ failure: undefined, failingAnyway: [seed] });
 });
 
 describe("the simulator detects", () => {

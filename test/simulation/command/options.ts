@@ -16,6 +16,8 @@ export interface SimulateOptions {
   /** Simulate partitioned clusters instead of single groups. */
   readonly partitioned: boolean;
   readonly listsBugs: boolean;
+  /** Search for every injected bug, and print how many seeds each one needs. */
+  readonly measuresBugs: boolean;
   readonly bug: string | undefined;
   /** This process is a pool worker and receives its seeds from the parent. */
   readonly isWorker: boolean;
@@ -32,6 +34,7 @@ interface Flags {
   partitioned?: boolean;
   shortcuts?: boolean;
   shortcut?: string;
+  table?: boolean;
   worker?: boolean;
 }
 
@@ -50,6 +53,7 @@ export function readOptions(args: readonly string[]): SimulateOptions {
     detail: flags.detail === true,
     partitioned: flags.partitioned === true || Object.hasOwn(CLUSTER_BUGS, flags.shortcut ?? ""),
     listsBugs: flags.shortcuts === true,
+    measuresBugs: flags.table === true,
     bug: flags.shortcut,
     isWorker: flags.worker === true,
   };
@@ -81,6 +85,7 @@ function createCommand(): Command {
       "--shortcut <name>",
       "inject this bug and search for it; exit with 1 if it is not found",
     )
+    .option("--table", "search for each injected bug, and print the table of the design document")
     .addOption(new Option("--worker", "receive seeds from the parent process").hideHelp())
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
 }

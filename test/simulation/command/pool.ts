@@ -1,12 +1,10 @@
 /**
- * A pool of processes that share the seeds. Seeds are handed out in order, in small batches. After
- * a failure no higher seeds are handed out, but lower ones are completed. The reported failure is
- * therefore the lowest failing seed, regardless of the number of processes.
+ * A pool of processes that share the seeds. Seeds are handed out in order. After a failure no
+ * higher seeds are handed out, but lower ones are completed. The reported failure is therefore the
+ * lowest failing seed, regardless of the number of processes.
  */
 import type { RunSums } from "../result.ts";
-import { addSums, type BatchResult, noSums } from "./batch.ts";
-
-const BATCH = 10;
+import type { SeedResult } from "./worker.ts";
 
 export interface PoolOptions {
   readonly seed: number;
@@ -15,68 +13,79 @@ export interface PoolOptions {
   readonly workers: number;
   /** The command that starts a worker. */
   readonly command: readonly string[];
-  /** Called after each batch. */
-  readonly progress: (done: PoolResult) => void;
+  /** The same without the injected bug. If given, a failure counts only if this worker passes. */
+  readonly control?: readonly string[] | undefined;
+  /** Called after each seed. */
+  readonly progress?: (done: PoolResult) => void;
 }
 
 export interface PoolResult {
   /** The number of seeds that were run. */
   runs: number;
-  readonly sums: RunSums;
-  failure: BatchResult["failure"];
+  /** Undefined until a seed has run. */
+  sums: RunSums | undefined;
+  failure: SeedResult | undefined;
+  /** The seeds that also fail without the injected bug. */
+  readonly failingAnyway: number[];
 }
 
 /** Resolves when all seeds have run, the time is up, or the first failure is known. */
 export async function runPool(options: PoolOptions): Promise<PoolResult> {
-  const result: PoolResult = { runs: 0, sums: noSums(), failure: undefined };
+  const result: PoolResult = { runs: 0, sums: undefined, failure: undefined, failingAnyway: [] };
   const endMs = performance.now() + options.minutes * 60_000;
   const end = options.seed + options.runs;
   let next = options.seed;
-  const nextBatch = () => {
-    const last = result.failure?.seed ?? Number.POSITIVE_INFINITY;
-    if (next >= end || next > last || performance.now() > endMs) {
-      return undefined;
-    }
-    const from = next;
-    const count = Math.min(BATCH, end - from);
-    next += count;
-    return { from, count };
+  const nextSeed = () => {
+    const isOver = next >= end || result.failure !== undefined || performance.now() > endMs;
+    return isOver ? undefined : next++;
   };
-  const take = (done: BatchResult) => {
-    const { failure } = done;
-    result.runs += failure === undefined ? done.count : failure.seed - done.from + 1;
-    addSums(result.sums, done.sums);
-    if (failure !== undefined && failure.seed < (result.failure?.seed ?? Infinity)) {
-      result.failure = failure;
+  const take = async (done: SeedResult) => {
+    result.runs += 1;
+    result.sums = added(done.sums, result.sums);
+    options.progress?.(result);
+    if (done.violation === undefined) return;
+    if (options.control !== undefined && (await fails(options.control, done.seed))) {
+      result.failingAnyway.push(done.seed);
+    } else if (done.seed < (result.failure?.seed ?? Number.POSITIVE_INFINITY)) {
+      result.failure = done;
     }
-    options.progress(result);
   };
-  const size = Math.min(options.workers, Math.ceil(options.runs / BATCH));
-  const workers = Array.from({ length: size }, () => work(options.command, nextBatch, take));
-  await Promise.all(workers);
+  const size = Math.min(options.workers, options.runs);
+  await Promise.all(Array.from({ length: size }, () => work(options.command, nextSeed, take)));
   return result;
+}
+
+async function fails(command: readonly string[], seed: number): Promise<boolean> {
+  const { failure } = await runPool({ command, seed, runs: 1, workers: 1, minutes: Infinity });
+  return failure !== undefined;
+}
+
+function added(one: RunSums, other: RunSums | undefined): RunSums {
+  const sums = { ...one };
+  for (const name of Object.keys(sums) as (keyof RunSums)[]) sums[name] += other?.[name] ?? 0;
+  return sums;
 }
 
 /** Runs one worker. Rejects if it exits before its work is done. */
 function work(
   command: readonly string[],
-  nextBatch: () => { from: number; count: number } | undefined,
-  take: (done: BatchResult) => void,
+  nextSeed: () => number | undefined,
+  take: (done: SeedResult) => Promise<void>,
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   let finished = false;
   const child = Bun.spawn([...command], {
     stdio: ["ignore", "inherit", "inherit"],
-    ipc(message: "ready" | BatchResult, worker) {
+    async ipc(message: "ready" | SeedResult, worker) {
       if (message !== "ready") {
-        take(message);
+        await take(message);
       }
-      const batch = nextBatch();
-      if (batch === undefined) {
+      const seed = nextSeed();
+      if (seed === undefined) {
         finished = true;
         worker.kill();
       } else {
-        worker.send(batch);
+        worker.send(seed);
       }
     },
   });
@@ -84,7 +93,7 @@ function work(
     if (finished) {
       resolve();
     } else {
-      reject(new Error(`a worker exited with code ${code} before finishing its batch`));
+      reject(new Error(`a worker exited with code ${code} before finishing its seed`));
     }
   });
   return promise;

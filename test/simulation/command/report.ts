@@ -7,7 +7,8 @@ import { formatTrace } from "../trace.ts";
 /** Without `--detail`, only this many lines from the end of a trace are printed. */
 const LINES_MAX = 200;
 
-export function formatSums(sums: RunSums): string {
+export function formatSums(sums: RunSums | undefined): string {
+  if (sums === undefined) return "nothing was simulated";
   const hours = sums.virtualMs / 3_600_000;
   const parts = [
     `${hours.toPrecision(3)} virtual hours`,
