@@ -1,11 +1,9 @@
 /** Draws the parameters of a run, including whether it starts with a scripted schedule. */
-import { chance, createStream, pick } from "./draw.ts";
-import { drawFreely, type Parameters, withMemberChanges } from "./parameters.ts";
+import { chance, createStream } from "./draw.ts";
+import { drawFreely, type Parameters, scheduleOf, withMemberChanges } from "./parameters.ts";
 import { SCHEDULES, type Schedule, type ScheduleName } from "./schedules/schedules.ts";
 
-/** The fraction of runs that start with a scripted schedule. */
-const SCHEDULED = 0.1;
-/** The fraction of the other runs in which the members change. */
+/** The fraction of the runs without a schedule in which the members change. */
 const CHANGING = 0.4;
 
 /** A well-behaved group, so that a schedule sees only the faults that it injects itself. */
@@ -26,11 +24,11 @@ const FOR_SCHEDULES = {
 /** The parameters for this seed. If a schedule is given, the run starts with it. */
 export function drawParameters(seed: number, requested?: ScheduleName): Parameters {
   const drawn = drawFreely(seed);
-  const random = createStream(seed, "which schedule");
-  if (requested === undefined && !chance(random, SCHEDULED)) {
+  const schedule = requested ?? scheduleOf(seed, SCHEDULES);
+  if (schedule === undefined) {
+    const random = createStream(seed, "changing members");
     return chance(random, CHANGING) ? withMemberChanges(drawn, random) : drawn;
   }
-  const schedule = requested ?? pick(random, Object.keys(SCHEDULES) as ScheduleName[]);
   const { needs }: Schedule = SCHEDULES[schedule];
   return { ...drawn, ...FOR_SCHEDULES, ...needs, schedule };
 }

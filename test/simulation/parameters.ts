@@ -117,6 +117,9 @@ export interface Parameters extends RunParameters<FaultName> {
   readonly freshReads: boolean;
 }
 
+/** The fractions of the kinds of fault that a run may have. */
+const FAULT_SHARES = [0.2, 0.35, 0.5, 0.7];
+
 /** The parameters for this seed, without a scripted schedule. */
 export function drawFreely(seed: number): Parameters {
   const random = createStream(seed, "parameters");
@@ -147,7 +150,7 @@ export function drawFreely(seed: number): Parameters {
     hotKeys: drawHotKeys(createStream(seed, "hot key parameters")),
     forwarded: drawForwarded(seed),
     collections: drawCollections(seed),
-    rates: drawRates(random, FAULTS, durable),
+    rates: drawRates(seed, FAULTS, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
   };
@@ -174,6 +177,18 @@ export function withMemberChanges(drawn: Parameters, random: Random): Parameters
     faultsMs: logUniform(random, 2_000, 10_000),
     membership: { spares: between(random, 1, 3), defaultQuorum },
   };
+}
+
+/**
+ * The schedule that this seed starts with, if any. Every tenth seed has one, and they take turns,
+ * so that a search of 1,000 seeds misses none by chance.
+ */
+export function scheduleOf<Name extends string>(
+  seed: number,
+  schedules: Readonly<Record<Name, unknown>>,
+): Name | undefined {
+  const names = Object.keys(schedules) as Name[];
+  return seed % 10 === 0 ? names[(seed / 10) % names.length] : undefined;
 }
 
 export function drawLimits(random: Random): LimitParameters {
@@ -232,17 +247,22 @@ function drawOldNodes(random: Random, nodes: number): number {
   return chance(random, 0.85) ? 0 : between(random, 1, nodes - 1);
 }
 
-/** Enables about half of the faults that are possible in this run. */
+/**
+ * Switches on a random subset of the faults that are possible in this run. The subset's size varies
+ * too, so that some runs have only a few kinds, however many there are. Each kind has its own
+ * stream, so a new one does not change the rates of the others.
+ */
 export function drawRates<Fault extends string>(
-  random: Random,
+  seed: number,
   faults: Readonly<Record<Fault, FaultKind>>,
   durable: boolean,
 ): Record<Fault, number> {
+  const share = pick(createStream(seed, "share of faults"), FAULT_SHARES);
   const rates = {} as Record<Fault, number>;
   for (const [name, { needsDisk, perSecond }] of Object.entries<FaultKind>(faults)) {
-    const happens = chance(random, 0.5);
-    const rate = logUniform(random, perSecond / 10, perSecond * 2);
-    rates[name as Fault] = happens && (durable || !needsDisk) ? rate : 0;
+    const random = createStream(seed, `rate of ${name}`);
+    const isOn = chance(random, share) && (durable || !needsDisk);
+    rates[name as Fault] = isOn ? logUniform(random, perSecond / 10, perSecond * 2) : 0;
   }
   return rates;
 }

@@ -1,7 +1,7 @@
 /**
  * All faults of a group, with their requirements and nominal rates per second of virtual time. A
- * run draws each rate log-uniformly between a tenth and twice the nominal one. Each fault is
- * disabled in half of the runs.
+ * run draws each rate log-uniformly between a tenth and twice the nominal one. Each run
+ * switches on a random subset of them (`drawRates`).
  */
 
 export interface FaultKind {

@@ -1,14 +1,11 @@
 /** Draws the parameters of a cluster run, including whether it starts with a scripted schedule. */
-import { chance, createStream, pick } from "../draw.ts";
+import { scheduleOf } from "../parameters.ts";
 import { type ClusterParameters, drawFreely } from "./parameters.ts";
 import {
   CLUSTER_SCHEDULES,
   type ClusterSchedule,
   type ClusterScheduleName,
 } from "./schedules/schedules.ts";
-
-/** The fraction of runs that start with a scripted schedule. */
-const SCHEDULED = 0.1;
 
 /** A well-behaved cluster, so that a schedule sees only the faults that it injects itself. */
 const FOR_SCHEDULES = {
@@ -39,12 +36,10 @@ export function drawClusterParameters(
   requested?: ClusterScheduleName,
 ): ClusterParameters {
   const drawn = drawFreely(seed);
-  const names = Object.keys(CLUSTER_SCHEDULES) as ClusterScheduleName[];
-  const random = createStream(seed, "which schedule");
-  if (requested === undefined && !chance(random, SCHEDULED)) {
+  const schedule = requested ?? scheduleOf(seed, CLUSTER_SCHEDULES);
+  if (schedule === undefined) {
     return drawn;
   }
-  const schedule = requested ?? pick(random, names);
   const { needs } = CLUSTER_SCHEDULES[schedule] as ClusterSchedule;
   return { ...drawn, ...FOR_SCHEDULES, ...needs, schedule };
 }

@@ -81,7 +81,7 @@ export function drawFreely(seed: number): ClusterParameters {
     clients,
     forwarded: drawForwarded(seed),
     collections: drawCollections(seed),
-    rates: drawRates(random, FAULTS, durable),
+    rates: drawRates(seed, FAULTS, durable),
     targeting: chance(random, 0.3) ? 0 : logUniform(random, 0.05, 1),
     schedule: "none",
   };
