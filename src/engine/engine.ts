@@ -57,11 +57,11 @@ class LeaderEngine implements Engine {
     this.#leader = leader;
     const queues = this.#queues;
     const events = new KeyEvents(leader, interpreter.eventSink);
-    this.evictor = new Eviction(leader, queues, events);
+    const waiters = new Waiters(leader, (request) => this.#submit(request));
+    this.evictor = new Eviction(leader, queues, events, waiters);
     const clock = new StoredClock(leader);
     const receipts = new Receipts(leader, clock);
     const guard = new MemoryGuard(leader, this.evictor, receipts);
-    const waiters = new Waiters(leader, (request) => this.#submit(request));
     const cleanup = new Cleanup(leader);
     this.#parts = { leader, clock, guard, queues, interpreter, cleanup, waiters, receipts, events };
     this.#expiry = new Expiry(this.#parts);

@@ -10,6 +10,7 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Evictor } from "../api/memory.ts";
 import type { Proposer } from "../api/proposer.ts";
 import type { Write } from "../entries/entry.ts";
+import type { Waiters } from "./blocking/waiters.ts";
 import type { KeyEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { bytesOf } from "./memory-guard.ts";
@@ -23,11 +24,13 @@ export class Eviction implements Evictor {
   readonly #leader: Proposer;
   readonly #queues: KeyQueues;
   readonly #events: KeyEvents;
+  readonly #waiters: Waiters;
 
-  constructor(leader: Proposer, queues: KeyQueues, events: KeyEvents) {
+  constructor(leader: Proposer, queues: KeyQueues, events: KeyEvents, waiters: Waiters) {
     this.#leader = leader;
     this.#queues = queues;
     this.#events = events;
+    this.#waiters = waiters;
   }
 
   get canEvict(): boolean {
@@ -51,6 +54,7 @@ export class Eviction implements Evictor {
     if (tombstones.length > 0) {
       leader.propose(tombstones, undefined);
       this.#events.removed("e evicted", tombstones);
+      this.#waiters.written(tombstones);
       leader.memory.evicted(tombstones.length);
     }
     return freed;

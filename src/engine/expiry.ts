@@ -67,6 +67,7 @@ export class Expiry {
     }
     leader.memory.expired(keys.length);
     this.#parts.events.removed("x expired", keys);
+    this.#parts.waiters.written(keys);
     if (records.length + slots + keys.length >= REMOVED_AT_ONCE) {
       this.#quota.carryOver();
       this.#cancelNext ??= leader.after(NEXT_AFTER_MS, () => {

@@ -49,7 +49,7 @@ export class Waiters implements WaitLists {
     return request;
   }
 
-  /** Called with the writes of each request. */
+  /** Called with the writes of each request, and with the keys that expire or are evicted. */
   written(writes: readonly Write[]): void {
     if (this.#lists.size === 0) return;
     for (const { key, type } of writes) {
@@ -57,7 +57,8 @@ export class Waiters implements WaitLists {
       if (list === undefined) continue;
       // Its own waiters' pops write a key too, which must not restart its turn.
       const ready = this.ready.get(key);
-      if (ready !== undefined && (ready.type === type || !isCollection(type))) continue;
+      const mayBePop = ready?.type !== "stream" && !isCollection(type);
+      if (ready !== undefined && (ready.type === type || mayBePop)) continue;
       this.ready.set(key, { key, type, untried: list.values(), next: undefined });
     }
   }

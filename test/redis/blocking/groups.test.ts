@@ -49,10 +49,13 @@ test.each([
   ["DEL gone", "-NOGROUP"],
   ["RENAME gone elsewhere", "-NOGROUP"],
   ["FLUSHALL", "-NOGROUP"],
+  ["PEXPIRE gone 1", "-NOGROUP"],
+  ["MOVE gone 1", "-NOGROUP"],
+  ["EVAL redis.call('XADD','x','*',1,1)redis.call('RENAME','x','gone') 0", "-NOGROUP"],
   ["SET gone text", "-WRONGTYPE"],
 ])("after %s, blocked consumers get %s", async (command, error) => {
   using wire = dial(leader);
-  await wire.ask("XGROUP CREATE gone g $ MKSTREAM");
+  await wire.oneByOne(["DEL gone", "XGROUP CREATE gone g $ MKSTREAM"]);
   using near = await blockAt(leader, waitFor("gone"));
   using far = await blockAt(follower, waitFor("gone"));
   await wire.ask(command);
