@@ -358,8 +358,9 @@ export class View {
     this.#read = undefined;
   }
 
-  /** The expiry time for this TTL; undefined for none. */
+  /** The expiry time for this TTL; undefined for none. With a TTL of 0, it has passed. */
   expiryOf(ttlMs: number | null | undefined): number | undefined {
+    if (ttlMs === 0) return Math.floor(this.clockMs);
     return typeof ttlMs === "number" ? Math.ceil(this.clockMs + ttlMs) : undefined;
   }
 

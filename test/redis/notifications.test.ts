@@ -8,6 +8,7 @@ import { freePort } from "../support/free-port.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
 import { SEED } from "../support/seed.ts";
 import { waitUntil } from "../support/wait-until.ts";
+import { blockAt } from "./blocking/blocked.ts";
 import { BITMAPS, HYPERLOGLOGS } from "./collections/bits.ts";
 import { HASHES } from "./collections/hashes.ts";
 import { LISTS } from "./collections/lists.ts";
@@ -109,14 +110,17 @@ test("an event waits for its commit", async () => {
   await expectEvents(events, "__key first, set held");
 });
 
-test("NOTIFY_KEYSPACE_EVENTS reports evicted keys", async () => {
+test("NOTIFY_KEYSPACE_EVENTS reports evicted keys, and consumers learn of them", async () => {
   const env = { NOTIFY_KEYSPACE_EVENTS: "Ee", MAX_MEMORY: "256MiB", EVICTION: "expiring" };
   const node = await nodes.alone(env);
   using events = await listen(portOf(node));
   using wire = dial(node);
   expect(await wire.ask(GET)).toEndWith(bulk("eE"));
+  await wire.oneByOne(["XGROUP CREATE jobs g $ MKSTREAM", "EXPIRE jobs 800"]);
+  using consumer = await blockAt(node, "XREADGROUP GROUP g a BLOCK 0 STREAMS jobs >");
   for (let at = 0; at < 300; at++) await wire.ask(`SET k${at} ${"x".repeat(1e6)} EX ${900 + at}`);
-  await expectEvents(events, "evicted k0, evicted k1");
+  await expectEvents(events, "evicted jobs, evicted k0, evicted k1");
+  expect(await consumer.reply()).toStartWith("-NOGROUP");
 });
 
 test("the setting survives a failover, and the next leader reports expired keys", async () => {
@@ -149,8 +153,8 @@ const GENERIC = fc.oneof(
   line(of("DEL|UNLINK|INCR|DECR|GETDEL|PERSIST"), key),
   line(of("RENAME|RENAMENX|COPY|DEL"), key, key),
   line(of("COPY"), key, key, of("REPLACE|DB 1")),
-  line(of("EXPIRE"), key, of("5000|5000 NX|0")),
-  line(of("GETEX"), key, of("EX 5000|PERSIST")),
+  line(of("EXPIRE"), key, of("5000|5000 NX|0|-1")),
+  line(of("GETEX"), key, of("EX 5000|PERSIST|PXAT 1")),
   line(of("APPEND|GETSET|SETNX|INCRBYFLOAT|MOVE|MSET|MSETNX"), key, of("1")),
   line(of("SET"), key, of("v GET|v NX|1 EX 5000|1 KEEPTTL")),
   line(of("SETRANGE|SETEX"), key, of("500 1")),
@@ -198,6 +202,8 @@ describe.skipIf(!hasRedis70())("as in Redis 7.0", () => {
         // Unlike Redis, PFADD always notices a damaged value.
         GENERIC.filter((one) => type !== COUNTS || !/^(APPEND|SETRANGE)/.test(one)),
         line(of("EVAL return(redis.pcall(unpack(ARGV))) 0"), command),
+        // Redis removes the key when it is read.
+        key.map((name) => [`SET ${name} 1 PXAT 1`, `EXISTS ${name}`]),
         fc.tuple(command, blocking).map((both) => ["MULTI", ...both, "EXEC"]),
       );
       // A write before each block puts its text among the events, so a difference shows its cause.

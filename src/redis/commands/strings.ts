@@ -96,10 +96,11 @@ function set(key: string, args: Args, session: Session): Plan {
   const { only, gets, expiry, time } = readOptions(args, "set");
   const hasTime = expiry !== undefined && expiry !== "KEEPTTL" && expiry !== "PERSIST";
   const ttlMs = hasTime ? ttlMsOf(time, expiry, "set") : undefined;
-  let write: Operation = put(key, args[2], session, ttlMs);
-  if (ttlMs === 0) write = { do: "delete", key };
-  else if (expiry === "KEEPTTL") write = { ...write, keepsTtl: true };
-  const operations = only === undefined ? [write] : guarded([{ key, is: only }], [write]);
+  const write = put(key, args[2], session, ttlMs);
+  const steps: Operation[] = [expiry === "KEEPTTL" ? { ...write, keepsTtl: true } : write];
+  // Removing a key that has expired sends `expired`, and no replica ever has the value.
+  if (ttlMs === 0) steps.push({ do: "delete", key });
+  const operations = only === undefined ? steps : guarded([{ key, is: only }], steps);
   return gets ? getAnd(key, operations) : { operations, reply: okOrNil };
 }
 
