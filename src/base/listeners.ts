@@ -3,6 +3,7 @@
  * a listener resets the connections that are being established. So a new listener shares the port
  * and gets all new connections, and the old one stops once its connections have drained.
  */
+import { hostAndPort } from "./loopback.ts";
 import { sharePort, steerPort } from "./shared-port.ts";
 
 interface Listener {
@@ -72,7 +73,8 @@ export class PortError extends Error {
     super(
       code === "EADDRINUSE"
         ? `port ${port} is in use by another process; stop it or choose another ${setting}.`
-        : `can't listen on ${host}:${port} (${code ?? String(cause)}); check HOST and ${setting}.`,
+        : `can't listen on ${hostAndPort(host, port)} (${code ?? String(cause)}); check HOST and ` +
+            `${setting}.`,
       { cause },
     );
     this.name = "PortError";

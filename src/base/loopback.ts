@@ -20,9 +20,22 @@ export function isSamePlace(one: string, other: string): boolean {
 
 /** Replaces the loopback host in a URL that the node at `ip` advertised, so that it works here. */
 export function seenFrom(ip: string, url: string): string {
-  const host = ip.replace(/^::ffff:(?=\d+\.)/i, "");
-  const machine = `http://${host.includes(":") ? `[${host}]` : host}`;
+  const machine = `http://${withBrackets(withoutMapping(ip))}`;
   return isLoopback(machine) ? url : url.replace(LOOPBACK, machine);
+}
+
+/** A socket that listens on IPv6 reports IPv4 addresses with a prefix. */
+export function withoutMapping(ip: string): string {
+  return ip.replace(/^::ffff:(?=\d+\.)/i, "");
+}
+
+/** The form that address parsers accept, such as `10.0.0.7:6379` or `[::1]:6379`. */
+export function hostAndPort(host: string, port: number): string {
+  return `${withBrackets(withoutMapping(host))}:${port}`;
+}
+
+function withBrackets(host: string): string {
+  return host.includes(":") && !host.startsWith("[") ? `[${host}]` : host;
 }
 
 /** The host of a URL in the form that sockets need: an IPv6 address has no brackets. */

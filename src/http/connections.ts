@@ -19,6 +19,7 @@ import type { Server } from "bun";
 import { type KvError, refusal } from "../base/errors.ts";
 import type { Listeners } from "../base/listeners.ts";
 import type { Logger } from "../base/log.ts";
+import { hostAndPort, withoutMapping } from "../base/loopback.ts";
 import { errorAnswer } from "./response/answers.ts";
 
 export interface ConnectionCounts {
@@ -121,7 +122,7 @@ export class Connections {
   /** Returns the client's IP address and port. */
   endpointOf(request: Request): string {
     const end = this.#farEndOf(request);
-    return end ? `${withoutMapping(end.address)}:${end.port}` : "unknown";
+    return end ? hostAndPort(end.address, end.port) : "unknown";
   }
 
   /** Returns an ID for the request's connection that is unique among open connections. */
@@ -204,11 +205,6 @@ export class Connections {
     this.#warnedAtMs = nowMs;
     this.#logger.warn("connections.crowded", { open, maxConnections: this.#openMax, closed });
   }
-}
-
-/** A server that listens on IPv6 reports IPv4 addresses with a prefix. */
-function withoutMapping(address: string): string {
-  return address.replace(/^::ffff:(?=\d+\.)/, "");
 }
 
 /** Responds with the error and closes the connection to free a slot. */

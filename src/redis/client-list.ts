@@ -57,7 +57,10 @@ function ownerOf({ token }: Client): string {
   return token === undefined ? "" : toByteString(`${token.name} ${token.role} ${token.prefix}`);
 }
 
-function actHere({ clients }: Server, [owner, action, ...filters]: readonly string[]): string {
+function actHere(
+  { clients, service }: Server,
+  [owner, action, ...filters]: readonly string[],
+): string {
   const wanted = new Set(filters);
   const facts = FACTS.filter(([name]) => filters.some((filter) => filter.startsWith(`${name}=`)));
   const found = [...clients].filter(
@@ -66,7 +69,7 @@ function actHere({ clients }: Server, [owner, action, ...filters]: readonly stri
       !wanted.has(`skip=${one.id}`) &&
       facts.every(([name, of]) => wanted.has(`${name}=${of(one)}`)),
   );
-  if (action === "list") return found.map(lineOf).join("");
+  if (action === "list") return found.map((one) => lineOf(one, { node: service.nodeId })).join("");
   let count = 0;
   for (const one of found) {
     if (action === "kill") one.controls.kill();
@@ -79,7 +82,8 @@ function actHere({ clients }: Server, [owner, action, ...filters]: readonly stri
   return String(count);
 }
 
-export function lineOf(client: Client): string {
+/** go-redis fails CLIENT INFO at a field that Redis lacks, so only CLIENT LIST adds `more`. */
+export function lineOf(client: Client, more?: { node: string }): string {
   const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
   const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
   const waits = (subscriber?.count ? "P" : "") + (client.unblock ? "b" : "");
@@ -101,7 +105,7 @@ export function lineOf(client: Client): string {
     cmd: command?.typed.toLowerCase().replace(" ", "|") ?? "NULL",
     user: token?.name ?? "default",
     resp: protocol,
-    node: client.server.service.nodeId,
+    ...more,
     ...labels,
   };
   return `${Object.entries(fields)

@@ -4,6 +4,7 @@ import { randomInt } from "node:crypto";
 import type { Grant, Operation } from "../api/operations.ts";
 import type { Condition } from "../api/transaction.ts";
 import type { CollectionType } from "../base/collection-types.ts";
+import { hostAndPort, withoutMapping } from "../base/loopback.ts";
 import { Account } from "../base/scheduler.ts";
 import type { View } from "../engine/view.ts";
 import { scopeService } from "../security/scope.ts";
@@ -224,16 +225,16 @@ export class Client implements Session {
     this.controls = controls;
     this.server = server;
     this.id = ID_BASE + ++server.counts.connections;
-    this.ip = peer.remoteAddress;
+    this.ip = withoutMapping(peer.remoteAddress);
     this.port = peer.remotePort;
-    this.localAddress = `${peer.localAddress}:${server.port}`;
+    this.localAddress = hostAndPort(peer.localAddress, server.port);
     this.reads = new FreshReads(server.service, input);
     this.room = new ReplyRoom(server.replyMemory, this.account, () => peer.terminate());
     this.keyspace = new Keyspace(server, this);
   }
 
   get address(): string {
-    return `${this.ip}:${this.port}`;
+    return hostAndPort(this.ip, this.port);
   }
 
   /** Whether the client has a valid token or needs none. */

@@ -134,7 +134,8 @@ describe.if(process.platform === "linux" && has("haproxy"))("HAProxy", () => {
     );
     const connectToLeader = async () => {
       const wire = new Wire(redisProxyPort);
-      if ((await wire.ask("CLIENT INFO")).includes(" node=db1 ")) return wire;
+      const id = (await wire.ask("CLIENT ID")).slice(1, -2);
+      if ((await wire.ask(`CLIENT LIST ID ${id}`)).includes(" node=db1 ")) return wire;
       wire.socket.destroy();
       return undefined;
     };

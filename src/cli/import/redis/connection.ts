@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import type { Redis } from "ioredis";
 import { CommandError, EXIT, UsageError } from "../../../base/exit-code.ts";
+import { hostAndPort } from "../../../base/loopback.ts";
 
 export interface RedisAddress {
   readonly host: string;
@@ -44,7 +45,7 @@ export function parseRedisUrl(text: string, defaultPassword?: string): RedisUrl 
 }
 
 export function showAddress({ host, port }: RedisAddress): string {
-  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+  return hostAndPort(host, port);
 }
 
 export interface RedisTarget extends RedisUrl {
