@@ -39,10 +39,12 @@ export function toValue(value: string | undefined = "", bytesMax: number): strin
 export function toInteger(arg = "", message = NO_INTEGER): number {
   const small = smallNumberOf(arg);
   if (small > 0) return small;
-  const isInteger =
-    INTEGER.test(arg) && (arg.length < 19 || BigInt.asIntN(64, BigInt(arg)) === BigInt(arg));
-  if (isInteger) return Number(arg);
+  if (isInteger(arg)) return Number(arg);
   throw new ReplyError(message);
+}
+
+export function isInteger(arg: string): boolean {
+  return INTEGER.test(arg) && (arg.length < 19 || BigInt.asIntN(64, BigInt(arg)) === BigInt(arg));
 }
 
 /** Fast path for up to nine digits without a leading zero. Returns 0 for anything else. */

@@ -2,14 +2,13 @@
 import { timedKeys } from "../api/slow-log.ts";
 import { toKey } from "./arguments.ts";
 import type { Client, NamedCommand } from "./client.ts";
+import { lookUp } from "./commands/table.ts";
+import { errorCodeOf } from "./counts.ts";
 import { report } from "./monitor.ts";
 import type { Args } from "./parser.ts";
 import { Pipeline } from "./pipeline.ts";
 import { keysOf, type Part } from "./plans.ts";
 import type { Reply } from "./reply.ts";
-
-/** An error code is shorter than this. */
-const CODE_LENGTH_MAX = 32;
 
 export class CommandTimer {
   readonly #client: Client;
@@ -41,11 +40,15 @@ export class CommandTimer {
     this.#args = undefined;
   }
 
-  /** Does nothing if no command is in progress. */
+  /** Of a command that has blocked, it counts only an error. */
   end(reply: Reply, nowMs: number): void {
     const args = this.#args;
+    const { server, keyspace, command, started } = this.#client;
+    if (this.#pipeline === undefined) {
+      const named = command ?? (Array.isArray(args) ? lookUp(args) : undefined);
+      server.counts.addReply(reply, named?.typed, started);
+    }
     if (args === undefined) return;
-    const { server, keyspace, command } = this.#client;
     const totalMs = nowMs - this.#startedAtMs;
     if (totalMs >= server.slowLog.thresholdMs && !(args instanceof Error)) {
       const isExpected = command?.kind === "node" && command.slowOnPurpose;
@@ -73,15 +76,10 @@ export class CommandTimer {
         keys: timedKeys(timing) ?? keysOf(command, args).map((arg) => toKey(arg, this.#client)),
         client: address,
         clientName: labels.name || (token?.name ?? ""),
-        outcome: outcomeOf(this.#pipeline?.failure ?? reply),
+        outcome: errorCodeOf(this.#pipeline?.failure ?? reply) ?? "ok",
       },
       totalMs,
       timing,
     );
   }
-}
-
-function outcomeOf(reply: Reply): string {
-  const start = typeof reply === "string" ? reply : reply.toString("latin1", 0, CODE_LENGTH_MAX);
-  return /^-([A-Z]+)/.exec(start)?.[1] ?? "ok";
 }

@@ -35,6 +35,8 @@ export class Pipeline implements Part {
   /** The error that its commands were answered with, if it failed as a whole. */
   failure: Reply | undefined;
   readonly #parts: Part[] = [];
+  /** The first command of each part. */
+  readonly #heads: Args[] = [];
   readonly #partsMax: number;
   /** The commands that were taken from the parser. The first `#added` belong to its parts. */
   readonly #commands: Args[];
@@ -81,6 +83,7 @@ export class Pipeline implements Part {
     if (this.#scripts > SCRIPTS_MAX) return false;
     if (part.operations.length > 0) this.#rounds += 1;
     this.#parts.push(part);
+    this.#heads.push(this.#commands[this.#added] as Args);
     this.#added = this.#commands.length;
     for (const operation of part.operations) this.operations.push(operation);
     // A message that follows no write has nothing to wait for.
@@ -135,13 +138,15 @@ export class Pipeline implements Part {
   async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
     const slice = new TimeSlice(systemClock);
     const replies: Reply[] = [];
-    for (const part of this.#parts) {
+    for (const [at, part] of this.#parts.entries()) {
       try {
-        const reply = replyOf(part, replies.length);
+        const reply = replyOf(part, at);
         replies.push(reply instanceof Promise ? await reply : reply);
       } catch (error) {
         replies.push(errorReply(error));
       }
+      const { typed } = commandOf(this.#heads[at] as Args);
+      this.#client.server.counts.addReply(replies[at] as Reply, typed);
       if (slice.over) await slice.next();
     }
     return joined(replies);

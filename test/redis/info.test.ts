@@ -1,12 +1,14 @@
 /** INFO and COMMAND, compared with a real Redis and read by the programs that operators use. */
 import { beforeAll, expect, test } from "bun:test";
+import { networkInterfaces } from "node:os";
+import { Redis } from "ioredis";
 import { DOCUMENTED } from "../../src/redis/commands/command.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, startKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { dial, hasRedis70, portOf, redisNodes } from "./nodes.ts";
-import { Wire } from "./wire.ts";
+import { times, Wire } from "./wire.ts";
 
 const { nodes } = redisNodes();
 const LOAD = `MSET a 1 b 2|SET c 3 EX 1000|SET d 4 EX 9|EXPIRE d 3000|SET e 5 EX 7|PERSIST e
@@ -77,6 +79,9 @@ const FLAGS: Record<string, RegExp | null> = {
   noscript: /^(flush|command|slowlog|read(only|write))|help$|^b([lr]pop|zpop|lmove)/,
 };
 
+const CATEGORIES = `keyspace read write set sortedset list hash string bitmap hyperloglog stream
+pubsub blocking connection transaction scripting`.split(/\s/);
+
 /** The name, arity, flags and key positions. */
 async function signatureOf(wire: Wire, name: string): Promise<string> {
   const words = (await wire.ask(`COMMAND INFO ${name}`)).split("\r\n");
@@ -88,8 +93,8 @@ async function signatureOf(wire: Wire, name: string): Promise<string> {
 
 test.if(hasRedis70())("COMMAND describes every command and finds its keys as Redis does", () =>
   withRedis(async (redis) => {
-    // Redis 7.0 lacks the first two, and its COMMAND LIST has filters.
-    const shared = [...DOCUMENTED].filter(([name]) => !/^sentinel|setinfo|command.list/.test(name));
+    // Redis 7.0 lacks these.
+    const shared = [...DOCUMENTED].filter(([name]) => !/^sentinel|setinfo/.test(name));
     async function describeAll(wire: Wire) {
       const lines = [];
       for (const [name, { syntax }] of shared) {
@@ -107,6 +112,13 @@ test.if(hasRedis70())("COMMAND describes every command and finds its keys as Red
     using wire = dial(follower);
     expect(await describeAll(wire)).toEqual(await describeAll(redis));
     expect(await wire.ask("COMMAND INFO xinfo")).toContain("xinfo|groups\r\n:3\r\n");
+    for (const filter of ["PATTERN xgroup*", ...CATEGORIES.map((name) => `ACLCAT ${name}`)]) {
+      const listed = async (at: Wire) => {
+        const names = (await at.ask(`COMMAND LIST FILTERBY ${filter}`)).split("\r\n");
+        return [filter, ...shared.map(([name]) => name).filter((name) => names.includes(name))];
+      };
+      expect(await listed(wire)).toEqual(await listed(redis));
+    }
   }),
 );
 
@@ -124,6 +136,42 @@ test.if(hasRedis70())("unusual arguments get the same replies as from Redis", ()
     expect(await dial(follower).pipelined(lines)).toEqual(await redis.pipelined(lines));
   }),
 );
+
+const FAILING = `CONFIG RESETSTAT|SET s x|LPUSH s 1|INCR s|NOSUCH|GET|CLIENT NOSUCH|CLIENT SETNAME
+EVALSHA 0 0|MULTI|GET|EXEC|MULTI|INCR s|GET s|EXEC|SET s x|XREADGROUP GROUP g a BLOCK 0 STREAMS s >
+EVAL redis.pcall('HGET','s',1)redis.call('HGET','s',1) 0|EVAL redis.pcall('HGET','s',1) 0
+EVAL return{err=ARGV[1]..string.char(32)} 0 MY:CODE|EVAL return{err='word'} 0|DEL s`.split(/[|\n]/);
+
+test.if(hasRedis70())("errors are counted as in Redis, also in pipelines and scripts", () =>
+  withRedis(async (redis) => {
+    async function countsAt(wire: Wire, way: "oneByOne" | "pipelined") {
+      await wire[way](FAILING);
+      const info = (await wire.ask("INFO all")).replace(/usec\w*=[\d.]+,/g, "");
+      // Only Redis has statistics for the commands inside scripts.
+      return info.match(/^(errorstat|cmdstat_(?!hget)|total_error|total_conn).*/gm)?.sort();
+    }
+    using wire = dial(await nodes.alone());
+    for (const way of ["oneByOne", "pipelined"] as const) {
+      expect(await countsAt(wire, way)).toEqual(await countsAt(redis, way));
+    }
+    await wire.pipelined(times(200, (at) => ["EVAL", `return {err = "E${at} x"}`, "0"]));
+    expect((await wire.ask("INFO errorstats")).match(/errorstat_/g)).toHaveLength(128);
+  }),
+);
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+  all?.some(({ address }) => address === "::1"),
+);
+
+test.if(hasIpv6)("CLIENT INFO has the addresses and only the fields of Redis", async () => {
+  const node = await nodes.alone({ HOST: "::" });
+  for (const host of ["[::1]", "127.0.0.1"]) {
+    const client = new Redis(`redis://${host}:${portOf(node)}`);
+    const line = await client.client("INFO").finally(() => client.disconnect());
+    expect(line.replace(/:\d+ /g, " ")).toContain(` addr=${host} laddr=${host} `);
+    expect(line).not.toContain(" node=");
+  }
+});
 
 test.if(has("prometheus-redis-exporter"))("the Prometheus exporter reads it", async () => {
   const address = `127.0.0.1:${freePort()}`;

@@ -13,6 +13,7 @@ import { INFO } from "./info.ts";
 import { KEYS, MEMORY } from "./keys.ts";
 import { LISTS } from "./lists.ts";
 import { TRANSACTIONS } from "./multi.ts";
+import { OBJECT } from "./object.ts";
 import { PUBSUB } from "./pubsub.ts";
 import { RANDOM_KEY } from "./random-key.ts";
 import { SCANS } from "./scan.ts";
@@ -57,6 +58,7 @@ export const CATALOG: Commands = {
   ...WAITS,
   ...RANDOM_KEY,
   ...MEMORY,
+  ...OBJECT,
   ...SESSION,
   ...CLIENTS,
   ...INFO,
@@ -268,6 +270,12 @@ export const MANUAL: Readonly<Record<string, string>> = {
 1.0.0 RENAMENX key newkey: Gives a key another name unless that name is taken.
 6.2.0 COPY source destination [DB destination-db] [REPLACE]: Duplicates a value and its TTL.
 1.0.0 MOVE key db: Transfers a key to a different database.
+2.2.3 OBJECT: Describes a key in the terms of Redis.
+2.2.3 OBJECT ENCODING key: Names the encoding that Redis would choose for a value.
+2.2.3 OBJECT REFCOUNT key: Returns 1 for a key that exists, because values are not shared.
+2.2.3 OBJECT IDLETIME key: Returns 0 for a key that exists; kvnode keeps no access times.
+4.0.0 OBJECT FREQ key: Fails for a key that exists, because accesses are not counted.
+6.2.0 OBJECT HELP: Lists the subcommands of OBJECT.
 1.0.0 TTL key: Returns the seconds until a key expires.
 2.6.0 PTTL key: Returns the milliseconds until a key expires.
 7.0.0 EXPIRETIME key: Returns when a key expires, in Unix seconds.
@@ -352,6 +360,7 @@ export const MANUAL: Readonly<Record<string, string>> = {
 2.0.0 CONFIG: Reads and changes settings.
 2.0.0 CONFIG GET parameter [parameter ...]: Returns the settings that match a glob.
 2.0.0 CONFIG SET parameter value [parameter value ...]: Sets notify-keyspace-events at all nodes.
+2.0.0 CONFIG RESETSTAT: Sets the counters in this node's INFO to zero.
 5.0.0 CONFIG HELP: Lists the subcommands of CONFIG.
 4.0.0 MEMORY: Reports on memory.
 4.0.0 MEMORY USAGE key [SAMPLES count]: Returns the bytes that kvnode counts for a key.
@@ -375,6 +384,7 @@ export const MANUAL: Readonly<Record<string, string>> = {
 7.0.0 COMMAND DOCS [command-name [command-name ...]]: Returns summaries and syntax.
 2.8.13 COMMAND GETKEYS command arg [arg ...]: Tells which arguments of a command are keys.
 2.8.13 COMMAND COUNT: Counts the supported commands.
-7.0.0 COMMAND LIST: Names the supported commands.
+7.0.0 COMMAND LIST [FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]: Names the
+  supported commands and subcommands.
 5.0.0 COMMAND HELP: Lists the subcommands of COMMAND.`,
 };

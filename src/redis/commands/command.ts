@@ -1,6 +1,8 @@
 /** COMMAND, which describes the commands to client libraries and to redis-cli. */
 
+import { compileGlob } from "../../base/glob.ts";
 import type { Commands, NamedCommand } from "../client.ts";
+import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { keysOf } from "../plans.ts";
 import {
@@ -12,6 +14,7 @@ import {
   nil,
   type Protocol,
   type Reply,
+  ReplyError,
   set,
 } from "../reply.ts";
 import { MANUAL } from "./catalog.ts";
@@ -61,14 +64,56 @@ export function commandsAbout(
       : "-ERR The command has no key arguments\r\n";
   }
 
+  function list([, , ...filter]: Args): Reply {
+    const matches = filterOf(filter.map((arg) => arg.toLowerCase()));
+    const all = [...names().union(table())];
+    return array(all.filter((name) => matches(name, table().get(name))).map(bulk));
+  }
+
   return {
     command: atNode(-1, info),
     "command|info": atNode(-2, info),
     "command|docs": atNode(-2, docs),
     "command|getkeys": atNode(-4, getKeys),
     "command|count": atNode(2, () => integer(names().size)),
-    "command|list": atNode(2, () => array([...names()].map(bulk))),
+    "command|list": atNode(-2, list),
   };
+}
+
+function filterOf(args: Args): (name: string, command: NamedCommand | undefined) => boolean {
+  const [word, kind, value = ""] = args;
+  if (word === undefined) return () => true;
+  if (word !== "filterby" || args.length !== 3) throw syntaxError();
+  if (kind === "pattern") return compileGlob(value);
+  if (kind === "module") return () => false;
+  if (kind !== "aclcat") throw syntaxError();
+  if (value === "fast" || value === "slow") {
+    throw new ReplyError(`ERR Commands are not classed as ${value}; filter by another category.`);
+  }
+  return (_, command) => command !== undefined && categoriesOf(command).includes(value);
+}
+
+/** The ACL categories whose names differ from those of their groups in the manual. */
+const CATEGORIES: Readonly<Record<string, string>> = {
+  generic: "keyspace",
+  "sorted-set": "sortedset",
+  transactions: "transaction",
+};
+
+function categoriesOf(command: NamedCommand): string[] {
+  const { typed, kind, needs } = command;
+  const flags = flagsOf(command);
+  const group = /^(WAIT|COMMAND)/.test(typed) ? "connection" : (manualOf(command)?.group ?? "");
+  const belongs = {
+    read: flags.includes("readonly") && kind !== "script",
+    keyspace: /^(DBSIZE|FLUSH)/.test(typed),
+    dangerous: needs === "admin" || /^(FLUSH|KEYS|INFO)/.test(typed),
+  };
+  return [
+    ...(group === "server" || typed === "PUBSUB HELP" ? [] : [CATEGORIES[group] ?? group]),
+    ...flags.filter((flag) => /^(write|admin|blocking)$/.test(flag)),
+    ...Object.entries(belongs).flatMap(([category, isIn]) => (isIn ? category : [])),
+  ];
 }
 
 /** Redis reports shard channels in the place of keys. */
@@ -86,7 +131,7 @@ function infoOf(name: string, table: ReadonlyMap<string, NamedCommand>, protocol
   return array([
     bulk(name),
     integer(command?.arity ?? -2),
-    command ? set(protocol, flagsOf(command)) : none,
+    set(protocol, command ? flagsOf(command).map((flag) => `+${flag}\r\n`) : []),
     ...(command?.keys ?? CHANNELS[name] ?? [0, 0, 0]).map(integer),
     // ACL categories, tips and key specifications.
     ...[none, none, none],
@@ -94,7 +139,7 @@ function infoOf(name: string, table: ReadonlyMap<string, NamedCommand>, protocol
   ]);
 }
 
-function flagsOf(command: NamedCommand): Reply[] {
+function flagsOf(command: NamedCommand): string[] {
   const { kind, needs, typed } = command;
   const { group, syntax = "" } = manualOf(command) ?? {};
   const isOnKeys = kind === "plan" || kind === "view";
@@ -110,7 +155,7 @@ function flagsOf(command: NamedCommand): Reply[] {
     no_auth: needs === "nothing",
     movablekeys: /numkeys|STREAMS/.test(syntax),
   };
-  return Object.entries(flags).flatMap(([flag, isSet]) => (isSet ? `+${flag}\r\n` : []));
+  return Object.entries(flags).flatMap(([flag, isSet]) => (isSet ? flag : []));
 }
 
 /** The arguments that are keys, wherever the syntax puts them. None if they can't be located. */

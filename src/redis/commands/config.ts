@@ -13,7 +13,7 @@ import { syntaxError } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { bulk, map, OK, type Reply, ReplyError } from "../reply.ts";
 import { auditOf } from "./flush.ts";
-import { policyOf } from "./info.ts";
+import { policyOf, resetStatistics } from "./info.ts";
 import { atNode } from "./shapes.ts";
 
 const NOTIFY = "notify-keyspace-events";
@@ -23,6 +23,7 @@ const FIRST_KEY = "0";
 export const CONFIG: Commands = {
   "config|get": atNode(-3, get, { evaluate }),
   "config|set": atNode(-4, set, { needs: "admin", evaluate }),
+  "config|resetstat": atNode(2, resetStatistics, { needs: "admin" }),
 };
 
 async function get(args: Args, { server, protocol }: Client): Promise<Reply> {

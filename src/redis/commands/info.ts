@@ -10,7 +10,7 @@ import { hostnameOf } from "../../base/loopback.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
 import type { Commands, Session } from "../client.ts";
 import type { Args } from "../parser.ts";
-import { array, bulk, type Reply, verbatim } from "../reply.ts";
+import { array, bulk, OK, type Reply, verbatim } from "../reply.ts";
 import { atNode } from "./shapes.ts";
 
 const EVERY_SECTION = ["all", "everything"];
@@ -71,7 +71,10 @@ function sectionsOf({ server, token }: Session): Readonly<Record<string, Fields>
   const { service, clients, counts, channels, maxConnections } = server;
   const status = service.status();
   const stalls = server.stalls();
-  const refusedWrites = status.memory?.refusedWrites ?? 0;
+  const { refusedWrites = 0, ...totals } = sinceReset(totalsOf(server, status), counts.atReset);
+  // A leader also counts the writes that it refused for HTTP clients and other nodes.
+  const errors = new Map(counts.errors);
+  if (refusedWrites > (errors.get("OOM") ?? 0)) errors.set("OOM", refusedWrites);
   const { user, system } = process.cpuUsage();
   return {
     Server: {
@@ -106,16 +109,9 @@ function sectionsOf({ server, token }: Session): Readonly<Record<string, Fields>
         }),
     },
     Stats: {
-      total_connections_received: counts.connections,
-      total_commands_processed: counts.commands,
+      ...totals,
+      total_error_replies: errors.values().reduce((sum, count) => sum + count, 0),
       instantaneous_ops_per_sec: counts.rate.perSecond,
-      total_net_input_bytes: counts.receivedBytes,
-      total_net_output_bytes: counts.sentBytes,
-      rejected_connections: counts.refused,
-      expired_keys: status.memory?.expiredKeys ?? 0,
-      evicted_keys: status.memory?.evictedKeys ?? 0,
-      keyspace_hits: counts.hits,
-      keyspace_misses: counts.misses,
       pubsub_channels: channels.local.channel.size,
       pubsub_patterns: channels.local.pattern.size,
       kvnode_dropped_subscribers: channels.deliveries.dropped,
@@ -125,10 +121,42 @@ function sectionsOf({ server, token }: Session): Readonly<Record<string, Fields>
     Replication: replication(status),
     CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
     Commandstats: commandStats(server),
-    Errorstats: refusedWrites === 0 ? {} : { errorstat_OOM: `count=${refusedWrites}` },
+    Errorstats: Object.fromEntries(
+      errors.entries().map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
+    ),
     Cluster: ofHandshakes.Cluster,
     Keyspace: keyspace(server),
   };
+}
+
+type Totals = Readonly<Record<string, number>>;
+
+/** The figures that CONFIG RESETSTAT sets to zero. */
+function totalsOf({ counts }: Session["server"], { memory }: NodeStatus): Totals {
+  return {
+    total_connections_received: counts.connections,
+    total_commands_processed: counts.commands,
+    total_net_input_bytes: counts.receivedBytes,
+    total_net_output_bytes: counts.sentBytes,
+    rejected_connections: counts.refused,
+    expired_keys: memory?.expiredKeys ?? 0,
+    evicted_keys: memory?.evictedKeys ?? 0,
+    keyspace_hits: counts.hits,
+    keyspace_misses: counts.misses,
+    refusedWrites: memory?.refusedWrites ?? 0,
+  };
+}
+
+function sinceReset(totals: Totals, atReset: Totals): Totals {
+  const since = Object.entries(totals).map(([name, total]) => [name, total - (atReset[name] ?? 0)]);
+  return Object.fromEntries(since);
+}
+
+export function resetStatistics(_: Args, { server }: Session): Reply {
+  server.counts.atReset = totalsOf(server, server.service.status());
+  server.counts.byCommand.clear();
+  server.counts.errors.clear();
+  return OK;
 }
 
 /** As in Redis, `used_memory` is the figure that is compared with `maxmemory`. */
@@ -180,9 +208,11 @@ function describe({ address, synced, watermark, lagMs }: FollowerStatus): string
 }
 
 function commandStats({ counts }: Session["server"]): Fields {
-  const fields = [...counts.byCommand].map(([typed, { calls, ms }]) => [
+  const fields = [...counts.byCommand].map(([typed, { calls, ms, rejected, failed }]) => [
     `cmdstat_${typed.toLowerCase().replace(" ", "|")}`,
-    `calls=${calls},usec=${Math.round(1e3 * ms)},usec_per_call=${((1e3 * ms) / calls).toFixed(2)}`,
+    `calls=${calls},usec=${Math.round(1e3 * ms)},` +
+      `usec_per_call=${((1e3 * ms) / (calls || 1)).toFixed(2)},` +
+      `rejected_calls=${rejected},failed_calls=${failed}`,
   ]);
   return Object.fromEntries(fields);
 }

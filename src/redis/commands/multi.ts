@@ -111,7 +111,11 @@ export function partOfTransaction(commands: Queue["commands"], client: Client): 
   return {
     operations: steps.flatMap((step) => step.operations),
     reply: async (results) => joined([queued, await finish(steps, results, client)]),
-    replyToError: (error) => joined([queued, errorReply(error)]),
+    replyToError(error) {
+      const failure = errorReply(error);
+      client.server.counts.addReply(failure, "EXEC");
+      return joined([queued, failure]);
+    },
   };
 }
 
@@ -138,6 +142,7 @@ async function finish(
     if (run === undefined) replies.push(replyOrError(plan, tests?.ownOf(share) ?? share, client));
     else replies.push(await Promise.try(run, args, client, rewind).catch(afterwards));
     ran?.(command, args, client);
+    client.server.counts.addReply(replies.at(-1) as Reply, command.typed);
     if (slice.over) await slice.next();
   }
   return joinedInSlices(replies);

@@ -42,13 +42,19 @@ export function commandOf(args: Args): NamedCommand {
 
 /** Like `commandOf`, but returns what is wrong instead of throwing. */
 export function findCommand(args: Args): NamedCommand | "unknown" | "arity" {
-  const first = args[0] ?? "";
-  const command =
-    AS_WRITTEN.get(first) ??
-    BY_NAME.get(`${first}|${args[1] ?? ""}`.toLowerCase()) ??
-    BY_NAME.get(first.toLowerCase());
+  const command = lookUp(args);
   if (command === undefined) return "unknown";
   return fitsArity(command, args) ? command : "arity";
+}
+
+/** Finds a command whatever its number of arguments. */
+export function lookUp(args: Args): NamedCommand | undefined {
+  const first = args[0] ?? "";
+  return (
+    AS_WRITTEN.get(first) ??
+    BY_NAME.get(`${first}|${args[1] ?? ""}`.toLowerCase()) ??
+    BY_NAME.get(first.toLowerCase())
+  );
 }
 
 function fitsArity({ arity }: Command, { length }: Args): boolean {

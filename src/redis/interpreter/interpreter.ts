@@ -87,6 +87,7 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
     if (call.script?.sendsSource && !isCompileError(reply)) {
       scripts.cache.add(script, "eval", prefixOf(call.grant));
     }
+    host.ended(reply);
     return { reply, messages: host.messages };
   } catch (error) {
     throw error instanceof BudgetExceeded

@@ -54,6 +54,8 @@ export class ScriptSession implements InScript, ScriptHost {
   readonly #run: ScriptRun;
   readonly #parts: InterpreterParts;
   #loggedLines = 0;
+  /** The latest error of a command. It is not counted yet, because it may end the script. */
+  #error = "";
 
   constructor(run: ScriptRun, parts: InterpreterParts) {
     this.#run = run;
@@ -75,7 +77,18 @@ export class ScriptSession implements InScript, ScriptHost {
     }
     this.view.forgetReads();
     if (this.view.work.writtenBytes > SMALL_BYTES) this.#checkWrites();
-    return toBytes(reply);
+    const bytes = toBytes(reply);
+    if (bytes.startsWith("-")) {
+      this.server.counts.addReply(this.#error);
+      this.#error = bytes;
+    }
+    return bytes;
+  }
+
+  /** An error that the script has not caught is counted as its reply, at the client's node. */
+  ended(reply: string): void {
+    const isUncaught = reply.startsWith(`${this.#error.trimEnd()} script: `);
+    if (!isUncaught) this.server.counts.addReply(this.#error);
   }
 
   permits(args: string[]): boolean | undefined {
