@@ -4,7 +4,7 @@
  */
 
 import type { Socket } from "bun";
-import { systemClock } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
 import { InvariantError } from "../base/invariant.ts";
 import { Scheduler } from "../base/scheduler.ts";
 import type { TextBytes } from "../base/utf8.ts";
@@ -32,31 +32,31 @@ const REPLY_COPIES = 3;
 
 const EVAL = /^eval/i;
 
-const scheduler = Scheduler.of(systemClock);
+/** The connections of a port that received data in this turn, and those with replies to send. */
+export interface Turn {
+  readers: Connection[];
+  writers: Connection[];
+}
 
 export class Connection {
-  /** The connections that received data in this event loop turn, and those with replies to send. */
-  static #readers: Connection[] = [];
-  static #writers: Connection[] = [];
-
   /**
    * Parses all input, then runs all commands, then writes all replies. A system call evicts CPU
    * caches and branch predictions, so grouping the calls is faster.
    */
-  static #readAll(): void {
-    const readers = Connection.#readers;
-    Connection.#readers = [];
+  readonly #readAll = (): void => {
+    const { readers } = this.#turn;
+    this.#turn.readers = [];
     for (const connection of readers) connection.#feedParser();
-    let nowMs = performance.now();
+    let nowMs = this.#clock.nowMs();
     for (const connection of readers) nowMs = connection.#execute(nowMs);
     Connection.#send(readers);
-  }
+  };
 
-  static #writeAll(): void {
-    const writers = Connection.#writers;
-    Connection.#writers = [];
+  readonly #writeAll = (): void => {
+    const { writers } = this.#turn;
+    this.#turn.writers = [];
     Connection.#send(writers);
-  }
+  };
 
   static #send(connections: readonly Connection[]): void {
     for (const connection of connections) connection.#outbox.flush();
@@ -65,6 +65,9 @@ export class Connection {
 
   readonly client: Client;
   readonly #socket: Socket<unknown>;
+  readonly #clock: Clock;
+  readonly #scheduler: Scheduler;
+  readonly #turn: Turn;
   readonly #parser: Parser;
   #outbox: Output;
   readonly #timer: CommandTimer;
@@ -82,8 +85,11 @@ export class Connection {
   #dueAtMs: number | undefined;
 
   /** `done` is called when nothing is left to do. */
-  constructor(socket: Socket<unknown>, server: Server, done: () => void) {
+  constructor(socket: Socket<unknown>, server: Server, turn: Turn, done: () => void) {
     this.#socket = socket;
+    this.#clock = server.clock;
+    this.#scheduler = Scheduler.of(server.clock);
+    this.#turn = turn;
     this.#outbox = new Outbox(this);
     this.#done = done;
     this.#parser = new Parser((bytes, args) => refuseSize(this.client, bytes, args));
@@ -99,7 +105,7 @@ export class Connection {
   received(bytes: Buffer): void {
     if (this.client.quits) return;
     if (this.#chunk !== undefined) this.#feedParser();
-    else if (Connection.#readers.push(this) === 1) setImmediate(Connection.#readAll);
+    else if (this.#turn.readers.push(this) === 1) this.#clock.endOfTurn(this.#readAll);
     this.#chunk = bytes as TextBytes;
     this.#throttle.received(this.#parser.heldBytes + bytes.length);
   }
@@ -130,7 +136,7 @@ export class Connection {
 
   closed(): void {
     this.client.closed = true;
-    this.#abandonAtMs = performance.now() + LEFTOVER_MS;
+    this.#abandonAtMs = this.#clock.nowMs() + LEFTOVER_MS;
     this.#outbox.close();
     this.ended();
   }
@@ -174,7 +180,7 @@ export class Connection {
 
   #resume(): void {
     this.#feedParser();
-    this.#execute(performance.now());
+    this.#execute(this.#clock.nowMs());
     Connection.#send([this]);
   }
 
@@ -185,14 +191,14 @@ export class Connection {
     const nowMs = overflow
       ? this.#refuseAll(overflow)
       : this.#runCommands(startedAtMs, gatheredUnits);
-    scheduler.charge(nowMs - startedAtMs, this.client.account, nowMs);
+    this.#scheduler.charge(nowMs - startedAtMs, this.client.account, nowMs);
     return nowMs;
   }
 
   #refuseAll(overflow: Overflow): number {
-    do this.#busy = !scheduler.admits(this.#proceed, this.client.account);
+    do this.#busy = !this.#scheduler.admits(this.#proceed, this.client.account);
     while (!this.#busy && overflow.step(this.#parser, this.#outbox));
-    return performance.now();
+    return this.#clock.nowMs();
   }
 
   #runCommands(startedAtMs: number, gatheredUnits: number): number {
@@ -211,12 +217,13 @@ export class Connection {
       }
       if (units > GATHERED_UNITS_MAX) {
         this.#busy = true;
-        setImmediate(this.#proceed);
+        this.#clock.endOfTurn(this.#proceed);
         break;
       }
       // A script that waited in the engine instead would keep its place ahead of cheaper ones.
-      const isScript = scheduler.isPaused && !(next instanceof Error) && EVAL.test(next[0] ?? "");
-      if (!scheduler.admits(this.#proceed, client.account, isScript, nowMs)) {
+      const isScript =
+        this.#scheduler.isPaused && !(next instanceof Error) && EVAL.test(next[0] ?? "");
+      if (!this.#scheduler.admits(this.#proceed, client.account, isScript, nowMs)) {
         this.#busy = true;
         break;
       }
@@ -239,7 +246,7 @@ export class Connection {
         client.keyspace.start(reply.operations, this.#waiter, nowMs);
         client.room.isMerged = false;
       }
-      nowMs = performance.now();
+      nowMs = this.#clock.nowMs();
     }
     return nowMs;
   }
@@ -285,20 +292,20 @@ export class Connection {
       this.#dueAtMs = undefined;
     }
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);
-    const nowMs = performance.now();
+    const nowMs = this.#clock.nowMs();
     this.#timer.end(reply, nowMs);
     return nowMs;
   }
 
   readonly #answered = (reply: Reply): void => this.#proceedAt(this.#add(reply), reply.length);
 
-  readonly #proceed = (): void => this.#proceedAt(performance.now(), 0);
+  readonly #proceed = (): void => this.#proceedAt(this.#clock.nowMs(), 0);
 
   #proceedAt(nowMs: number, gatheredUnits: number): void {
     this.#busy = false;
     this.#execute(nowMs, gatheredUnits);
     // Flush after the other writes that the same acknowledgement completed.
-    if (Connection.#writers.push(this) === 1) queueMicrotask(Connection.#writeAll);
+    if (this.#turn.writers.push(this) === 1) queueMicrotask(this.#writeAll);
   }
 
   readonly #waiter: Waiter = {

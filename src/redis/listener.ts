@@ -7,7 +7,7 @@ import { Listeners, PortError } from "../base/listeners.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
 import type { Client, Server } from "./client.ts";
 import { serveClientList } from "./client-list.ts";
-import { Connection } from "./connection.ts";
+import { Connection, type Turn } from "./connection.ts";
 import { Cursors } from "./cursors.ts";
 import { InputMemory } from "./input-memory.ts";
 import type { RedisParts } from "./parts.ts";
@@ -27,6 +27,8 @@ export interface RedisListenerOptions extends RedisParts {
   readonly certificates: Certificates;
   /** How long a connection may stay open without a required TLS handshake or token. */
   readonly idleTimeoutMs: number;
+  /** The simulator has its own sockets. */
+  readonly listen?: typeof Bun.listen;
 }
 
 export class RedisListener {
@@ -34,6 +36,7 @@ export class RedisListener {
   readonly #server: Server;
   readonly #listeners: Listeners<TCPSocketListener<Data>>;
   readonly #connections = new Set<Connection>();
+  readonly #turn: Turn = { readers: [], writers: [] };
 
   /** Starts listening. Throws PortError on failure. */
   constructor(options: RedisListenerOptions) {
@@ -78,7 +81,7 @@ export class RedisListener {
   }
 
   #listen(tls: ServerTls | undefined, reusePort: boolean): TCPSocketListener<Data> {
-    const { host: hostname, port, madeGarbage } = this.#options;
+    const { host: hostname, port, madeGarbage, listen = Bun.listen } = this.#options;
     const { counts } = this.#server;
     const socket: SocketHandler<Data> = {
       open: (opened) => this.#accept(opened, tls === undefined),
@@ -101,7 +104,7 @@ export class RedisListener {
     };
     try {
       const sharing = { reusePort, exclusive: !reusePort };
-      return Bun.listen({
+      return listen({
         hostname,
         port,
         socket,
@@ -126,7 +129,7 @@ export class RedisListener {
     }
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    const connection = new Connection(socket, this.#server, () => {
+    const connection = new Connection(socket, this.#server, this.#turn, () => {
       this.#connections.delete(connection);
       clients.delete(connection.client);
       this.#server.monitors.delete(connection.client);

@@ -5,7 +5,6 @@
 
 import type { Operation } from "../api/operations.ts";
 import { isTouchesTooMuch } from "../api/transaction.ts";
-import { systemClock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import type { Client } from "./client.ts";
@@ -136,7 +135,7 @@ export class Pipeline implements Part {
 
   /** A message may have many subscribers, and may have to wait for a slow node. */
   async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
-    const slice = new TimeSlice(systemClock);
+    const slice = new TimeSlice(this.#client.server.clock);
     const replies: Reply[] = [];
     for (const [at, part] of this.#parts.entries()) {
       try {

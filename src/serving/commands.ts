@@ -1,7 +1,6 @@
 /** What Redis commands need on every node. A leader runs them even without a Redis port. */
 
 import type { KvService } from "../api/service.ts";
-import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { EVENT_FLAGS_KEY } from "../engine/key-events.ts";
@@ -30,7 +29,8 @@ export interface CommandParts extends Pick<RedisParts, "stalls" | "version" | "d
 /** `server` is for the Redis port, and `interpreter` for the node's engines. */
 export function createCommands(options: CommandParts) {
   const { settings, service, node, peers, logger, stalls, version, durable } = options;
-  const parts = { ...settings, peers, logger, clock: systemClock };
+  const { clock } = node;
+  const parts = { ...settings, peers, logger, clock };
   const channels = new Channels(parts);
   const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
   const notifier = new Notifier({ ...parts, channels, storedFlags });
@@ -38,6 +38,7 @@ export function createCommands(options: CommandParts) {
   const server = {
     service,
     peers,
+    clock,
     stalls,
     version,
     durable,
@@ -64,9 +65,9 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
     groupChanged(group);
     discovery.check();
   };
-  const close = systemClock.every(CHECK_EVERY_MS, () => {
+  const close = node.clock.every(CHECK_EVERY_MS, () => {
     peers.probe();
-    server.counts.sample(performance.now());
+    server.counts.sample(node.clock.nowMs());
     channels.dropIfIsolated();
     discovery.check();
   });

@@ -1,7 +1,6 @@
 /** MULTI, EXEC and WATCH. They run as one transaction, with the watched keys as preconditions. */
 
 import type { Condition } from "../../api/transaction.ts";
-import { systemClock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import { madeProgress } from "../../base/progress.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -131,7 +130,7 @@ async function finish(
     ({ plan, tests }, index) => (tests ?? plan).changesIn?.(shares[index] ?? []) ?? NO_CHANGES,
   );
   const rewind = new Rewind(changes.flat());
-  const slice = new TimeSlice(systemClock);
+  const slice = new TimeSlice(client.server.clock);
   const replies: Reply[] = [`*${steps.length}\r\n`];
   // In order, because both a script's reply and PUBLISH send messages.
   for (const [index, { command, args, plan, tests }] of steps.entries()) {
