@@ -29,6 +29,8 @@ export const RULES = {
   clock: "a TTL rests on a recent clock that is committed or in the same batch",
   once: "a request with an idempotency key is applied at most once, and never after it is voided",
   forwarded: "a forwarded write is applied at most once, and gets the reply of that application",
+  abandoned: "a write does not outlive its client at a node that was frozen, cut off or leaderless",
+  served: "while a quorum is connected, every client that keeps trying is served",
   expiry: "a key with a TTL expires on time and never early, even across elections",
   downtime: "TTLs run while the group is down, and one wrong wall clock expires nothing early",
   evicted: "only a key with a committed TTL is evicted",

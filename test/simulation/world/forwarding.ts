@@ -1,6 +1,6 @@
 /** Forwarding between the members of a simulated group, over real call links. */
 import type { LeaderForward } from "../../../src/api/forward-port.ts";
-import type { Writes } from "../../../src/api/service.ts";
+import type { KvService } from "../../../src/api/service.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import type { Network } from "../../../src/links/network.ts";
 import type { Node } from "../../../src/replication/node.ts";
@@ -13,7 +13,7 @@ export function startForwarding(
   node: Node,
   network: Network,
   failed: (stack: unknown) => void,
-): Writes {
+): KvService {
   const { clock, settings } = node;
   // A call that times out leaves time for a retry.
   const timeoutMs = settings.replicationTimeoutMs / 2;

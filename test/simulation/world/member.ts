@@ -3,7 +3,7 @@
  * once members change.
  */
 
-import type { Writes } from "../../../src/api/service.ts";
+import type { KvService } from "../../../src/api/service.ts";
 import { MembershipCheck } from "../../../src/replication/membership-check.ts";
 import { Node } from "../../../src/replication/node.ts";
 import type { NodeSettings } from "../../../src/replication/options.ts";
@@ -21,7 +21,7 @@ import { createTraceLogger } from "./trace-logger.ts";
 export interface SimulatedProcess extends Process {
   readonly node: Node;
   readonly service: GroupService;
-  readonly forwarding: Writes;
+  readonly forwarding: KvService;
 }
 
 /** The parts of the world that a member uses. */

@@ -14,6 +14,7 @@ import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../suppor
 import { CollectionChecks } from "../../collections/checks.ts";
 import type { Site } from "../../collections/sites.ts";
 import { COLLECTION_KEYS } from "../../collections/workload.ts";
+import { ConnectedClients, drawConnected } from "../../connected/clients.ts";
 import { createStream } from "../../draw.ts";
 import { ForwardedClients } from "../../forwarded/clients.ts";
 import type { LoggedOperation } from "../../invariants/operation-log.ts";
@@ -59,6 +60,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   /** The collections are in partition 0. */
   readonly collections: CollectionChecks;
   readonly forwarded: ForwardedClients;
+  readonly connected: ConnectedClients<WorkerMachine>;
   readonly decisions: Decisions;
   /** Called with every response that the controller sends. */
   readonly answerListeners: ((answer: HeartbeatAnswer) => void)[] = [];
@@ -95,6 +97,11 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     this.forwarded = new ForwardedClients(this, (name, at) =>
       keyOf(name, at % partitions, partitions),
     );
+    this.connected = new ConnectedClients(this, {
+      count: drawConnected(seed),
+      servedBy: ({ worker: { node, service, directory } }) => ({ node, service, directory }),
+      keyOf: (client) => keyOf(`c${client}`, 0, partitions),
+    });
     this.decisions = new Decisions((rule, message) => this.broken(rule, message));
     this.machines = Array.from({ length: workers }, (_, slot) => new WorkerMachine(this, slot));
     this.controller = new ControllerMachine(this, workers);
@@ -128,7 +135,9 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
 
   /** Whether the key belongs to a workload that has its own checks. */
   isCheckedElsewhere(key: string): boolean {
-    return this.collections.keys.includes(key) || this.forwarded.keys.includes(key);
+    return [this.collections, this.forwarded, this.connected].some(({ keys }) =>
+      keys.includes(key),
+    );
   }
 
   watchOf(key: string): StateWatch {

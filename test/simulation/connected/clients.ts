@@ -1,0 +1,103 @@
+/** The clients with Redis connections of a group or cluster, and the check of their liveness. */
+import { between, chance, createStream } from "../draw.ts";
+import type { NodeMachine, Process } from "../world/machine.ts";
+import type { ProcessOf, SimulatedWorld } from "../world/simulated-world.ts";
+import { AbandonedWrites } from "./abandoned-writes.ts";
+import { ConnectedClient } from "./client.ts";
+import { openPort, type Port, type Served } from "./port.ts";
+
+/** The fraction of runs that have these clients. */
+const SHARE = Number(process.env.CONNECTED_SHARE ?? 0);
+/** While a quorum is connected, every client is served within this time. */
+export const SERVED_WITHIN_MS = 30_000;
+const LOOK_EVERY_MS = 50;
+
+interface ObservedWorld<M extends NodeMachine> extends SimulatedWorld<M> {
+  readonly observers: ((process: ProcessOf<M>) => void)[];
+}
+
+export interface ConnectedOptions<M extends NodeMachine> {
+  readonly count: number;
+  servedBy(process: ProcessOf<M>): Served;
+  /** The key of each client. */
+  keyOf(client: number): string;
+}
+
+/** How many of these clients the run has. */
+export function drawConnected(seed: number): number {
+  const random = createStream(seed, "connected parameters");
+  return chance(random, SHARE) ? between(random, 2, 4) : 0;
+}
+
+export class ConnectedClients<M extends NodeMachine = NodeMachine> {
+  readonly keys: readonly string[];
+  readonly #world: ObservedWorld<M>;
+  readonly #options: ConnectedOptions<M>;
+  readonly #ports = new Map<Process, Port>();
+  #clients: ConnectedClient[] = [];
+
+  constructor(world: ObservedWorld<M>, options: ConnectedOptions<M>) {
+    this.#world = world;
+    this.#options = options;
+    this.keys = Array.from({ length: options.count }, (_, client) => options.keyOf(client));
+  }
+
+  /** The first call opens the Redis ports. Clients keep their connections after `stop`. */
+  start(): void {
+    if (this.#clients.length < this.keys.length) this.#create();
+    for (const client of this.#clients) client.isWorking = true;
+  }
+
+  stop(): void {
+    for (const client of this.#clients) client.isWorking = false;
+  }
+
+  /**
+   * Runs until each client has a new write acknowledged. The caller keeps a quorum connected, and
+   * has done so since `sinceMs`. `situation` completes the sentence that reports a violation.
+   */
+  expectServed(situation: string, { sinceMs = Number.NaN, withinMs = SERVED_WITHIN_MS } = {}) {
+    const world = this.#world;
+    const nowMs = world.clock.nowMs();
+    const unserved = () => this.#clients.filter(({ servedAtMs }) => servedAtMs < nowMs);
+    const overdue = () =>
+      unserved().find(
+        ({ servedAtMs }) => world.clock.nowMs() - Math.max(servedAtMs, sinceMs || nowMs) > withinMs,
+      );
+    world.pollUntil(() => unserved().length === 0 || overdue() !== undefined, 2 * withinMs);
+    const late = overdue();
+    if (late === undefined) return;
+    const what = `the client of ${late.key} was not served for ${Math.round(withinMs)} ms`;
+    world.broken("served", `${what} ${situation}: ${late.lastFailure}`);
+  }
+
+  #create(): void {
+    const world = this.#world;
+    const abandoned = new AbandonedWrites(world, this.keys);
+    const ports = () => world.processes.map((process) => this.#portOf(process));
+    let names = 0;
+    const parts = {
+      world,
+      abandoned,
+      portOf: ({ process }: NodeMachine) => process && this.#portOf(process as ProcessOf<M>),
+      nextName: () => `<w${names++}>`,
+    };
+    ports();
+    world.observers.push((process) => abandoned.stepped(this.#portOf(process)));
+    world.listeners.push((message, from) => abandoned.sent(message, from));
+    world.clock.every(LOOK_EVERY_MS, () => {
+      for (const port of ports()) abandoned.look(port);
+    });
+    this.#clients = this.keys.map(
+      (key) => new ConnectedClient(parts, createStream(world.parameters.seed, key), key),
+    );
+    for (const client of this.#clients) void client.run();
+  }
+
+  #portOf(process: ProcessOf<M>): Port {
+    const port =
+      this.#ports.get(process) ?? openPort(this.#world, process, this.#options.servedBy(process));
+    this.#ports.set(process, port);
+    return port;
+  }
+}

@@ -1,0 +1,26 @@
+/** What the connected clients need to know about a group. */
+import { groupDirectory } from "../../../src/routing/peers/directory.ts";
+import type { Member } from "../world/member.ts";
+import type { World } from "../world/world.ts";
+import { ConnectedClients, drawConnected } from "./clients.ts";
+
+export function connectToGroup(world: World): ConnectedClients<Member> {
+  const { seed, oldProtocolNodes } = world.parameters;
+  return new ConnectedClients(world, {
+    // Protocol 3 forwards over HTTP, which is not simulated.
+    count: oldProtocolNodes > 0 ? 0 : drawConnected(seed),
+    servedBy: ({ node, forwarding }) => {
+      return { node, service: forwarding, directory: groupDirectory(node) };
+    },
+    keyOf: (client) => `c${client}`,
+  });
+}
+
+/** Whether the other voters have a write quorum, and also elect a leader if they need one. */
+export function canDoWithout({ leader, parameters }: World, member: Member): boolean {
+  const { quorum, roster } = leader?.node.group ?? {};
+  if (quorum === undefined || roster === undefined) return false;
+  const others = roster.voterAddresses.filter((address) => address !== member.address).length;
+  const canElect = parameters.failoverMs !== undefined && quorum.writes > 0;
+  return others > quorum.writes && (member.process !== leader || canElect);
+}

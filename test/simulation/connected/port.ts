@@ -1,0 +1,69 @@
+/** The real Redis port and Sentinel discovery of a simulated process, on simulated sockets. */
+import type { SocketHandler } from "bun";
+import type { KvService } from "../../../src/api/service.ts";
+import { SlowLog } from "../../../src/api/slow-log.ts";
+import { silentLogger } from "../../../src/base/log.ts";
+import { readSettings } from "../../../src/config/read-settings.ts";
+import type { GroupNodeSettings } from "../../../src/config/settings.ts";
+import { RedisListener } from "../../../src/redis/listener.ts";
+import type { Node } from "../../../src/replication/node.ts";
+import type { Directory } from "../../../src/routing/peers/directory.ts";
+import { Mesh } from "../../../src/routing/peers/mesh.ts";
+import type { Certificates } from "../../../src/security/certificates.ts";
+import { createCommands, watchGroup } from "../../../src/serving/commands.ts";
+import type { Process } from "../world/machine.ts";
+import type { SimulatedWorld } from "../world/simulated-world.ts";
+
+const ENV = { REDIS_PORT: "6379", MAX_MEMORY: "1GiB" };
+export const DEFAULTS = readSettings({ env: ENV }).settings as GroupNodeSettings;
+const NO_TLS = { server: undefined, onRenewal() {} } as unknown as Certificates;
+
+/** What a member of a group or a worker serves its Redis clients with. */
+export interface Served {
+  readonly node: Node;
+  readonly service: KvService;
+  readonly directory: Directory;
+}
+
+export interface Port extends Served {
+  readonly process: Process;
+  /** What the runtime would call for each event of a socket. */
+  readonly handler: SocketHandler<unknown>;
+}
+
+export function openPort(world: SimulatedWorld, process: Process, served: Served): Port {
+  const { clock, name } = process;
+  const error = (event: string, fields?: object) =>
+    world.unexpectedError(name, `${event} ${JSON.stringify(fields)}`);
+  const role = served.service.partitioned ? { role: "worker" } : {};
+  const settings = { ...DEFAULTS, ...served.node.settings, ...role } as GroupNodeSettings;
+  const parts = {
+    ...served,
+    settings,
+    clock,
+    logger: { ...silentLogger, error },
+    stalls: () => ({ count: 0, totalMs: 0, longestMs: 0 }),
+    version: "simulated",
+    durable: world.parameters.durable,
+  };
+  const peers = new Mesh({ ...parts, network: world.network.endpoint(process) });
+  const { server } = createCommands({ ...parts, peers });
+  let handler: unknown;
+  const listen = (options: { socket: unknown }) => {
+    handler = options.socket;
+    return { port: server.port };
+  };
+  new RedisListener({
+    ...settings,
+    ...parts,
+    ...server,
+    slowLog: new SlowLog(Number.POSITIVE_INFINITY, clock),
+    meter: { writeAcknowledged() {}, writeFailed() {} },
+    madeGarbage() {},
+    access: undefined,
+    certificates: NO_TLS,
+    listen: listen as unknown as typeof Bun.listen,
+  });
+  watchGroup(served.node, server);
+  return { ...served, process, handler: handler as Port["handler"] };
+}
