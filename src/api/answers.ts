@@ -32,6 +32,8 @@ export interface Confirmed {
   readonly required: number;
   /** The node that handled the write. */
   readonly node: string;
+  /** True if `node` answered a forwarded write from the record of an earlier attempt. */
+  readonly replayed?: boolean | undefined;
 }
 
 /** The response to a write. */

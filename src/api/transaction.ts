@@ -159,6 +159,8 @@ export interface TransactionAnswer {
   readonly span?: Span | undefined;
   /** The node that handled the request, if it was forwarded. */
   readonly node?: string | undefined;
+  /** Set if an earlier attempt made the writes, perhaps at another leader. */
+  readonly replayed?: true;
 }
 
 /** A request whose response was lost. */

@@ -192,7 +192,7 @@ export class TransactionRequest implements Request {
     assignVersion(results, earlier === undefined ? outcome.version : earlier.version);
     if (earlier !== undefined) {
       const { version, required } = earlier;
-      this.#answer.resolve({ version, results, acks: required, required });
+      this.#answer.resolve({ version, results, acks: required, required, replayed: true });
     } else if (this.#wrote) {
       const { version, acks, required } = outcome;
       this.#answer.resolve({ version, results, acks, required });

@@ -1,5 +1,7 @@
 /** Preconditions, batches, retries and read-your-writes in a partitioned cluster. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import { FrameError } from "../../src/base/codec.ts";
+import { ANSWER } from "../../src/engine/wire.ts";
 import { call } from "../support/call.ts";
 import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
 
@@ -38,6 +40,16 @@ describe("on any worker", () => {
     for (const { body: settles } of settled) {
       expect(settles).toEqual({ outcome: "applied", version: body.version });
     }
+  });
+
+  test("a write whose reply was lost between the workers is marked as replayed", async () => {
+    const { primary, replicas } = placesOf(cluster, "twice");
+    const add = () => call("PATCH", `${replicas[0]!.url}/kv/twice`, { add: 1 });
+    expect((await add()).body).not.toHaveProperty("replayed");
+    using _ = spyOn(ANSWER, "read").mockImplementationOnce(() => {
+      throw new FrameError("the reply is damaged");
+    });
+    expect((await add()).body).toMatchObject({ value: 2, node: primary.id, replayed: true });
   });
 
   test("the keys of a batch share a partition through their hash tag", async () => {

@@ -4,7 +4,7 @@ import { type TransactionAnswer, transactionOf } from "../../src/api/transaction
 import type { Entry } from "../../src/entries/entry.ts";
 
 /** An acknowledged put, or a delete that wrote a tombstone. */
-export interface WriteAnswer extends Pick<TransactionAnswer, "acks" | "required" | "node"> {
+export interface WriteAnswer extends Omit<TransactionAnswer, "version" | "results" | "span"> {
   readonly entry: Entry;
 }
 
@@ -47,6 +47,6 @@ export function removeAnswerOf(key: string, answer: TransactionAnswer): RemoveAn
   return { existed: result?.existed === true, entry, ...countsOf(answer) };
 }
 
-function countsOf({ acks, required, node }: TransactionAnswer) {
-  return { acks, required, ...(node !== undefined && { node }) };
+function countsOf({ acks, required, node, replayed }: TransactionAnswer) {
+  return { acks, required, ...(node !== undefined && { node }), ...(replayed && { replayed }) };
 }

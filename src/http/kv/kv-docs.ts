@@ -104,6 +104,7 @@ export const CONFIRMED = {
   acks: whole(3, "The number of followers that have stored the write so far."),
   required: whole(3, "The write quorum that applied to this write."),
   node: text("leader", "The node that handled the write."),
+  replayed: rare(flag(true, "`node` answered from the record of an earlier forwarded attempt.")),
 };
 
 const BYTES = Type.Unsafe({

@@ -24,7 +24,13 @@ import {
 import { parseBody } from "../request/json-body.ts";
 import { keyReaderOf } from "../request/key-encoding.ts";
 import { keyOfPath } from "../request/path.ts";
-import { conditionsOf, hasPreconditions, onceOf, requestIdOf } from "../request/preconditions.ts";
+import {
+  conditionsOf,
+  hasPreconditions,
+  IDEMPOTENCY_KEY,
+  onceOf,
+  requestIdOf,
+} from "../request/preconditions.ts";
 import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
 import { keyField, quote, SMALL_RESPONSE_BYTES, writtenText } from "../response/answers.ts";
@@ -80,7 +86,7 @@ export function transactions(parts: HttpParts) {
     if (result === undefined) throw new Error("one operation has one result");
     return writtenText(
       `{${keyField(key)},${valueField(result)},"version":${versionText(result.version)}` +
-        `${ttlField(result)},${confirmed(answer)}}`,
+        `${ttlField(result)},${confirmed(answer, request)}}`,
     );
   }
 
@@ -95,7 +101,7 @@ export function transactions(parts: HttpParts) {
     const answer = await writes.execute(transaction, parts.slow.timingOf(request));
     const { version, results } = answer;
     const head = `{"version":${versionText(version)},"results":[`;
-    const tail = `],${confirmed(answer)}}`;
+    const tail = `],${confirmed(answer, request)}}`;
     const units = results.reduce((sum, { value = "" }) => sum + value.length, 0);
     if (units > STREAMED_UNITS) return streamMembers(results, { head, member: resultText, tail });
     return writtenText(head + results.map(resultText).join(",") + tail);
@@ -175,7 +181,9 @@ export function createKeyWrites(parts: HttpParts) {
         : putOf(keyOf(url), await readBody(request, limits));
     const answer = await executeOne(request, parts, operation, databaseIn(url));
     const version = versionText(answer.version);
-    return writtenText(`{${keyField(operation.key)},"version":${version},${confirmed(answer)}}`);
+    return writtenText(
+      `{${keyField(operation.key)},"version":${version},${confirmed(answer, request)}}`,
+    );
   }
 
   function putOf(key: string, body: string): Operation {
@@ -196,7 +204,7 @@ export function createKeyWrites(parts: HttpParts) {
     const earlier = tombstone === undefined || hasPreconditions(request) ? null : tombstone;
     const version = versionText(answer.version ?? earlier);
     return writtenText(
-      `{${keyField(key)},"version":${version},"existed":${existed},${confirmed(answer)}}`,
+      `{${keyField(key)},"version":${version},"existed":${existed},${confirmed(answer, request)}}`,
     );
   }
 
@@ -211,6 +219,10 @@ function keyOf(url: string): string {
 /** Returns the formatter of the fields that end every write's response. */
 function createConfirmed({ service }: HttpParts) {
   const ownNode = quote(service.nodeId);
-  return ({ acks, required, node }: TransactionAnswer) =>
-    `"acks":${acks},"required":${required},"node":${node === undefined ? ownNode : quote(node)}`;
+  return ({ acks, required, node, replayed }: TransactionAnswer, { headers }: Request) => {
+    const name = node === undefined ? ownNode : quote(node);
+    // Every retry with an idempotency key must get the same response as the first request.
+    const mark = replayed && !headers.has(IDEMPOTENCY_KEY) ? ',"replayed":true' : "";
+    return `"acks":${acks},"required":${required},"node":${name}${mark}`;
+  };
 }

@@ -73,7 +73,7 @@ const CONDITIONS = ["If-Match", "If-None-Match"];
 
 const IF_MATCH = "if-match";
 const IF_NONE_MATCH = "if-none-match";
-const IDEMPOTENCY_KEY = "idempotency-key";
+export const IDEMPOTENCY_KEY = "idempotency-key";
 
 /** A version as clients write it. */
 export const VERSION_FORM = /^\d+\.\d+$/;

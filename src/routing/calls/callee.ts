@@ -7,6 +7,7 @@ import { KvError } from "../../base/errors.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
 import { LongWork } from "../../base/long-work.ts";
+import { levelMaxOf } from "../../links/builds.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
@@ -70,6 +71,7 @@ export class Callee {
       link,
       clock: options.clock,
       from,
+      levelMax: levelMaxOf(from),
       isCallerWorking: () => LongWork.of(options.clock).isWorking(from.instance),
       slowLog: options.slowLog,
       run(method, request, timing) {

@@ -18,6 +18,8 @@ export const SILENCE_MS = 60_000;
 
 export interface IncomingCallsOptions extends Omit<IncomingWaitsOptions, "errorOf" | "reply"> {
   readonly from: CallingNode;
+  /** The highest feature level that the caller supports. */
+  readonly levelMax: number;
   readonly slowLog: SlowLog | undefined;
   /** Runs a call. It may throw synchronously. */
   run(method: Method, request: unknown, timing: Timing | undefined): unknown;
@@ -155,7 +157,7 @@ export class IncomingCalls implements LinkEvents {
     }
     if (reply.kind === "served" || reply.kind === "failed") this.#waits.answered();
     else if (reply.kind !== "stopping") this.#unanswered -= 1;
-    writeReply(to, reply);
+    writeReply(to, reply, this.#options.levelMax);
     return true;
   }
 

@@ -5,6 +5,7 @@
  */
 
 import type { Receipt } from "../../api/slot.ts";
+import type { TransactionAnswer } from "../../api/transaction.ts";
 import type { Wait, WaitAnswer } from "../../api/wait.ts";
 import {
   type ByteReader,
@@ -18,7 +19,7 @@ import {
 import { errorIn, type KvError } from "../../base/errors.ts";
 import { tryParse } from "../../base/json-text.ts";
 import { ANSWER, WAIT } from "../../engine/wire.ts";
-import { METHODS, type Method } from "./methods.ts";
+import { EXECUTE, METHODS, type Method } from "./methods.ts";
 
 /** The most calls on one link that have been sent but not answered. */
 export const UNANSWERED_MAX = 1_024;
@@ -33,6 +34,8 @@ const SILENCE_MS = { min: 100, max: 3_600_000 };
 const WAIT_ANSWER = optional(ANSWER);
 const RECEIPT = fields<Receipt>({ partition: COUNT, slot: NAME, serial: COUNT });
 
+/** A replayed answer to `execute`, for callers that support feature level 3. */
+const REPLAYED = 250;
 /** A receipt, from feature level 2 on. It has no number and no reply. */
 const RECEIVED = 251;
 /** A wait, or its answer. */
@@ -108,10 +111,12 @@ export function readCall(from: ByteReader): (Invocation & { readonly id: number 
   return { id, method, request: method.request.read(from) };
 }
 
-export function writeReply(to: ByteWriter, reply: Reply): void {
+/** `levelMax` is the highest feature level that the caller supports. */
+export function writeReply(to: ByteWriter, reply: Reply, levelMax: number): void {
   to.count(reply.id);
   if (reply.kind === "answer") {
-    to.byte(reply.method.tag);
+    const isReplayed = reply.method === EXECUTE && (reply.answer as TransactionAnswer).replayed;
+    to.byte(isReplayed && levelMax >= 3 ? REPLAYED : reply.method.tag);
     reply.method.answer.write(to, reply.answer);
   } else if (reply.kind === "served") {
     to.byte(WAITS);
@@ -135,6 +140,10 @@ export function readReply(from: ByteReader, node: string): Reply {
   if (tag === WAITS) {
     const answer = WAIT_ANSWER.read(from);
     return { kind: "served", id, answer: answer && { ...answer, node } };
+  }
+  if (tag === REPLAYED) {
+    const answer = { ...ANSWER.read(from), node, replayed: true };
+    return { kind: "answer", id, method: EXECUTE, answer };
   }
   const method = methodOf(tag);
   return { kind: "answer", id, method, answer: method.servedBy(method.answer.read(from), node) };

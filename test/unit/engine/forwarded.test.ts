@@ -23,7 +23,8 @@ test("the next leader repeats the answer, although the precondition no longer ho
   const old = new ManualLeader();
   const answer = await old.finish(first(old));
   const next = new ManualLeader(old.replica);
-  expect(await retry(next)).toEqual(answer);
+  expect(answer.replayed).toBeUndefined();
+  expect(await retry(next)).toEqual({ ...answer, replayed: true });
   expect(next.batches).toEqual([]);
 });
 

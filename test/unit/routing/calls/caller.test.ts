@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { TransactionAnswer } from "../../../../src/api/transaction.ts";
 import { KvError, refusal } from "../../../../src/base/errors.ts";
+import { instanceOf } from "../../../../src/links/builds.ts";
 import { WINDOW_BYTES } from "../../../../src/routing/calls/batch-stream.ts";
 import { OLD_FOR_MS } from "../../../../src/routing/calls/caller.ts";
 import { IDLE_MS, REDIAL_MS, TRUSTED_MS } from "../../../../src/routing/calls/outgoing-calls.ts";
@@ -52,6 +53,21 @@ describe("a call", () => {
     expect(second).toMatchObject({ answer: { acks: 2, node: "callee" } });
     slow.resolve({ ...DONE, acks: 3 });
     expect(await world.outcome(first)).toMatchObject({ answer: { acks: 3, node: "callee" } });
+  });
+
+  test.each([
+    [2, undefined],
+    [3, true],
+  ])("learns of a replay only if its node can read that (level %d)", async (level, replayed) => {
+    const world = new CallWorld();
+    Object.assign(world.node.hello, { instance: instanceOf("caller", level) });
+    world.startCallee();
+    world.serve = async () => ({ ...DONE, replayed: true });
+    const sent = await world.outcome(world.caller.execute(TO, put("k")));
+    expect<unknown>(sent).toEqual({
+      kind: "answer",
+      answer: { ...DONE, node: "callee", replayed },
+    });
   });
 
   test("may have an answer that is larger than a frame", async () => {
