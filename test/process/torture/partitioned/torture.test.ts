@@ -91,12 +91,12 @@ test("without disks, only one worker loses its data at a time", () => {
 });
 
 describe("the acknowledgement check", () => {
-  const answer = (node: string, version: string, value: string): Answered => {
+  const answer = (node: string, version: string, value: string, replayed?: true): Answered => {
     const times = { invokedAtMs: 1, returnedAtMs: 2 };
     const operation = { client: 1, key: "a", kind: "write", value, outcome: "ok" } as const;
-    return { operation: { ...operation, ...times }, status: 200, body: bodyOf(node, version) };
+    const body = JSON.stringify({ node, version, replayed });
+    return { operation: { ...operation, ...times }, status: 200, body };
   };
-  const bodyOf = (node: string, version: string) => JSON.stringify({ node, version });
 
   test("requires unique versions", () => {
     const acknowledgers = new Acknowledgers(1);
@@ -105,18 +105,11 @@ describe("the acknowledgement check", () => {
     expect(acknowledgers.note(answer("w2", "2.2", "z"))).toContain("two writes of version 2.2");
   });
 
-  test("lets a successor answer only the writes that were in flight", () => {
+  test("lets a second worker answer in a generation only with a replay", () => {
     const acknowledgers = new Acknowledgers(1);
-    const note = (node: string, version: string, invokedAtMs: number) => {
-      const { operation, ...rest } = answer(node, version, "x");
-      const times = { invokedAtMs, returnedAtMs: invokedAtMs + 5 };
-      return acknowledgers.note({ ...rest, operation: { ...operation, ...times } });
-    };
-    expect(note("w1", "1.1", 0)).toBeUndefined();
-    expect(note("w1", "1.2", 10)).toBeUndefined();
-    expect(note("w2", "1.3", 20)).toBeUndefined();
-    expect(note("w2", "1.4", 21)).toBeUndefined();
-    expect(note("w2", "1.5", 30)).toContain("w1 and w2");
+    expect(acknowledgers.note(answer("w2", "1.2", "y", true))).toBeUndefined();
+    expect(acknowledgers.note(answer("w1", "1.1", "x"))).toBeUndefined();
+    expect(acknowledgers.note(answer("w2", "1.3", "z"))).toContain("w1 and w2");
   });
 });
 
