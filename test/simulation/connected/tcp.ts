@@ -39,6 +39,7 @@ export class TcpConnection {
     this.#socket = {
       ...Object.fromEntries(ignored.map((name) => [name, () => {}])),
       remoteAddress: path.ip,
+      localAddress: "10.0.1.1",
       write: (bytes: string | Buffer) => {
         this.#reply(bytes.toString());
         return Buffer.byteLength(bytes);
