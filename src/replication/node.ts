@@ -324,6 +324,13 @@ export class Node {
     this.#stopping = true;
     const isIdle = () => this.#groups.values().every(({ leader }) => leader?.busy !== true);
     await poll(this.clock, isIdle, { timeoutMs });
+    // A write that needs no follower completes with the next commit, however slow the disk is.
+    const isStoring = ({ leader }: Group) =>
+      leader?.quorum.writes === 0 &&
+      leader.busy &&
+      leader.pendingCount > 0 &&
+      !this.journal.failure;
+    await poll(this.clock, () => !this.#groups.values().some(isStoring), {});
   }
 
   /** Closes all links and stops writing to storage. */

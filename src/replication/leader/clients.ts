@@ -32,6 +32,8 @@ import type { SendingParts } from "./sender.ts";
 
 /** The interval of the sweep while any request is waiting. */
 const SWEEP_EVERY_MS = 20;
+/** A sweep that is this late follows a stall. */
+const STALL_MS = 100;
 
 export class Clients implements Proposer {
   readonly replica: Replica;
@@ -60,7 +62,10 @@ export class Clients implements Proposer {
     this.downtime = parts.leaderClock;
     this.reads = new Reads(parts);
     this.quorumChange = new QuorumChange(parts);
-    this.handover = new Handover(clock, () => leader.pendingCount > 0);
+    this.handover = new Handover(clock, {
+      busy: () => leader.pendingCount > 0,
+      isAlone: () => this.#isAlone,
+    });
     this.memory = new GroupMemory(parts);
     this.engine = parts.createEngine(this);
     this.memory.start(this.engine.evictor);
@@ -215,17 +220,29 @@ export class Clients implements Proposer {
     }
   }
 
-  #scheduleSweep(): void {
-    this.#cancelSweep ??= this.#parts.clock.after(SWEEP_EVERY_MS, () => this.#sweep());
+  /** Whether everything that is pending completes with this node's next commit, however late. */
+  get #isAlone(): boolean {
+    const { leader, host } = this.#parts;
+    const { writes, membership } = leader.quorum;
+    return writes === 0 && membership?.outgoing === undefined && host.storageFailure === undefined;
   }
 
-  #sweep(): void {
+  #scheduleSweep(): void {
+    if (this.#cancelSweep !== undefined) return;
+    const dueMs = this.#timeouts.nowMs() + SWEEP_EVERY_MS;
+    this.#cancelSweep = this.#parts.clock.after(SWEEP_EVERY_MS, () => this.#sweep(dueMs));
+  }
+
+  #sweep(dueMs: number): void {
     this.#cancelSweep = undefined;
     const { leader, replicationTimeoutMs } = this.#parts;
     const nowMs = this.#timeouts.nowMs();
-    this.markIndeterminate("timed out", leader.expired(nowMs - replicationTimeoutMs));
-    this.reads.expire(nowMs);
-    this.engine.expire(nowMs);
+    if (!this.#isAlone) {
+      this.markIndeterminate("timed out", leader.expired(nowMs - replicationTimeoutMs));
+      this.reads.expire(nowMs);
+    }
+    // After a stall, the requests that are queued behind that commit get their turn first.
+    if (!this.#isAlone || nowMs - dueMs < STALL_MS) this.engine.expire(nowMs);
     this.quorumChange.expire(nowMs);
     if (this.busy || this.quorumChange.busy) {
       this.#scheduleSweep();

@@ -19,16 +19,22 @@ export function slowDiskAllowanceMs(disk: DiskStatus | undefined): number {
   return disk?.slow === true ? Math.min(ALLOWANCE_MS_MAX, COMMITS * disk.commitMs) : 0;
 }
 
+interface Writes {
+  /** Whether any accepted write is still uncommitted. */
+  busy(): boolean;
+  /** Whether they need only this node's disk. They are then awaited without a time limit. */
+  isAlone(): boolean;
+}
+
 export class Handover {
   readonly #clock: Clock;
-  readonly #busy: () => boolean;
+  readonly #writes: Writes;
   readonly #waiting: (() => void)[] = [];
   #resumesAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `busy` returns whether any accepted write is still uncommitted. */
-  constructor(clock: Clock, busy: () => boolean) {
+  constructor(clock: Clock, writes: Writes) {
     this.#clock = clock;
-    this.#busy = busy;
+    this.#writes = writes;
   }
 
   /** Whether the leader must reject writes right now. */
@@ -42,8 +48,10 @@ export class Handover {
     const allowanceMs = slowDiskAllowanceMs(disk);
     this.#resumesAtMs = ownClockOf(this.#clock).nowMs() + RESUME_AFTER_MS + allowanceMs;
     this.#waiting.push(drained);
-    if (this.#busy()) {
-      sharedClockOf(this.#clock).after(HANDOVER_MS + allowanceMs, () => this.#notify());
+    if (this.#writes.busy()) {
+      sharedClockOf(this.#clock).after(HANDOVER_MS + allowanceMs, () => {
+        if (!this.#writes.isAlone()) this.#notify();
+      });
     } else {
       this.#notify();
     }
@@ -51,7 +59,7 @@ export class Handover {
 
   /** Must be called whenever pending writes may have been committed. */
   check(): void {
-    if (this.#waiting.length > 0 && !this.#busy()) {
+    if (this.#waiting.length > 0 && !this.#writes.busy()) {
       this.#notify();
     }
   }

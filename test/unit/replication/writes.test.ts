@@ -1,6 +1,8 @@
 /** The three outcomes of a write: acknowledged, refused and indeterminate. */
 import { describe, expect, test } from "bun:test";
+import { transactionOf } from "../../../src/api/transaction.ts";
 import { list } from "../../../src/base/words.ts";
+import type { Node } from "../../../src/replication/node.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
@@ -132,6 +134,32 @@ describe("an indeterminate write", () => {
     await group.clock.advance(10);
     group.resume(1);
     expect(await group.outcome(write)).toMatchObject({ acks: 2 });
+  });
+});
+
+describe("a leader without followers that is paused before its commit", () => {
+  const sequels = {
+    serves: () => {},
+    drains: (node: Node) => node.drain(1_500).then(() => node.stop()),
+    "hands over": (node: Node) => node.handOver(2_000),
+  };
+
+  test.each(Object.entries(sequels))("acknowledges its writes while it %s", async (_, goOn) => {
+    const group = await cluster({ followers: 0, writeQuorum: 0, failoverMs: 2_000 });
+    const write = group.write("key", "1");
+    void goOn(group.leader.node);
+    group.clock.skip(60_000);
+    expect(await group.outcome(write)).toMatchObject({ acks: 0, required: 0 });
+  });
+
+  test("answers the requests that wait for that commit", async () => {
+    const group = await cluster({ followers: 0, writeQuorum: 0 });
+    const { service } = group.leader;
+    const add = () => service.execute(transactionOf({ do: "add", key: "n", by: 1 }));
+    const answers = Promise.all([add(), add(), service.readLinearizable("n")]);
+    group.clock.skip(60_000);
+    await group.outcome(answers);
+    expect(service.readLocal("n")?.value).toBe("2");
   });
 });
 
