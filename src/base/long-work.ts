@@ -18,7 +18,13 @@ const REPORT_LASTS_MS = 3 * REPORT_EVERY_MS;
 export const EXCUSED_MS_MAX = 180_000;
 const PEERS_MAX = 1_000;
 
-/** Time passes between long commands, so that a series of them does not hide a failed peer. */
+/** After a long turn, a peer needs this long to answer what the node has only now sent or read. */
+const ANSWER_MS = 500;
+/** A message that is read this close to a long turn may have arrived at any time during it. */
+const BACKLOG_MS = 50;
+/** Each takes 100 ms on `ownClock`, so these cover more than the longest silence on a link. */
+const TURNS_KEPT = 64;
+
 const OWN_RATES = { idle: 1, blocked: 0, settling: 1 / 4 };
 /** Not 0, so that every request ends even if some node is always working. */
 const SHARED_RATE = 1 / 100;
@@ -73,6 +79,12 @@ class SlowedClock implements TimeoutClock {
   }
 }
 
+/** The start of a long turn on `ownClock`, and how much time that had left out before. */
+interface LongTurn {
+  readonly atMs: number;
+  readonly skippedMs: number;
+}
+
 export class LongWork {
   static readonly #ofClock = new WeakMap<TimeoutClock, LongWork>();
 
@@ -96,6 +108,10 @@ export class LongWork {
   readonly #clock: TimeoutClock;
   /** When each peer last reported progress, on `ownClock`. */
   readonly #reportedAtMs = new Map<string, number>();
+  /** The latest long turns, oldest first. */
+  #turns: readonly LongTurn[] = [];
+  /** When the last of them ended, on the underlying clock. */
+  #unblockedAtMs = Number.NEGATIVE_INFINITY;
   #phase: WorkPhase = "idle";
   #peersWorkUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -110,6 +126,12 @@ export class LongWork {
   }
 
   enter(phase: WorkPhase): void {
+    if (this.#phase === "blocked") {
+      this.#unblockedAtMs = this.#clock.nowMs();
+    } else if (phase === "blocked") {
+      const turn = { atMs: this.ownClock.nowMs(), skippedMs: this.ownClock.skippedMs() };
+      this.#turns = [...this.#turns, turn].slice(-TURNS_KEPT);
+    }
     this.#phase = phase;
     this.ownClock.slow(OWN_RATES[phase]);
     if (phase === "idle") this.sharedClock.slow(SHARED_RATE, this.#peersWorkUntilMs);
@@ -142,6 +164,35 @@ export class LongWork {
     if (peer === undefined) return heardAtMs;
     return Math.max(heardAtMs, Math.min(this.reportedAtMs(peer), heardAtMs + EXCUSED_MS_MAX));
   }
+
+  /**
+   * How long a peer has been silent since this time on `ownClock`. Of this node's long turns, only
+   * the longest is left out, so that a series of them hides no failure. So is the last one, until
+   * the node has read its links again.
+   */
+  silentMs(aliveAtMs: number): number {
+    const turnsMs = this.#turnsMsSince(aliveAtMs + BACKLOG_MS);
+    const isUnread = this.#clock.nowMs() - this.#unblockedAtMs < ANSWER_MS;
+    if (isUnread || this.#phase === "blocked") turnsMs.pop();
+    return this.ownClock.nowMs() - aliveAtMs + sumOf(turnsMs) - Math.max(0, ...turnsMs);
+  }
+
+  /** How long ago a message may have arrived that was read at this time on `ownClock`. */
+  ageMsMax(readAtMs: number): number {
+    return this.ownClock.nowMs() - readAtMs + sumOf(this.#turnsMsSince(readAtMs - BACKLOG_MS));
+  }
+
+  /** What `ownClock` has left out for each long turn since then, including its settling. */
+  #turnsMsSince(sinceMs: number): number[] {
+    const turns = this.#turns.filter(({ atMs }) => atMs >= sinceMs);
+    return turns.map(
+      ({ skippedMs }, at) => (turns[at + 1]?.skippedMs ?? this.ownClock.skippedMs()) - skippedMs,
+    );
+  }
+}
+
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((sum, each) => sum + each, 0);
 }
 
 /** See `LongWork.ownClock`. */

@@ -3,7 +3,8 @@
  * connections, HTTP requests, forwarded calls and watchers. The work that does not fit waits for a
  * later turn, so heartbeats and replication are delayed by at most one job.
  *
- * Time stands still within a turn of the simulator, so a slice never ends there.
+ * After a slow job, those that may be slow too wait for a short *pause*, and for as long as the
+ * node *holds* them back for a failover.
  */
 import type { Clock } from "./clock.ts";
 import { SLICE_MS } from "./time-slice.ts";
@@ -18,6 +19,8 @@ const SLOW_MS = 100;
 const PAUSE_MS_MAX = 250;
 /** The time after which an account's use counts half, and its slow job is forgotten. */
 const HALF_LIFE_MS = 1_000;
+/** A hold applies to the clients that have had a slow job within this time. */
+const HOLD = { remembersMs: 60_000, checkEveryMs: 20 };
 /**
  * A flood starts when a request has waited this long, behind this many slow runs of its own kind.
  * From then on the wait alone gets such requests refused, until there has been none for a while.
@@ -40,8 +43,8 @@ export class Account {
   }
 
   /** Whether its last slow job ended after this time, or shortly before it. */
-  wasSlow(atMs: number): boolean {
-    return atMs - this.#slowAtMs < HALF_LIFE_MS;
+  wasSlow(atMs: number, withinMs = HALF_LIFE_MS): boolean {
+    return atMs - this.#slowAtMs < withinMs;
   }
 
   isFlooded(sinceMs: number, nowMs: number): boolean {
@@ -88,6 +91,8 @@ export class Scheduler {
 
   /** Called after each turn that has used up its slice, with the time that it took. */
   onBusyTurn: ((spentMs: number) => void) | undefined;
+  /** Whether no slow job may start, given the time that the last one took. */
+  holds: ((slowMs: number) => boolean) | undefined;
   readonly #clock: SchedulerClock;
   readonly #waiting = new Map<() => void, Wait & { mayBeSlow: boolean }>();
   readonly #kinds = new Map<string, Account>();
@@ -95,14 +100,18 @@ export class Scheduler {
   #endsAtMs: number | undefined;
   #unchargedJobs = 0;
   #pausedAtMs: number | undefined;
+  #slowMs = 0;
+  #holdCheckedAtMs = Number.NEGATIVE_INFINITY;
+  /** If a slow job starts during a hold, as on a new connection, then any job may be slow. */
+  #hold: { readonly sinceMs: number; isTotal: boolean } | undefined;
 
   private constructor(clock: SchedulerClock) {
     this.#clock = clock;
   }
 
-  /** Whether the jobs that may be slow have to wait, because one has just ended. */
+  /** Whether the jobs that may be slow have to wait. */
   get isPaused(): boolean {
-    return this.#pausedAtMs !== undefined;
+    return this.#pausedAtMs !== undefined || this.#hold !== undefined;
   }
 
   /** The account of a script or command, for the requests whose client is not known. */
@@ -125,7 +134,8 @@ export class Scheduler {
     isScript = false,
     nowMs = this.#clock.nowMs(),
   ): boolean {
-    const mayBeSlow = isScript || account?.wasSlow(this.#pausedAtMs ?? nowMs) === true;
+    const isHeld = account?.wasSlow(nowMs, HOLD.remembersMs) === true && this.#isHolding(nowMs);
+    const mayBeSlow = isScript || isHeld || account?.wasSlow(this.#pausedAtMs ?? nowMs) === true;
     if (this.hasTime(nowMs) && !(mayBeSlow && this.isPaused)) {
       if (account === undefined) this.#unchargedJobs += 1;
       return true;
@@ -148,6 +158,7 @@ export class Scheduler {
 
   /** Whether this turn's slice has time left. */
   hasTime(nowMs = this.#clock.nowMs()): boolean {
+    if (this.#hold?.isTotal) return false;
     if (this.#endsAtMs !== undefined) {
       return nowMs < this.#endsAtMs && this.#unchargedJobs < UNCHARGED_JOBS_MAX;
     }
@@ -175,7 +186,7 @@ export class Scheduler {
   /** Records a job that has just ended. */
   charge(spentMs: number, account?: Account, nowMs = this.#clock.nowMs()): void {
     account?.add(spentMs, nowMs);
-    if (spentMs < SLOW_MS || this.isPaused) return;
+    if (spentMs < SLOW_MS || this.#pausedAtMs !== undefined) return;
     // A heartbeat and its acknowledgment need several turns, which must not all be this long.
     this.#pausedAtMs = nowMs;
     const jobMs = Math.min(spentMs, 2 * PAUSE_MS_MAX);
@@ -187,14 +198,39 @@ export class Scheduler {
     });
   }
 
+  #isHolding(nowMs: number): boolean {
+    if (this.#hold === undefined && nowMs - this.#holdCheckedAtMs >= HOLD.checkEveryMs) {
+      this.#checkHold();
+    }
+    return this.#hold !== undefined;
+  }
+
+  readonly #checkHold = (): void => {
+    this.#holdCheckedAtMs = this.#clock.nowMs();
+    if (this.holds?.(this.#slowMs)) {
+      this.#hold ??= { sinceMs: this.#holdCheckedAtMs, isTotal: false };
+      this.#clock.after(HOLD.checkEveryMs, this.#checkHold);
+    } else {
+      this.#hold = undefined;
+      this.hasTime();
+    }
+  };
+
   readonly #resume = (): void => {
     this.#pausedAtMs = undefined;
     this.hasTime();
   };
 
   readonly #renew = (): void => {
-    const overMs = this.#clock.nowMs() - (this.#endsAtMs as number);
-    if (overMs >= 0) this.onBusyTurn?.(SLICE_MS + overMs);
+    const startedAtMs = (this.#endsAtMs as number) - SLICE_MS;
+    const spentMs = this.#clock.nowMs() - startedAtMs;
+    if (spentMs >= SLICE_MS) this.onBusyTurn?.(spentMs);
+    // This goes by the turn, because some jobs are never charged, such as HTTP requests.
+    if (spentMs >= SLOW_MS) {
+      this.#slowMs = spentMs;
+      if (this.#hold === undefined) this.#checkHold();
+      else this.#hold.isTotal ||= startedAtMs >= this.#hold.sinceMs;
+    }
     this.#endsAtMs = undefined;
     this.#unchargedJobs = 0;
     if (this.#waiting.size > 0) void this.#wake();

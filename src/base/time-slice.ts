@@ -2,8 +2,6 @@
  * Splits long work into slices by elapsed time, so that requests and heartbeats are served in
  * between. A count of items is no substitute, because an item may cost a microsecond or ten
  * milliseconds.
- *
- * Time stands still within a turn of the simulator, so a slice never ends there.
  */
 import type { Clock } from "./clock.ts";
 

@@ -155,9 +155,9 @@ export class LinkPool {
   }
 
   /** Called every 500 ms to close connections that were silent for too long and ping the others. */
-  tick(): void {
+  tick(unreadMs = 0): void {
     for (const pooled of [...this.#kept.values()]) {
-      pooled.connection.tick();
+      pooled.connection.tick(unreadMs);
     }
   }
 

@@ -112,6 +112,11 @@ export class PeerConnection {
     return this.#roundTripsMs.length === 0 ? undefined : minOf(this.#roundTripsMs);
   }
 
+  /** See LongWork.aliveAtMs. */
+  get aliveAtMs(): number {
+    return this.#work.aliveAtMs(this.peer?.instance, this.#lastHeardMs);
+  }
+
   start(): void {
     this.#dial();
   }
@@ -172,14 +177,14 @@ export class PeerConnection {
 
   /**
    * Called every 500 ms. Reconnects if the peer was silent for too long, and otherwise pings it.
+   * The node may not have read its links for the last `unreadMs`.
    */
-  tick(): void {
+  tick(unreadMs = 0): void {
     const { silenceMs } = this.#options;
     if (this.connected && this.peer !== undefined && this.#rejectsOutdated(this.peer)) {
       return;
     }
-    const aliveAtMs = this.#work.aliveAtMs(this.peer?.instance, this.#lastHeardMs);
-    if (this.#link !== undefined && this.#nowMs() - aliveAtMs > silenceMs) {
+    if (this.#link !== undefined && this.#work.silentMs(this.aliveAtMs) - unreadMs > silenceMs) {
       const isNarrow = this.#greeted && !this.connected;
       if (isNarrow) this.#options.refusals?.note(this.address, TOO_NARROW);
       this.#link.close(isNarrow ? TOO_NARROW : `silent for more than ${silenceMs} ms`);

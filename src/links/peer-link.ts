@@ -88,6 +88,11 @@ export class PeerLink implements Subscriber {
     return this.#pooled?.connection.disk;
   }
 
+  /** See LongWork.aliveAtMs. */
+  get aliveAtMs(): number {
+    return this.#pooled?.connection.aliveAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
   /** The connection's fastest recent round trip in ms; undefined before the first. */
   get roundTripMs(): number | undefined {
     return this.#pooled?.connection.roundTripMs;
@@ -181,10 +186,10 @@ export class PeerLink implements Subscriber {
       return;
     }
     const work = LongWork.of(this.#options.pool.parts.clock);
-    const nowMs = work.ownClock.nowMs();
     if (connection.confirmedBytes >= unanswered.sentBytes) {
-      unanswered.receivedMs ??= nowMs;
-      if (nowMs - work.aliveAtMs(this.peer?.instance, unanswered.receivedMs) > SILENCE_MAX_MS) {
+      unanswered.receivedMs ??= work.ownClock.nowMs();
+      const aliveAtMs = work.aliveAtMs(this.peer?.instance, unanswered.receivedMs);
+      if (work.silentMs(aliveAtMs) > SILENCE_MAX_MS) {
         this.#options.pool.check(this.address);
         this.#suspend(BACKOFF_FIRST_MS);
       }

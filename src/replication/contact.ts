@@ -3,7 +3,7 @@
  * store from a node that no longer receives writes, so the node has to end the watch.
  */
 import { KvError } from "../base/errors.ts";
-import { ownClockOf } from "../base/long-work.ts";
+import { LongWork, ownClockOf } from "../base/long-work.ts";
 import type { GroupView } from "./election/hosts.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 
@@ -25,7 +25,7 @@ export class Contact {
       return false;
     }
     const { clock, failoverMs = 0 } = this.#state.options;
-    return ownClockOf(clock).nowMs() - this.#lostAtMs >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
+    return LongWork.of(clock).silentMs(this.#lostAtMs) >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
   }
 
   check(): void {

@@ -74,12 +74,12 @@ export class InboundLinks {
     };
   }
 
-  /** Called periodically to close links that have been silent for too long, or are outdated. */
-  tick(): void {
+  /** Closes links that are silent for too long, or outdated. See PeerConnection.tick. */
+  tick(unreadMs: number): void {
     const { groups, silenceMs } = this.#options;
-    const latestMs = this.#work.ownClock.nowMs() - silenceMs;
-    for (const { link, hello, lastHeardMs } of this.#inbound) {
-      if (this.#work.aliveAtMs(hello?.instance, lastHeardMs) < latestMs) {
+    for (const inbound of this.#inbound) {
+      const { link, hello } = inbound;
+      if (this.#silentMs(inbound) - unreadMs > silenceMs) {
         link.close(`silent for more than ${silenceMs} ms`);
       } else if (hello !== undefined && this.#rejectsOutdated(link, hello)) {
         link.close("the peer runs an older kvnode");
@@ -87,6 +87,12 @@ export class InboundLinks {
         for (const group of groups.values()) group.peerWorks(link);
       }
     }
+  }
+
+  /** See LongWork.aliveAtMs. */
+  aliveAtMs(link: Link): number {
+    const inbound = this.#inbound.values().find((each) => each.link === link);
+    return this.#work.aliveAtMs(inbound?.hello?.instance, inbound?.lastHeardMs ?? LEFT);
   }
 
   /** The disk of the node that advertises this address, if it is connected and reports it. */
@@ -196,10 +202,15 @@ export class InboundLinks {
     }
   }
 
+  #silentMs({ hello, lastHeardMs }: InboundLink): number {
+    const aliveAtMs = this.#work.aliveAtMs(hello?.instance, lastHeardMs);
+    return this.#work.silentMs(aliveAtMs);
+  }
+
   #closed(inbound: InboundLink, reason: string): void {
     this.#inbound.delete(inbound);
-    const { link, hello, lastHeardMs } = inbound;
-    const aliveAtMs = this.#work.aliveAtMs(hello?.instance, lastHeardMs);
+    const { link, hello } = inbound;
+    const aliveAtMs = this.#work.ownClock.nowMs() - this.#silentMs(inbound);
     let led = false;
     for (const group of this.#options.groups.values()) {
       led = group.linkClosed(link, aliveAtMs) || led;

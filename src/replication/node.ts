@@ -20,7 +20,9 @@ import {
 import { type Cancel, type Clock, poll } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
+import { ownClockOf } from "../base/long-work.ts";
 import { randomId } from "../base/random.ts";
+import { Scheduler } from "../base/scheduler.ts";
 import { Builds, instanceOf } from "../links/builds.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
@@ -38,11 +40,14 @@ import { REMOVED } from "./membership/roster.ts";
 import { Memory } from "./memory.ts";
 import type { Environment, GroupOptions, LabSettings, NodeSettings } from "./options.ts";
 import { Pace } from "./pace.ts";
+import { Urgency } from "./urgency.ts";
 
 /** The group number in a cluster without partitions. */
 const ONLY_GROUP = 0;
 /** The interval of the periodic work on groups and links. */
 const TICK_EVERY_MS = 500;
+/** A tick that is later than this follows a stall. */
+const LATE_MS = 50;
 
 export interface NodeParts extends Environment {
   readonly settings: NodeSettings;
@@ -92,6 +97,9 @@ export class Node {
   dialed: (address: string) => void = () => {};
   readonly #lostLeader: LostLeader;
   readonly #leaderless = new Leaderless();
+  readonly #urgency: Urgency;
+  /** On `ownClock`, which leaves out the stalls that LongWork knows about. */
+  #tickedAtMs = 0;
   #stopTicking: Cancel = () => {};
   #stopping = false;
 
@@ -145,6 +153,12 @@ export class Node {
         this.dialed(dialer);
       },
       acceptors: this.acceptors,
+    });
+    this.#urgency = new Urgency({
+      groups: this.#groups,
+      clock: parts.clock,
+      failoverMs: settings.failoverMs,
+      aliveAtMs: (link) => this.#inbound.aliveAtMs(link),
     });
     const hasLeader = () => (this.group.leader ?? this.group.follower.leadership) !== undefined;
     const crashed = (peer: string) => this.group.peerCrashed(peer);
@@ -298,6 +312,7 @@ export class Node {
   }
 
   start(): void {
+    Scheduler.of(this.clock).holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
     this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {
       group.start();
@@ -385,15 +400,20 @@ export class Node {
   }
 
   #tick(): void {
+    // After a stall, a timer may fire before the input of that time is read.
+    const gapMs = ownClockOf(this.clock).nowMs() - this.#tickedAtMs;
+    const unreadMs = gapMs > TICK_EVERY_MS + LATE_MS ? gapMs : 0;
+    this.#tickedAtMs += gapMs;
     if (this.disk.tick(this.clock.nowMs())) this.#groups.values().next().value?.storeRecord();
     for (const group of this.#groups.values()) {
       group.tick();
     }
     this.configRevert.tick();
     this.memory.tick();
-    this.#pool.tick();
+    this.#urgency.check();
+    this.#pool.tick(unreadMs);
     this.#lookForLeader();
-    this.#inbound.tick();
+    this.#inbound.tick(unreadMs);
   }
 }
 

@@ -3,7 +3,7 @@
 import type { Assignment } from "../../api/assignment.ts";
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import { ownClockOf } from "../../base/long-work.ts";
+import { LongWork } from "../../base/long-work.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { hasNeverVoted } from "../../entries/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
@@ -134,9 +134,10 @@ export class LeaderRole {
     }
     const works = leader.reachesQuorum && storageFailure === undefined;
     this.#manual &&= !works;
-    const nowMs = ownClockOf(options.clock).nowMs();
+    const work = LongWork.of(options.clock);
+    const nowMs = work.ownClock.nowMs();
     this.#shortSinceMs = works || this.#manual ? undefined : (this.#shortSinceMs ?? nowMs);
-    if (nowMs - (this.#shortSinceMs ?? nowMs) >= options.failoverMs) {
+    if (work.silentMs(this.#shortSinceMs ?? nowMs) >= options.failoverMs) {
       options.logger.warn("leader.gave_up", { epoch: generationOf(leader.epoch) });
       this.stepDown();
     }

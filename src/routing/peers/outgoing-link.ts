@@ -150,7 +150,7 @@ export class OutgoingLink {
     const work = this.#work;
     // Until the peer has said who it is, any report may be from it.
     const peer = this.confirmed ? undefined : (this.#greeted?.instance ?? work.lastReporter);
-    const quietMs = work.ownClock.nowMs() - work.aliveAtMs(peer, this.#quietSinceMs);
+    const quietMs = work.silentMs(work.aliveAtMs(peer, this.#quietSinceMs));
     if (this.confirmed) {
       if (quietMs >= IDLE_MS) this.close("no longer needed");
     } else if (!this.#waits) {
