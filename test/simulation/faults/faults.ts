@@ -1,6 +1,7 @@
 /** Injects the faults of a group or cluster, each at its own rate, and heals them at the end. */
 import { untilNextMs } from "../draw.ts";
 import type { Machine, NodeMachine } from "../world/machine.ts";
+import { busyFault } from "./busy.ts";
 import { halves, off, oneWay, pairs } from "./cut-patterns.ts";
 import { FaultInjector, type InjectorOptions } from "./injector.ts";
 import { TargetedFaults, type Targeting } from "./targeted.ts";
@@ -72,6 +73,7 @@ export abstract class Faults<M extends NodeMachine = NodeMachine> {
       diskFull: () => injector.fillDisk(victims.anyRunning()),
       slowDisk: () => injector.slowDisk(victims.anyRunning()),
       pause: () => injector.pause(victims.anyRunning()),
+      busy: busyFault(injector),
       clockJump: () => injector.clockJump(victims.anyRunning()),
       breakLinks: () => injector.breakLinks(),
       cutHalves: () => injector.cut(halves(random, slots), "network split in two"),

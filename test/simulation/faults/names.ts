@@ -24,6 +24,8 @@ export const FAULTS = {
   slowDisk: { perSecond: 0.5, needsDisk: true },
   /** SIGSTOP, then SIGCONT. */
   pause: { perSecond: 1 },
+  /** One long command or a stream of slow requests; see busy.ts. */
+  busy: { perSecond: 1 },
   /** One node's clock jumps forward or changes speed. */
   clockJump: { perSecond: 1 },
   /** Some links close, and one end notices late. */

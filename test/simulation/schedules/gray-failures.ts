@@ -1,4 +1,4 @@
-/** Schedules in which a node works, but lags far behind or has a slow disk. */
+/** Schedules in which a node works, but lags far behind, is busy or has a slow disk. */
 import type { LoggedOperation } from "../invariants/operation-log.ts";
 import type { Stage } from "./stage.ts";
 
@@ -104,6 +104,17 @@ export function allDisksSlow(stage: Stage): void {
   writeFor(stage, DETECTION_MS / 2);
   if (!stage.leads(0) || stage.epochOf(0) !== epoch) {
     stage.world.broken("slow", "leadership moved although no disk was much faster");
+  }
+}
+
+/** Both followers serve slow reads, and the leader's machine vanishes. */
+export function busyFollowers(stage: Stage): void {
+  const { world } = stage;
+  for (const slot of [1, 2]) stage.keepBusy(slot, { commandMs: 500, clients: 2 });
+  stage.pass(2_000);
+  stage.at(0).kill("machine");
+  if (!world.pollUntil(() => world.leader !== undefined, 3_500)) {
+    world.broken("busy", "slow reads delay the failover by more than one of them");
   }
 }
 

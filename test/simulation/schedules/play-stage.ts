@@ -5,11 +5,12 @@
  */
 
 import type { Clients } from "../clients.ts";
+import { keepBusy, type Load } from "../faults/busy.ts";
 import type { ForwardedClients } from "../forwarded/clients.ts";
 import type { Kind, LedgerRequest } from "../forwarded/ledger.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
 import { formatRoutes, type Route } from "../world/cuts.ts";
-import type { Machine, NodeMachine } from "../world/machine.ts";
+import type { Machine, NodeMachine, Process } from "../world/machine.ts";
 import { NOWHERE } from "../world/names.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
@@ -103,6 +104,13 @@ export abstract class PlayStage<World extends StagedWorld, Name> {
     const set = (ms: number) => disk && Object.assign(disk.conditions, { syncMs: ms });
     set(syncMs);
     return this.#untilHealed(`the disk of ${id} takes ${syncMs} ms per commit`, () => void set(0));
+  }
+
+  /** Sends slow requests to the node until the schedule ends. */
+  keepBusy(name: Name, load: Load): { readonly commands: number } {
+    const busy = keepBusy(this.world, this.at(name).process as Process, load);
+    this.heals.push(busy.end);
+    return busy;
   }
 
   /** Makes this node's hostname resolve to another node, or to none. */

@@ -37,7 +37,7 @@ test("every injected bug has a schedule that detects it", () => {
 
 const RULES = [
   ...["backwards", "held", "lost", "linearizable", "equal", "batch", "calm", "downtime"],
-  ...["prefers", "order", "collection", "settled", "blocked", "forwarded"],
+  ...["busy", "prefers", "order", "collection", "settled", "blocked", "forwarded"],
 ];
 
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {

@@ -26,6 +26,8 @@ export class ProcessGate {
   readonly #events: GateEvents;
   #held: (() => void)[] = [];
   #stops = 0;
+  /** How many of the stops come from `spend`. */
+  #spends = 0;
   #alive = true;
   #draining = false;
   #busyUntilMs = 0;
@@ -42,6 +44,11 @@ export class ProcessGate {
   /** Alive and not paused. */
   get running(): boolean {
     return this.#alive && this.#stops === 0;
+  }
+
+  /** Paused from outside, which unlike its own work stops its other threads too. */
+  get frozen(): boolean {
+    return this.#stops > this.#spends;
   }
 
   /** The shared-clock time that this process has reached, including time spent on its disk. */
@@ -77,8 +84,12 @@ export class ProcessGate {
   /** Blocks the process for `ms`. Call it within a step; the rest of that step happens later. */
   spend(ms: number): void {
     this.#busyUntilMs = this.nowMs + ms;
+    this.#spends += 1;
     this.stop();
-    this.#clock.at(this.#busyUntilMs, () => this.resume());
+    this.#clock.at(this.#busyUntilMs, () => {
+      this.#spends -= 1;
+      this.resume();
+    });
   }
 
   /** Stops the process permanently. */

@@ -18,6 +18,7 @@ export const FAULTS = {
   slowDisk: { perSecond: 0.4, needsDisk: true },
   /** SIGSTOP, then SIGCONT. The worker receives a read as soon as it resumes. */
   pause: { perSecond: 0.8 },
+  busy: { perSecond: 0.6 },
   clockJump: { perSecond: 0.7 },
   breakLinks: { perSecond: 1 },
   /** One worker's hostname resolves to another worker. */

@@ -1,4 +1,4 @@
-/** Schedules in which a worker works, but lags far behind or has a slow disk. */
+/** Schedules in which a worker works, but lags far behind, is busy or has a slow disk. */
 import type { ClusterStage } from "./stage.ts";
 
 /** The successor has no link to A yet. Opening one takes several commits, while writes wait. */
@@ -34,4 +34,23 @@ export function slowPrimary(stage: ClusterStage): void {
   heal();
   stage.whileWriting("BC", () => stage.pass(DETECTION_MS), WRITE_EVERY_MS);
   expectPrimary("A", 2);
+}
+
+/** A is kept through a long command. When it vanishes, the others take over despite slow reads. */
+export function busyWorkers(stage: ClusterStage): void {
+  const { world } = stage;
+  const { generation } = stage.decided;
+  const commandMs = 2_000;
+  stage.pass(2_000);
+  stage.keepBusy("A", { commandMs: 12_000, clients: 0 });
+  for (const letter of "BC") stage.keepBusy(letter, { commandMs, clients: 2 });
+  stage.pass(15_000);
+  if (stage.decided.generation > generation || !stage.isFollowedBy("A", "BC")) {
+    world.broken("busy", "a worker that reports progress was taken for failed");
+  }
+  stage.at("A").kill("machine");
+  world.runUntil(() => stage.decided.generation > generation, 10_000);
+  if (!world.runUntil(() => stage.leads("B") || stage.leads("C"), 2 * commandMs + 1_000)) {
+    world.broken("busy", "slow reads delay the election of the new primary");
+  }
 }
