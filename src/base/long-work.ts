@@ -3,6 +3,7 @@
  * timeouts that leave that time out. Without such work they show the time of the underlying clock.
  * Only timeouts may use them, never TTLs or anything that safety depends on.
  */
+import { maxOf } from "./arrays.ts";
 import type { Cancel, Clock } from "./clock.ts";
 
 export type TimeoutClock = Pick<Clock, "nowMs" | "after">;
@@ -174,7 +175,7 @@ export class LongWork {
     const turnsMs = this.#turnsMsSince(aliveAtMs + BACKLOG_MS);
     const isUnread = this.#clock.nowMs() - this.#unblockedAtMs < ANSWER_MS;
     if (isUnread || this.#phase === "blocked") turnsMs.pop();
-    return this.ownClock.nowMs() - aliveAtMs + sumOf(turnsMs) - Math.max(0, ...turnsMs);
+    return this.ownClock.nowMs() - aliveAtMs + sumOf(turnsMs) - maxOf(turnsMs, 0);
   }
 
   /** How long ago a message may have arrived that was read at this time on `ownClock`. */
