@@ -7,7 +7,12 @@ import { type LoggedOperation, nameOf } from "./operation-log.ts";
 import type { Rule } from "./violation.ts";
 
 /** The newest entry that a node has held for a key; on its disk, if it has one. */
-export type HeldAt = (slot: number, key: string, sinceMs: number) => Entry | "lost" | undefined;
+export type HeldAt = (
+  slot: number,
+  key: string,
+  sinceMs: number,
+  isReplay: boolean,
+) => Entry | "lost" | undefined;
 
 export interface AcknowledgementsOptions {
   readonly nodes: number;
@@ -34,10 +39,9 @@ export class Acknowledgements {
   came(leader: string, operation: Pick<LoggedOperation, "invokedAtMs">, answer: WriteAnswer): void {
     const { broken, nodes } = this.#options;
     const { entry, acks, required } = answer;
-    const known = this.#leaders.get(entry.epoch);
-    if (known === undefined) {
-      this.#leaders.set(entry.epoch, leader);
-    } else if (known !== leader) {
+    // A replay repeats the answer of the process that ran the write, which may be another one.
+    const known = answer.replayed ? leader : this.#leaders.getOrInsert(entry.epoch, leader);
+    if (known !== leader) {
       broken(
         "leaders",
         `${known} and ${leader} both acknowledged writes in epoch ${entry.epoch}`,
@@ -45,7 +49,7 @@ export class Acknowledgements {
       );
     }
     const slots = Array.from({ length: nodes }, (_, slot) => slot);
-    const holders = slots.filter((slot) => this.#holds(slot, entry, operation.invokedAtMs));
+    const holders = slots.filter((slot) => this.#holds(slot, answer, operation.invokedAtMs));
     if (acks < required || holders.length < required + 1) {
       const { key, value, epoch, sequence } = entry;
       const what = `${nameOf(value)} of ${epoch}.${sequence}`;
@@ -58,8 +62,8 @@ export class Acknowledgements {
   }
 
   /** A node that lost its disk after the write started may have held the entry until then. */
-  #holds(slot: number, entry: Entry, sinceMs: number): boolean {
-    const held = this.#options.heldAt(slot, entry.key, sinceMs);
+  #holds(slot: number, { entry, replayed }: WriteAnswer, sinceMs: number): boolean {
+    const held = this.#options.heldAt(slot, entry.key, sinceMs, replayed === true);
     return held === "lost" || (held !== undefined && compareVersions(held, entry) >= 0);
   }
 }

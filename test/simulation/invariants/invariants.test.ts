@@ -121,6 +121,22 @@ describe("the visible-state checker", () => {
     expect(broken).toEqual(["backwards"]);
   });
 
+  test.each([
+    [true, []],
+    [false, ["backwards"]],
+  ] as const)("lets a restart lose a write only if it was replayed (%p)", (isReplayed, rules) => {
+    const { broken, show, acknowledged, invoke, log, watch } = setUp();
+    const older = at(1, 1, acknowledged());
+    const pending = invoke("write");
+    show(0, older);
+    show(0, at(1, 2, pending.value));
+    watch.died(0);
+    if (isReplayed) watch.replayed(pending);
+    log.returned(pending, "ok");
+    show(0, older);
+    expect(broken).toEqual([...rules]);
+  });
+
   test("reports an older value under a newer version", () => {
     const { broken, show, acknowledged } = setUp();
     const [older, newer] = [acknowledged(), acknowledged()];

@@ -40,6 +40,8 @@ interface KeyState {
   forgotten: boolean;
   /** The process that showed this entry has died. */
   died: boolean;
+  /** The last write that a process showed, still unanswered, when it died. */
+  pendingAtDeath?: LoggedOperation | undefined;
   /** The replica was replaced, and the new one may never have received earlier tombstones. */
   renewed: boolean;
 }
@@ -61,6 +63,7 @@ export class StateWatch {
   readonly #seen = new Set<LoggedOperation>();
   /** Forwarded writes that several leaders have applied. */
   readonly #repeated = new Set<LoggedOperation>();
+  readonly #replayed = new Set<LoggedOperation>();
   /** The delete that created each tombstone, if known. */
   readonly #removals = new Map<string, LoggedOperation>();
 
@@ -98,14 +101,16 @@ export class StateWatch {
   }
 
   /** Called when a node's process dies. Unacknowledged writes may disappear with it. */
-  died(slot: number, { mayBeRetried = false } = {}): void {
+  died(slot: number): void {
     for (const state of this.#states[slot] ?? []) {
       state.died = true;
-      // The next leader may acknowledge a write that never reached this node's disk.
-      if (mayBeRetried && state.writer && state.writer.outcome === undefined) {
-        state.writer = { ...state.writer, outcome: "unknown" };
-      }
+      if (state.writer?.outcome === undefined) state.pendingAtDeath = state.writer;
     }
+  }
+
+  /** Called when a leader answers this write from the record of an earlier attempt. */
+  replayed(writer: LoggedOperation): void {
+    this.#replayed.add(writer);
   }
 
   /** Called when a node replaces its replica with a new, empty one. */
@@ -249,8 +254,11 @@ export class StateWatch {
   ): void {
     const { node, key, state, leaderChanged } = seen;
     const from = state.entry as Entry;
-    const acknowledged = state.writer?.outcome === "ok";
-    if (acknowledged || !(leaderChanged || state.died)) {
+    const { writer, died, pendingAtDeath } = state;
+    // The next leader may acknowledge a write that never reached the disk of the one that died.
+    const mayLack = died && writer === pendingAtDeath && writer && this.#replayed.has(writer);
+    const acknowledged = writer?.outcome === "ok" && !mayLack;
+    if (acknowledged || !(leaderChanged || died)) {
       const why = acknowledged ? "which was acknowledged" : "with no change of leader";
       const what = `${nameOf(from.value)} of ${versionText(from)}`;
       const message = `node ${node.slot} showed ${what}, ${why}, and now shows ${to}`;

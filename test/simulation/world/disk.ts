@@ -43,6 +43,7 @@ interface KeptGroup {
 export class Disk {
   readonly conditions: DiskConditions = { full: false, syncMs: 0, crash: undefined };
   readonly #groups = new Map<number, KeptGroup>();
+  readonly #everStored = new Map<string, Entry>();
   #commits = 0;
   /** The files that the node has written for its operator, by name. */
   readonly files = new Map<string, string>();
@@ -106,6 +107,11 @@ export class Disk {
     return this.#groups.get(group)?.current.get(key);
   }
 
+  /** The newest entry of a key that it has stored, even if that was purged or dropped since. */
+  everStored(key: string, group: number): Entry | undefined {
+    return this.#everStored.get(`${group} ${key}`);
+  }
+
   /** The stored record of this group, if the group was ever synced. */
   recordOf(group: number): GroupRecord | undefined {
     const record = this.#groups.get(group)?.record;
@@ -152,6 +158,10 @@ export class Disk {
       }
       for (const entry of change.entries ?? []) {
         kept.current.set(entry.key, entry);
+      }
+      for (const entry of change.adopt ? kept.current.values() : (change.entries ?? [])) {
+        const name = `${change.group} ${entry.key}`;
+        if (!isNewer(this.#everStored.get(name) ?? entry, entry)) this.#everStored.set(name, entry);
       }
       kept.record = change.record ?? kept.record;
     }

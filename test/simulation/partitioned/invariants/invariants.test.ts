@@ -69,7 +69,9 @@ describe("the decision checker", () => {
 });
 
 describe("the leadership checker", () => {
-  function acknowledge(...said: readonly (readonly [worker: string, epoch: number])[]): Rule[] {
+  type Said = readonly [worker: string, epoch: number, more?: { replayed: true }];
+
+  function acknowledge(...said: readonly Said[]): Rule[] {
     const broken: Rule[] = [];
     const holding = { key: "k", value: '"v"', epoch: 9, sequence: 9 };
     const leaderships = new Leaderships({
@@ -77,9 +79,9 @@ describe("the leadership checker", () => {
       heldAt: () => holding,
       broken: (rule) => broken.push(rule),
     });
-    said.forEach(([worker, epoch], index) => {
+    said.forEach(([worker, epoch, more], index) => {
       const entry = { key: "k", value: '"v"', epoch, sequence: index + 1 };
-      const answer = { entry, acks: 1, required: 1 };
+      const answer = { entry, acks: 1, required: 1, ...more };
       leaderships.acknowledged({ process: `${worker}.0`, worker, answer, sinceMs: 0 });
     });
     return broken;
@@ -91,5 +93,10 @@ describe("the leadership checker", () => {
 
   test("reports two workers that acknowledge in one generation", () => {
     expect(acknowledge(["a", 1.1], ["b", 1.2])).toEqual(["leaders"]);
+  });
+
+  test("allows a replay by another worker, but only of a write that a quorum has stored", () => {
+    expect(acknowledge(["b", 1, { replayed: true }], ["a", 1])).toEqual([]);
+    expect(acknowledge(["b", 10, { replayed: true }])).toEqual(["held"]);
   });
 });

@@ -39,9 +39,8 @@ export class Leaderships {
     }
     this.#seen.add(entry);
     const generation = Math.floor(entry.epoch);
-    const known = this.#primaries.get(generation);
-    this.#primaries.set(generation, known ?? worker);
-    if (known !== undefined && known !== worker) {
+    const known = answer.replayed ? worker : this.#primaries.getOrInsert(generation, worker);
+    if (known !== worker) {
       const message = `${known} and ${worker} both acknowledged writes in generation ${generation}`;
       this.#broken("leaders", message, entry.key);
     }

@@ -200,7 +200,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
 
   died({ slot }: WorkerMachine): void {
     for (const { watch } of this.#checkers) {
-      watch.died(slot, { mayBeRetried: true });
+      watch.died(slot);
     }
   }
 
@@ -242,7 +242,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
   }
 
   /** Called in the primary's process for a write, or for a delete that created a tombstone. */
-  #onAcknowledged({ name, machine, gate, worker }: WorkerProcess, answer: WriteAnswer): void {
+  #onAcknowledged({ name, machine, gate }: WorkerProcess, answer: WriteAnswer): void {
     // A dead process cannot respond, even if its pending code still runs.
     if (!gate.alive) {
       return;
@@ -250,12 +250,8 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     const { entry } = answer;
     this.#acknowledged.set(publicName(entry), entry);
     const partition = partitionOf(entry.key, this.parameters.partitions);
-    const { leader: current, replica } = worker.node.groups.get(partition) ?? {};
-    // A retry may be answered from a record under a later primary, or after its key was purged.
-    if (entry.epoch < (current?.epoch ?? 0)) return;
-    const stored = replica?.sequenceOf(entry.key);
-    if (stored === 0 || (entry.value === undefined && stored !== entry.sequence)) return;
     const asked = entry.value === undefined ? undefined : this.log.writerOf(entry.value);
+    if (asked !== undefined && answer.replayed) this.watchOf(entry.key).replayed(asked);
     const sinceMs = asked?.invokedAtMs ?? this.clock.nowMs() - LINGERS_MS;
     const leader = { process: name, worker: machine.id, answer, sinceMs };
     this.#checkersOf(partition).leaderships.acknowledged(leader);
@@ -292,9 +288,9 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     remove: () => Promise<TransactionAnswer>,
   ): Promise<TransactionAnswer> {
     const answer = await remove();
-    const { existed, entry, acks, required, node } = removeAnswerOf(key, answer);
+    const { existed, entry, node, ...counts } = removeAnswerOf(key, answer);
     if (existed && entry !== undefined && (node === undefined || node === process.machine.id)) {
-      this.#onAcknowledged(process, { entry, acks, required });
+      this.#onAcknowledged(process, { entry, ...counts });
     }
     return answer;
   }
@@ -324,12 +320,14 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     const broken = (rule: Rule, message: string, key?: string) =>
       this.broken(rule, `partition ${partition}: ${message}`, key);
     const watch = new StateWatch({ nodes: workers, keys, log: this.log, broken });
-    const heldAt = (slot: number, key: string, sinceMs: number) => {
+    const heldAt = (slot: number, key: string, sinceMs: number, isReplay: boolean) => {
       const { disk, diskLostAtMs } = this.machine(slot);
       if (disk === undefined) {
         return watch.heldAt(slot, key);
       }
-      return diskLostAtMs >= sinceMs ? "lost" : disk.read(key, partition);
+      if (diskLostAtMs >= sinceMs) return "lost";
+      // A replay may come after its key was purged, or its replicas have moved.
+      return isReplay ? disk.everStored(key, partition) : disk.read(key, partition);
     };
     return { keys, watch, copies: [], leaderships: new Leaderships({ workers, heldAt, broken }) };
   }
