@@ -7,6 +7,7 @@
  *
  * A collection blocks the event loop for some tens of milliseconds, so it is the last resort.
  */
+import { residentBytes } from "./open-files.ts";
 
 /** Memory is collected at this multiple of the limit, which leaves room for a burst below 1.25. */
 const CEILING = 1.1;
@@ -34,13 +35,13 @@ export class ResidentLimit {
   /** Call this every few megabytes of garbage. */
   check(): void {
     if (this.#checksToSkip-- > 0) return;
-    const { limitBytes, residentBytes = process.memoryUsage.rss } = this.#parts;
-    const bytes = residentBytes();
+    const { limitBytes, residentBytes: measure = residentBytes } = this.#parts;
+    const bytes = measure();
     this.#checksToSkip = Math.floor((limitBytes - bytes) / BYTES_PER_CHECK_MAX);
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     if (bytes <= Math.max(CEILING * limitBytes, GROWTH * this.#lowestBytes)) return;
     (this.#parts.collect ?? collect)();
-    this.#lowestBytes = residentBytes();
+    this.#lowestBytes = measure();
   }
 }
 

@@ -6,20 +6,26 @@
  *   response is ready, unless that response is immediate. The exact count of pending requests is
  *   therefore the number of active connections.
  * - A connection that has not sent complete headers is closed after about 12 seconds, even if it
- *   keeps sending. It can't be closed earlier.
+ *   keeps sending. Only reserved-files.ts can close it earlier.
  * - Idle connections can be closed, but only all at once.
  *
  * Requests above the limit are rejected, and idle connections are closed when too many are open.
  * Replication links are exempt and have their own limit.
  */
 
-import { readFileSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
 import type { Server } from "bun";
 import { type KvError, refusal } from "../base/errors.ts";
 import type { Listeners } from "../base/listeners.ts";
 import type { Logger } from "../base/log.ts";
 import { hostAndPort, withoutMapping } from "../base/loopback.ts";
+import {
+  CLIENT_FILES,
+  countOpenFiles,
+  FILES_MAX,
+  FIRST_RESERVED,
+  holdSpareFiles,
+} from "../base/open-files.ts";
+import { ReservedFiles } from "./reserved-files.ts";
 import { errorAnswer } from "./response/answers.ts";
 
 export interface ConnectionCounts {
@@ -37,7 +43,7 @@ export interface ConnectionCounts {
 }
 
 /** The port's servers. There are several for a while after a certificate is replaced. */
-type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest">;
+type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest" | "port">;
 
 /** Enough for two connections from every member of the largest group. */
 const LINKS_MAX = 64;
@@ -46,8 +52,10 @@ const LINKS_MAX = 64;
 const UNREAD_SECONDS_MAX = 10;
 const POLL_INTERVAL_MS = 250;
 const WARN_EVERY_MS = 10_000;
-/** File descriptors reserved for links between nodes, storage and the log. */
-const OTHER_FILES = 256;
+/** While the reserve is short, this is the time that a new connection has for its request. */
+const SWEEP_INTERVAL_MS = 100;
+/** With more open files, less than half of the reserve is left. */
+const SHORT_ABOVE = (FIRST_RESERVED + FILES_MAX) / 2;
 
 /** Monitoring endpoints are cheap, so they are always served. */
 const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:health|ready|metrics)(?:\?|$)/;
@@ -55,8 +63,13 @@ const ALWAYS_ANSWERED = /^\w+:\/\/[^/]+\/(?:health|ready|metrics)(?:\?|$)/;
 export class Connections {
   /** Counts the call links. They are open connections, and must not crowd out replication links. */
   callLinks: () => number = () => 0;
-  readonly #openMax: number;
+  /** Counts the Redis connections, which use the same file descriptors. */
+  redisClients: () => number = () => 0;
+  readonly #connectionsMax: number;
   readonly #logger: Logger;
+  readonly #reserved = new ReservedFiles();
+  #isSweeping = false;
+  #files = 0;
   #servers: Watched | undefined;
   /** The runtime can find the connection only for the Request objects that it created. */
   readonly #originals = new WeakMap<Request, Request>();
@@ -68,15 +81,18 @@ export class Connections {
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: { connectionsMax: number; logger: Logger }) {
-    const files = openFilesMax() ?? Number.POSITIVE_INFINITY;
-    const left = Math.max(files - OTHER_FILES, Math.ceil(files / 2));
-    this.#openMax = Math.min(options.connectionsMax, left);
+    this.#connectionsMax = options.connectionsMax;
     this.#logger = options.logger;
+  }
+
+  get #openMax(): number {
+    return Math.min(this.#connectionsMax, CLIENT_FILES - this.redisClients());
   }
 
   /** Monitors the servers until `stop` is called. */
   watch(servers: Watched): void {
     this.#servers = servers;
+    holdSpareFiles();
     void countOpenFiles().then((files) => {
       this.#filesAtStart = files ?? 0;
     });
@@ -86,6 +102,7 @@ export class Connections {
 
   stop(): void {
     clearInterval(this.#timer);
+    this.#timer = undefined;
   }
 
   /** Whether any request is in progress besides the caller's and this many that only wait. */
@@ -100,6 +117,7 @@ export class Connections {
 
   /** Disables the idle timeout for this request. */
   disableTimeout(request: Request): void {
+    this.#spare(request);
     this.#servers?.newest.timeout(this.#originals.get(request) ?? request, 0);
   }
 
@@ -133,6 +151,7 @@ export class Connections {
 
   /** Returns an error response if too many requests are in progress, or else undefined. */
   refuseRequest(request: Request): Response | undefined {
+    if (this.#files > CLIENT_FILES) this.#spare(request);
     const underWay = this.underWay();
     if (underWay <= this.#openMax || ALWAYS_ANSWERED.test(request.url)) return undefined;
     this.#refused += 1;
@@ -146,7 +165,8 @@ export class Connections {
   }
 
   /** Returns an error response if too many links are open, or else undefined. */
-  refuseLink(): Response | undefined {
+  refuseLink(request: Request): Response | undefined {
+    this.#spare(request);
     if (this.#links() < LINKS_MAX) return undefined;
     this.#refused += 1;
     return closing(
@@ -173,6 +193,10 @@ export class Connections {
     return this.#servers?.newest.requestIP(this.#originals.get(request) ?? request);
   }
 
+  #spare(request: Request): void {
+    this.#reserved.spare(this.#farEndOf(request)?.port ?? 0);
+  }
+
   underWay(): number {
     const servers = this.#servers;
     if (servers?.all.size === 1) return servers.newest.pendingRequests;
@@ -192,11 +216,24 @@ export class Connections {
   async #poll(): Promise<void> {
     const files = await countOpenFiles();
     if (files === undefined) return;
+    holdSpareFiles();
+    this.#files = files;
     this.#open = Math.max(0, files - this.#filesAtStart - this.#links());
-    if (this.#open <= this.#openMax) return;
+    const open = this.#open - this.redisClients();
+    if (files > SHORT_ABOVE && !this.#isSweeping) void this.#freeReserve();
+    if (open <= this.#openMax) return;
     const closed = this.#sum((server) => server.closeIdleConnections());
     this.#closed += closed;
-    this.#warn(this.#open, closed);
+    this.#warn(open, closed);
+  }
+
+  async #freeReserve(): Promise<void> {
+    this.#isSweeping = true;
+    while (this.#timer !== undefined && ((await countOpenFiles()) ?? 0) > SHORT_ABOVE) {
+      this.#closed += this.#reserved.sweep(this.#servers?.port ?? 0);
+      await Bun.sleep(SWEEP_INTERVAL_MS);
+    }
+    this.#isSweeping = false;
   }
 
   #warn(open: number, closed: number): void {
@@ -212,34 +249,6 @@ function closing(error: KvError): Response {
   const answer = errorAnswer(error);
   answer.headers.set("connection", "close");
   return answer;
-}
-
-/** The runtime's server does not count its connections. Undefined if the OS does not either. */
-async function countOpenFiles(): Promise<number | undefined> {
-  try {
-    // Since Linux 6.2, the directory's size is its number of entries, which avoids listing it.
-    const { size } = await stat("/proc/self/fd");
-    if (size > 0) return size;
-  } catch {
-    // Not Linux.
-  }
-  try {
-    return (await readdir("/dev/fd")).length;
-  } catch (error) {
-    // Listing a directory needs a file descriptor, and none is left.
-    return (error as { code?: string }).code === "EMFILE" ? Number.POSITIVE_INFINITY : undefined;
-  }
-}
-
-/** Returns the limit on open files. Undefined if the OS does not report it. */
-function openFilesMax(): number | undefined {
-  try {
-    const limits = readFileSync("/proc/self/limits", "utf8");
-    const max = Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1]);
-    return Number.isSafeInteger(max) ? max : undefined;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Like `request.signal`, but its reason is a KvError, so that it is not logged as a bug. */

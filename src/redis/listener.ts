@@ -4,6 +4,7 @@ import type { Socket, SocketHandler, TCPSocketListener } from "bun";
 import type { Excerpt, RedisClient } from "../api/activity.ts";
 import type { RedisCounts } from "../api/service.ts";
 import { Listeners, PortError } from "../base/listeners.ts";
+import { FIRST_RESERVED } from "../base/open-files.ts";
 import type { Certificates, ServerTls } from "../security/certificates.ts";
 import type { Client, Server } from "./client.ts";
 import { serveClientList } from "./client-list.ts";
@@ -122,9 +123,12 @@ export class RedisListener {
     // A client that never reads must not keep a stopped node's process alive.
     socket.unref();
     socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
-    if (clients.size >= maxConnections) {
+    const isReserved = "fd" in socket && Number(socket.fd) >= FIRST_RESERVED;
+    if (clients.size >= maxConnections || isReserved) {
       counts.refused += 1;
+      // With TLS, the error follows the handshake, for which a client could take very long.
       if (isPlain) socket.end(FULL);
+      else if (isReserved) socket.terminate();
       return;
     }
     socket.setNoDelay(true);

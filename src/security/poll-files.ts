@@ -25,7 +25,9 @@ export function pollFiles(
   const timer = setTimeout(async () => {
     const texts = await Promise.all(paths.map((path) => readFile(path, "utf8").catch(unreadable)));
     if (stopped) return;
-    if (Bun.deepEquals(texts, seen) && !Bun.deepEquals(texts, loaded)) {
+    // Running out of file descriptors says nothing about the files.
+    const isKnown = texts.every((text) => typeof text === "string" || text.unreadable !== "EMFILE");
+    if (isKnown && Bun.deepEquals(texts, seen) && !Bun.deepEquals(texts, loaded)) {
       loaded = texts;
       load(texts);
     }

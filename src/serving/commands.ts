@@ -2,6 +2,7 @@
 
 import type { KvService } from "../api/service.ts";
 import type { Logger } from "../base/log.ts";
+import { CLIENT_FILES } from "../base/open-files.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { EVENT_FLAGS_KEY } from "../engine/key-events.ts";
 import type { Client } from "../redis/client.ts";
@@ -17,6 +18,8 @@ import type { Node } from "../replication/node.ts";
 import type { Mesh } from "../routing/peers/mesh.ts";
 
 const CHECK_EVERY_MS = 1_000;
+/** Redis connections stay open, so they must leave some file descriptors to HTTP clients. */
+const REDIS_SHARE = 7 / 8;
 
 export interface CommandParts extends Pick<RedisParts, "stalls" | "version" | "durable"> {
   readonly settings: GroupNodeSettings | WorkerSettings;
@@ -43,7 +46,7 @@ export function createCommands(options: CommandParts) {
     version,
     durable,
     port: settings.redisPort ?? 0,
-    maxConnections: settings.maxConnections,
+    maxConnections: Math.min(settings.maxConnections, Math.floor(REDIS_SHARE * CLIENT_FILES)),
     clients: new Set<Client>(),
     counts: new Counts(),
     maxValueBytes: settings.maxValueBytes,

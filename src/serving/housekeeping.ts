@@ -6,6 +6,7 @@
 import { type Storage, StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
+import { residentBytes } from "../base/open-files.ts";
 import { SLICE_MS } from "../base/time-slice.ts";
 import { UnusedMemory } from "../base/unused-memory.ts";
 import type { YoungGarbage } from "../base/young-garbage.ts";
@@ -60,7 +61,7 @@ export class Housekeeping {
     const hasTraffic = garbage.totalBytes - this.#garbageBytes >= QUIET_GARBAGE_BYTES;
     this.#dataBytes = dataBytes;
     this.#garbageBytes = garbage.totalBytes;
-    const reading = { dataBytes, residentBytes: process.memoryUsage.rss() };
+    const reading = { dataBytes, residentBytes: residentBytes() };
     this.#unused.observe(reading);
     // Anything that is moved during a mass delete would probably be deleted next.
     if (!isSettled && change < 0) return;
@@ -79,7 +80,7 @@ export class Housekeeping {
     }
     this.#unused.check({
       dataBytes: node.memory.dataBytes,
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: residentBytes(),
       isQuiet: !hasTraffic && !this.#running.has("disk"),
     });
   }

@@ -6,6 +6,7 @@ import { FORWARD_MARGIN_MS } from "../api/forward-port.ts";
 import type { KvService } from "../api/service.ts";
 import { SlowLog } from "../api/slow-log.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
+import { residentBytes } from "../base/open-files.ts";
 import { useMemoryCheck } from "../base/progress.ts";
 import { systemRandom } from "../base/random.ts";
 import { ResidentLimit } from "../base/resident-limit.ts";
@@ -49,7 +50,7 @@ export const DRAIN_MS = 1_500;
 /** How long it then waits for other nodes to receive the replies to their calls. */
 const LAST_REPLIES_MS = 500;
 
-const SYSTEM = { clock: systemClock, random: systemRandom, residentBytes: process.memoryUsage.rss };
+const SYSTEM = { clock: systemClock, random: systemRandom, residentBytes };
 
 export interface Served {
   readonly node: Node;
@@ -113,6 +114,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
       const paced = new PacedCalls(systemClock, settings.replicationTimeoutMs);
       const callee = new Callee({ ...shared, service: here, node, clock: systemClock, paced });
+      connections.redisClients = () => server.clients.size;
       connections.callLinks = () => callee.links + peers.links;
       const app = createApp({
         ...shared,
@@ -126,15 +128,9 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
         overTls: security.certificates.server !== undefined,
         forwardTimeoutMs: settings.replicationTimeoutMs,
       });
-      const openRedis = (port: number) =>
-        new RedisListener({
-          ...shared,
-          ...security,
-          ...server,
-          port,
-          meter: metrics,
-          madeGarbage: (bytes) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes),
-        });
+      const madeGarbage = (bytes: number) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
+      const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
+      const openRedis = (port: number) => new RedisListener({ ...redisParts, port });
       await served.prepare?.(closeLast);
       const redis = redisPort === undefined ? undefined : startupStep(() => openRedis(redisPort));
       if (redis !== undefined) {

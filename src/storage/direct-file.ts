@@ -4,7 +4,8 @@
  * saves a fifth of a commit's CPU time and a tenth of its latency.
  */
 import { ptr } from "bun:ffi";
-import { closeSync, constants, fdatasyncSync, ftruncateSync, openSync, writeSync } from "node:fs";
+import { closeSync, constants, fdatasyncSync, ftruncateSync, writeSync } from "node:fs";
+import { openFile } from "../base/open-files.ts";
 import { own } from "./drive.ts";
 
 /** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */
@@ -27,7 +28,7 @@ export class DirectFile {
   constructor(path: string) {
     const direct = openDirect(path);
     this.#direct = direct !== undefined;
-    this.#handle = direct ?? openSync(path, "w");
+    this.#handle = direct ?? openFile(path, "w");
   }
 
   /** Returns once the bytes are durable. Their length and position must be whole blocks. */
@@ -52,7 +53,7 @@ function openDirect(path: string): number | undefined {
   if (O_DIRECT === undefined) return undefined;
   let handle: number | undefined;
   try {
-    handle = openSync(path, O_CREAT | O_TRUNC | O_WRONLY | O_DIRECT | O_DSYNC, 0o644);
+    handle = openFile(path, O_CREAT | O_TRUNC | O_WRONLY | O_DIRECT | O_DSYNC, 0o644);
     const block = allocateAligned(BLOCK_BYTES);
     writeSync(handle, block, 0, BLOCK_BYTES, BLOCK_BYTES);
     return handle;

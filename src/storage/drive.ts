@@ -5,7 +5,8 @@
  */
 
 import { dlopen } from "bun:ffi";
-import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
+import { closeSync, fsyncSync, writeSync } from "node:fs";
+import { openFile } from "../base/open-files.ts";
 import { madeProgress, STEP_BYTES } from "../base/progress.ts";
 
 /** Whether fsync alone is not enough on this system. */
@@ -34,7 +35,7 @@ export function syncFile(handle: number): void {
 
 /** Syncs a file. For a directory, this makes the creation and renaming of its files durable. */
 export function syncPath(path: string, flags = "r"): void {
-  const handle = openSync(path, flags);
+  const handle = openFile(path, flags);
   try {
     syncFile(handle);
   } finally {

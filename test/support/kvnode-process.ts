@@ -135,7 +135,8 @@ export async function startGroup(options: {
 
 /** Starts `kvnode serve` with these settings; NODE_ID and PORT must be among them. */
 export function startNode(env: Readonly<Record<string, string>>): GroupNode {
-  const node = startKvnode(["serve"], { env });
+  const limit = env.TEST_OPEN_FILES ? ["prlimit", `--nofile=${env.TEST_OPEN_FILES}`] : [];
+  const node = startKvnode(["serve"], { env, command: [...limit, ...KVNODE_COMMAND] });
   return { ...node, id: env.NODE_ID ?? "", url: `http://127.0.0.1:${env.PORT}`, env };
 }
 

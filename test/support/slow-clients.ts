@@ -40,7 +40,11 @@ export async function openSlowClients(
       port,
       data: index,
       socket: handlers,
+    }).catch((error) => {
+      // A node can refuse a connection before the client has seen it open.
+      if (error.code !== "ECONNRESET") throw error;
     });
+    if (socket === undefined) continue;
     sockets.add(socket);
     socket.write(first(index));
   }

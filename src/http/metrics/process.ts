@@ -3,6 +3,7 @@
 import type { StallStatus } from "../../api/status.ts";
 import type { EventCounts } from "../../base/log.ts";
 import { type EventSource, eventsOf } from "../../base/log-events.ts";
+import { heapBytes, residentBytes } from "../../base/open-files.ts";
 import type { RequestCounts } from "./requests.ts";
 import type { MetricTable } from "./table.ts";
 
@@ -27,11 +28,11 @@ export const PROCESS: MetricTable<ProcessState> = {
   },
   process_resident_memory_bytes: {
     help: "Resident memory size, in bytes.",
-    read: () => process.memoryUsage.rss(),
+    read: residentBytes,
   },
   process_heap_bytes: {
     help: "Memory used by JavaScript objects, in bytes, including garbage not yet collected.",
-    read: () => process.memoryUsage().heapUsed,
+    read: heapBytes,
   },
   process_start_time_seconds: {
     help: "Process start time, in seconds since the Unix epoch.",

@@ -60,7 +60,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
       const answered =
         (wantsLink ? refuseBrowserLink(request) : undefined) ??
         (access && gatePeer(request, access, connections)) ??
-        (wantsLink ? connections.refuseLink() : takeProgressReport(request));
+        (wantsLink ? connections.refuseLink(request) : takeProgressReport(request));
       if (answered !== undefined) return answered;
       if (wantsLink && peers.upgrade(received, server)) return undefined;
     }

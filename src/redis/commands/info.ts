@@ -7,6 +7,7 @@ import os from "node:os";
 import type { MemoryStatus } from "../../api/memory.ts";
 import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
 import { hostnameOf } from "../../base/loopback.ts";
+import { residentBytes } from "../../base/open-files.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
 import type { Commands, Session } from "../client.ts";
 import type { Args } from "../parser.ts";
@@ -161,7 +162,7 @@ export function resetStatistics(_: Args, { server }: Session): Reply {
 
 /** As in Redis, `used_memory` is the figure that is compared with `maxmemory`. */
 function memory({ memory: status, tombstones = 0, tombstoneBytes = 0 }: NodeStatus): Fields {
-  const resident = process.memoryUsage.rss();
+  const resident = residentBytes();
   const used = status?.usedBytes ?? resident;
   return {
     ...withHuman("used_memory", used),
