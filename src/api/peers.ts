@@ -19,8 +19,11 @@ export const TOPICS = [
 
 export type Topic = (typeof TOPICS)[number];
 
-/** Handles a message from another node. Its result is the answer, if one was asked for. */
-export type TopicHandler = (payload: readonly string[]) => readonly string[] | undefined;
+/** Handles a message from the process `from`. Its result is the answer, if one was asked for. */
+export type TopicHandler = (
+  payload: readonly string[],
+  from: string,
+) => readonly string[] | undefined;
 
 export interface AskOptions {
   /** Replaces REPLICATION_TIMEOUT. */

@@ -57,6 +57,18 @@ export function compileGlob(
   };
 }
 
+/** Whether the pattern matches any word that starts with this prefix. */
+export function mayMatchPrefix(pattern: string, prefix: string): boolean {
+  const { elements, endsWithStar } = parse(pattern, TEXT_KEY_BYTES_MAX);
+  for (let at = 0; at < prefix.length; at++) {
+    const { accepts, followsStar = endsWithStar } = elements[at] ?? {};
+    if (followsStar || accepts === undefined) return followsStar;
+    const byte = prefix.charCodeAt(at);
+    if (typeof accepts === "number" ? accepts !== byte : !accepts[byte]) return false;
+  }
+  return true;
+}
+
 /** Like `compileGlob`, to match keys. */
 export function compileKeyGlob(pattern: string): (key: string) => boolean {
   if (pattern === "*") return () => true;

@@ -72,6 +72,7 @@ const OF_NODES_AND_WORKERS = [
   "peer.connected",
   "peer.outdated",
   "notifications.dropped",
+  "notifications.missed",
   "subscriber.dropped",
   "subscribers.isolated",
   "peer.missed",

@@ -136,6 +136,7 @@ class LeaderEngine implements Engine {
 
   end(error: () => KvError): void {
     this.#expiry.stop();
+    this.#parts.events.end();
     this.#parts.cleanup.stop();
     this.#blocked = [];
     this.#serving.stop();

@@ -17,14 +17,36 @@ export interface KeyEvent {
   readonly key: string;
 }
 
+/** `off` means that notifications were turned off, and `ended` that the leadership is over. */
+export const EVENT_STATES = ["on", "off", "ended"] as const;
+
+/** How far the events of one leadership have got. */
+export interface EventPosition {
+  /** 0 in a group. */
+  readonly partition: number;
+  readonly epoch: number;
+  /** The sequence number that it took over; -1 if notifications were off at that time. */
+  readonly start: number;
+  /** The events of all its writes up to this one have gone to the sink. */
+  readonly sequence: number;
+  /** How long it has lasted. */
+  readonly ageMs: number;
+  readonly state: (typeof EVENT_STATES)[number];
+}
+
+export type EventSource = Pick<KeyEvents, "position">;
+
 export interface EventSink {
   /** They apply until the first CONFIG SET. */
   readonly defaultFlags: string;
   send(events: readonly KeyEvent[], flags: string): void;
+  /** A source is open while it leads and notifications are on. Both calls may be repeated. */
+  opened(source: EventSource): void;
+  closed(source: EventSource): void;
 }
 
 /** A script may write one key again and again, so the limits on writes do not bound its events. */
-const REQUEST_EVENTS_MAX = 1_000_000;
+export const REQUEST_EVENTS_MAX = 1_000_000;
 
 const OF_OPERATIONS: Partial<Record<Operation["do"], EventType>> = {
   put: "$ set",
@@ -77,6 +99,8 @@ export class KeyEvents {
   readonly #leader: Proposer;
   readonly #sink: EventSink | undefined;
   readonly #held: { sequence: number; list: readonly KeyEvent[]; flags: string }[] = [];
+  readonly #start: number;
+  readonly #startedAtMs: number;
   /** Empty while notifications are off. */
   #flags = "";
 
@@ -84,6 +108,21 @@ export class KeyEvents {
     this.#leader = leader;
     this.#sink = sink;
     this.#use(leader.replica.get(EVENT_FLAGS_KEY)?.value ?? sink?.defaultFlags ?? "");
+    this.#start = this.#flags === "" ? -1 : leader.sequence;
+    this.#startedAtMs = leader.monotonicMs();
+  }
+
+  position(isClosed: boolean): EventPosition {
+    const { partition = 0, epoch, sequence: newest } = this.#leader;
+    const sequence = (this.#held[0]?.sequence ?? newest + 1) - 1;
+    const ageMs = this.#leader.monotonicMs() - this.#startedAtMs;
+    const closedAs = this.#flags === "" ? "off" : "ended";
+    const state = isClosed ? closedAs : "on";
+    return { partition, epoch, start: this.#start, sequence, ageMs, state };
+  }
+
+  end(): void {
+    this.#sink?.closed(this);
   }
 
   /** Returns undefined while notifications are off. */
@@ -113,6 +152,7 @@ export class KeyEvents {
     const end = held.findIndex(({ sequence }) => sequence > this.#leader.commitWatermark);
     const due = held.splice(0, end < 0 ? held.length : end);
     for (const { list, flags } of due) this.#sink?.send(list, flags);
+    this.#closeIfOff();
   }
 
   #hold(events: RequestEvents | undefined, sequence: number): void {
@@ -121,5 +161,11 @@ export class KeyEvents {
 
   #use(flags: string): void {
     this.#flags = /[KE]/.test(flags) ? expandEventFlags(flags) : "";
+    if (this.#flags !== "") this.#sink?.opened(this);
+    this.#closeIfOff();
+  }
+
+  #closeIfOff(): void {
+    if (this.#flags === "" && this.#held.length === 0) this.end();
   }
 }

@@ -36,7 +36,8 @@ export function createCommands(options: CommandParts) {
   const parts = { ...settings, peers, logger, clock };
   const channels = new Channels(parts);
   const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
-  const notifier = new Notifier({ ...parts, channels, storedFlags });
+  const clients = new Set<Client>();
+  const notifier = new Notifier({ ...parts, channels, clients, storedFlags });
   const term = settings.role === "worker" ? undefined : () => termOf(node);
   const server = {
     service,
@@ -47,7 +48,7 @@ export function createCommands(options: CommandParts) {
     durable,
     port: settings.redisPort ?? 0,
     maxConnections: Math.min(settings.maxConnections, Math.floor(REDIS_SHARE * CLIENT_FILES)),
-    clients: new Set<Client>(),
+    clients,
     counts: new Counts(),
     maxValueBytes: settings.maxValueBytes,
     scripts: new Scripts(parts),
@@ -72,6 +73,7 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
     peers.probe();
     server.counts.sample(node.clock.nowMs());
     channels.dropIfIsolated();
+    server.notifier.check();
     discovery.check();
   });
   return { close };

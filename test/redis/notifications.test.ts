@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { COMMANDS } from "../../src/redis/commands/table.ts";
 import { EVENT_RULES } from "../../src/redis/interpreter/command-events.ts";
 import { freePort } from "../support/free-port.ts";
+import { untilLogged } from "../support/guarded-nodes.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
 import { SEED } from "../support/seed.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -18,7 +19,7 @@ import { SORTED_SETS } from "./collections/sorted-sets.ts";
 import { STREAM_GROUPS } from "./collections/stream-groups.ts";
 import { STREAMS } from "./collections/streams.ts";
 import { dial, hasRedis70, portOf, redisNodes } from "./nodes.ts";
-import { bulk, encode, OK, times, Wire } from "./wire.ts";
+import { bulk, encode, OK, Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
 const SET = "CONFIG SET notify-keyspace-events";
@@ -93,6 +94,14 @@ test("HTTP writes, served pops and expiry send events, and discarded writes do n
   for (const _ of [1, 2]) await expectEvents(events, "set \xff, expire \xff, expired \xff");
 });
 
+test("a pattern gets the events of a key that is longer than any channel", async () => {
+  await configure(pair.leader, "K$");
+  using events = await listen(portOf(pair.follower));
+  using wire = dial(pair.leader);
+  await wire.ask(`SET ${"k".repeat(9_000)} 1`);
+  await expectEvents(events, `__keyspace@0__:${"k".repeat(9_000)} set`);
+});
+
 test("an event waits for its commit", async () => {
   await configure(pair.leader, "EA");
   using events = await listen(portOf(pair.leader));
@@ -123,27 +132,47 @@ test("NOTIFY_KEYSPACE_EVENTS reports evicted keys, and consumers learn of them",
   expect(await consumer.reply()).toStartWith("-NOGROUP");
 });
 
-test("the setting survives a failover, and the next leader reports expired keys", async () => {
+test("a failover that loses events closes their subscribers, and keeps the setting", async () => {
   const [leader, second, third] = await nodes.group({ FAILOVER_TIMEOUT: "1s" });
   await configure(second, "Egx");
-  using events = await listen(portOf(third));
+  using early = await listen(portOf(third));
+  using other = dial(third);
+  await other.ask("PSUBSCRIBE news.*");
   using wire = dial(second);
-  await wire.ask("SET session 1 PX 2000");
-  await expectEvents(events, "expire session");
+  await wire.ask("SET route 1");
+  using writer = dial(leader);
+  using reader = dial(leader);
+  await reader.ask("READONLY");
+  // The followers get this write, but the leader does not live to commit it.
+  for (const node of [second, third]) node.kill("SIGSTOP");
+  void writer.ask("DEL route");
+  await waitUntil(async () => (await reader.ask("EXISTS route")) === ":0\r\n", { what: "DEL" });
+  await reader.ask("PING");
   leader.kill("SIGKILL");
-  await expectEvents(events, "expired session");
+  for (const node of [second, third]) node.kill("SIGCONT");
+  await untilLogged(third, '"count":1,"reason":"the leader changed"');
+  expect(await early.rest()).toBe("");
+  expect(await other.ask("PING")).toContain("pong");
+  using events = await listen(portOf(third));
+  await wire.ask("SET session 1 PX 1");
+  await expectEvents(events, "expire session, expired session");
   for (const asked of [GET, "CONFIG GET notify*"])
     expect(await wire.ask(asked)).toEndWith(bulk("gxE"));
 });
 
-test("in a partitioned cluster, every partition sends each event once", async () => {
-  const { workers } = await nodes.cluster(directory(), {});
+test("in a partitioned cluster, each event is sent once, also while partitions move", async () => {
+  const { controller, workers } = await nodes.cluster(directory(), {});
   await configure(workers[0], "E$");
   using events = await listen(portOf(workers[1]));
   using wire = dial(workers[2]);
   expect(await wire.ask(GET)).toEndWith(bulk("$E"));
   expect(await wire.ask("DBSIZE")).toBe(":0\r\n");
-  for (const name of times(100, String)) {
+  await nodes.ask(controller, "POST /admin/drain", { body: { worker: "w1" } });
+  const isMoved = async () =>
+    !JSON.stringify((await nodes.ask(controller, "GET /map")).body.partitions).includes('"w1"');
+  // The subscriber would be closed by the reports that follow the last move.
+  for (let name = 0, untilMs = Infinity; performance.now() < untilMs; name++) {
+    if (untilMs === Infinity && (await isMoved())) untilMs = performance.now() + 1_000;
     await wire.ask(`SET ${name} 1`);
     await expectEvents(events, `set ${name}`);
   }

@@ -110,9 +110,14 @@ export class Channels {
     this.#visit("channel", channel, new Envelope(channel, message), null);
   }
 
-  /** Delivers a keyspace event to those of this node's subscribers that may read the key. */
-  notify(channel: string, message: string, key: string): void {
-    if (channel.length <= TEXT_KEY_BYTES_MAX) this.#deliver(channel, message, "channel", key);
+  /**
+   * Delivers a keyspace event to those of this node's subscribers that may read the key. Returns
+   * false instead if the key is so long that matching it would take longer than any message may.
+   */
+  notify(channel: string, message: string, key: string): boolean {
+    const fits = channel.length * this.#patterns.weight <= TEXT_KEY_BYTES_MAX * PATTERN_WEIGHT_MAX;
+    if (fits) this.#deliver(channel, message, "channel", key);
+    return fits;
   }
 
   /** Disconnects the subscribers of an isolated node, which would otherwise wait forever. */

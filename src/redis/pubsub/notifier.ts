@@ -1,20 +1,31 @@
 /** Sends the committed keyspace events of this node's leaders to the subscribers at all nodes. */
 import type { Peers } from "../../api/peers.ts";
 import { bytesOfKey } from "../../base/binary-keys.ts";
-import { systemClock } from "../../base/clock.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Cancel, Clock } from "../../base/clock.ts";
+import { LongWork } from "../../base/long-work.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import type { EventSink, KeyEvent } from "../../engine/key-events.ts";
+import {
+  EVENT_STATES,
+  type EventPosition,
+  type EventSink,
+  type EventSource,
+  type KeyEvent,
+  REQUEST_EVENTS_MAX,
+} from "../../engine/key-events.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import type { Channels } from "./channels.ts";
+import { Gaps, type GapsParts, type Report } from "./gaps.ts";
 
 /** The approximate memory of a queued event apart from its key. */
 const EVENT_BYTES = 128;
+const REPORT_EVERY_MS = 500;
+/** A new leader reports no sooner, so that the last report of its predecessor arrives first. */
+const FIRST_REPORT_MS = 250;
 
-export interface NotifierParts {
-  readonly peers: Pick<Peers, "serve" | "broadcast" | "room">;
+export interface NotifierParts extends Omit<GapsParts, "uptimeMs"> {
+  readonly peers: Pick<Peers, "serve" | "broadcast" | "room" | "featureLevel" | "count">;
   readonly channels: Pick<Channels, "notify">;
-  readonly logger: Pick<Logger, "warn">;
+  readonly clock: Clock;
   /** Limits the memory of unsent events. Further ones are dropped, so that no write waits. */
   readonly pendingBytes: number;
   readonly notifyKeyspaceEvents: string | undefined;
@@ -25,22 +36,56 @@ export interface NotifierParts {
 export class Notifier implements EventSink {
   readonly defaultFlags: string;
   readonly #parts: NotifierParts;
-  readonly #queue: (KeyEvent & { readonly flags: string })[] = [];
+  readonly #gaps: Gaps;
+  readonly #sources = new Set<EventSource>();
+  readonly #queue: ((KeyEvent & { readonly flags: string }) | Report)[] = [];
   #bytes = 0;
   #dropped = 0;
+  #count = 0;
+  #lastEventAtMs = 0;
   #isSending = false;
+  #stopReporting: Cancel | undefined;
 
   constructor(parts: NotifierParts) {
+    const { clock, peers } = parts;
+    const startedAtMs = clock.nowMs();
     this.#parts = parts;
+    this.#gaps = new Gaps({ ...parts, uptimeMs: () => clock.nowMs() - startedAtMs });
     this.defaultFlags = parts.notifyKeyspaceEvents ?? "";
-    parts.peers.serve("keyspace", (payload) => void this.#deliver(payload));
+    peers.serve("keyspace", (payload, from) => void this.#deliver(payload, from));
   }
 
   get localFlags(): string {
     return this.#parts.storedFlags() ?? this.defaultFlags;
   }
 
+  /** Looks for leaders that have become silent. Call it every second. */
+  check(): void {
+    const { peers, clock } = this.#parts;
+    if (LongWork.of(clock).isAnyPeerWorking) return;
+    // Otherwise a successor may have taken over that sends no reports.
+    this.#gaps.check(peers.featureLevel >= 3 && /[KE]/.test(this.localFlags));
+  }
+
+  opened(source: EventSource): void {
+    this.#sources.add(source);
+    this.#stopReporting ??= this.#parts.clock.every(REPORT_EVERY_MS, () => {
+      const positions = [...this.#sources].map((one) => one.position(false));
+      this.#report(positions.filter(({ ageMs }) => ageMs >= FIRST_REPORT_MS));
+    });
+  }
+
+  closed(source: EventSource): void {
+    if (this.#sources.delete(source)) this.#report([source.position(true)]);
+    if (this.#sources.size > 0) return;
+    this.#stopReporting?.();
+    this.#stopReporting = undefined;
+  }
+
   send(events: readonly KeyEvent[], flags: string): void {
+    // A request that has reached the limit has probably lost some.
+    this.#count += events.length + Number(events.length === REQUEST_EVENTS_MAX);
+    this.#lastEventAtMs = this.#parts.clock.nowMs();
     for (const { type, key } of events) {
       if (this.#bytes >= this.#parts.pendingBytes) this.#dropped += 1;
       else {
@@ -48,19 +93,33 @@ export class Notifier implements EventSink {
         this.#queue.push({ type, key, flags });
       }
     }
-    if (!this.#isSending) systemClock.endOfTurn(() => void this.#sendAll());
+    this.#sendSoon();
+  }
+
+  #report(all: readonly EventPosition[]): void {
+    const { peers, clock } = this.#parts;
+    if (peers.featureLevel < 2) return;
+    // What a single node has loaded was written before any of its subscribers connected.
+    const positions = all.map((one) => (peers.count > 0 ? one : { ...one, start: -1 }));
+    const quietMs = clock.nowMs() - this.#lastEventAtMs;
+    this.#queue.push({ count: this.#count, quietMs, positions });
+    this.#sendSoon();
+  }
+
+  #sendSoon(): void {
+    if (!this.#isSending) this.#parts.clock.endOfTurn(() => void this.#sendAll());
     this.#isSending = true;
   }
 
   async #sendAll(): Promise<void> {
-    const { peers, logger } = this.#parts;
-    const slice = new TimeSlice(systemClock);
+    const { peers, logger, clock } = this.#parts;
+    const slice = new TimeSlice(clock);
     while (this.#queue.length > 0) {
-      for (const { type, key, flags } of this.#queue.splice(0)) {
-        const payload = [flags, `${databaseOf(key)}`, type.slice(2), bytesOfKey(clientKey(key))];
+      for (const item of this.#queue.splice(0)) {
+        const payload = "key" in item ? eventPayload(item) : reportPayload(item);
         peers.broadcast("keyspace", payload);
-        this.#deliver(payload);
-        this.#bytes -= EVENT_BYTES + key.length;
+        this.#deliver(payload, "");
+        if ("key" in item) this.#bytes -= EVENT_BYTES + item.key.length;
         const pause = slice.over ? slice.next() : peers.room();
         if (pause !== undefined) await pause;
       }
@@ -70,9 +129,35 @@ export class Notifier implements EventSink {
     this.#isSending = false;
   }
 
-  #deliver([flags = "", database, name = "", key = ""]: readonly string[]): void {
+  #deliver(payload: readonly string[], from: string): void {
     const { channels } = this.#parts;
-    if (flags.includes("K")) channels.notify(`__keyspace@${database}__:${key}`, name, key);
+    const [flags = "", database, name = "", key = ""] = payload;
+    if (flags === "") this.#gaps.reported(from, reportOf(payload));
+    else this.#gaps.received(from);
+    if (flags.includes("K") && !channels.notify(`__keyspace@${database}__:${key}`, name, key)) {
+      this.#gaps.disconnect("a key is too long for so many patterns");
+    }
     if (flags.includes("E")) channels.notify(`__keyevent@${database}__:${name}`, key, key);
   }
+}
+
+function eventPayload({ flags, type, key }: KeyEvent & { readonly flags: string }): string[] {
+  return [flags, `${databaseOf(key)}`, type.slice(2), bytesOfKey(clientKey(key))];
+}
+
+/** Release 0.4 takes it for an event without flags, and ignores it. */
+function reportPayload({ count, quietMs, positions }: Report): string[] {
+  const texts = positions.map(({ partition, epoch, start, sequence, ageMs, state }) =>
+    [partition, epoch, start, sequence, Math.floor(ageMs), EVENT_STATES.indexOf(state)].join(),
+  );
+  return ["", `${count}`, `${Math.floor(quietMs)}`, ...texts];
+}
+
+function reportOf([, count, quietMs, ...texts]: readonly string[]): Report {
+  const positions = texts.map((text) => {
+    const numbers = text.split(",").map(Number);
+    const [partition = 0, epoch = 0, start = 0, sequence = 0, ageMs = 0, state = 0] = numbers;
+    return { partition, epoch, start, sequence, ageMs, state: EVENT_STATES[state] ?? "on" };
+  });
+  return { count: Number(count), quietMs: Number(quietMs), positions };
 }

@@ -59,7 +59,8 @@ export class Destination {
   /** Returns true if `onAnswer` will be called, with undefined if the node turns out to be gone. */
   send(message: Message, onAnswer?: OnAnswer): boolean {
     const isReachable = this.#reachable;
-    this.#matters ||= message !== PROBE && message.topic !== "discovery";
+    const isReport = message.topic === "keyspace" && message.payload[0] === "";
+    this.#matters ||= message !== PROBE && message.topic !== "discovery" && !isReport;
     if (this.#backlog.bytes > (isReachable ? BACKLOG_BYTES_MAX : SILENT_BYTES_MAX)) {
       this.#warn("too many messages are waiting for it");
       return false;

@@ -188,7 +188,7 @@ export class Mesh implements Peers {
       directory,
       clock,
       admitted: () => this.#supersede(incoming),
-      handle: (message) => this.#handle(message),
+      handle: (message) => this.#handle(message, instance),
       held: () => {
         if (holdTooMuch(this.#incoming))
           incoming.close("too many large messages are arriving at once");
@@ -207,9 +207,9 @@ export class Mesh implements Peers {
   }
 
   /** A bug in a handler fails only its message, unless it has violated an invariant. */
-  #handle({ topic, payload }: Message): Answer["payload"] {
+  #handle({ topic, payload }: Message, from: string): Answer["payload"] {
     try {
-      return this.#handlers.get(topic)?.(payload);
+      return this.#handlers.get(topic)?.(payload, from);
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       const stack = error instanceof Error ? error.stack : String(error);
