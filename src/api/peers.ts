@@ -41,6 +41,8 @@ export interface Peers {
   readonly isolation: Isolation | undefined;
   /** At level 0, nothing is sent. */
   readonly featureLevel: number;
+  /** Whether the level is 0 only because this node or its group has just started. */
+  readonly isLevelPending: boolean;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
   broadcast(topic: Topic, payload: readonly string[]): void;
   /**

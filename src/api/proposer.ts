@@ -61,6 +61,8 @@ export interface Proposer {
   checkUpgraded(wereAll: boolean): void;
   /** A feature of a higher level must be refused with `upgrade_first`. */
   readonly featureLevel: number;
+  /** Replaces `upgrade_first` while the group has only just started. */
+  readonly levelPending?: KvError | undefined;
   /** The disk commit that will store what is proposed now. */
   readonly nextCommit: CommitTimes;
   /** The node's own time, for timings only. */

@@ -1,4 +1,5 @@
 /** The versions of the protocol between nodes. Each frame starts with its version. */
+import { refusal } from "../base/errors.ts";
 
 /** Adds typed entries, forwarded calls and read barriers. */
 export const PROTOCOL = 4;
@@ -24,3 +25,10 @@ export const FEATURE_LEVEL_MAX = 3;
 export const REFUSED = "the connection was refused; start the node, or check the address";
 /** The close reason for a link to a node that is still starting. */
 export const LOADING = "it is not available yet, and may be loading its data directory";
+
+/** Replaces `upgrade_first` at a node that has just started. Requests wait for it to clear up. */
+export const LEVEL_PENDING = refusal(
+  "recovering",
+  "This node does not know yet which features the other nodes support; try again, and start any " +
+    "nodes that are not running.",
+);

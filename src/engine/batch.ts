@@ -18,7 +18,7 @@ import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import type { KeyEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
-import { checkOldFeatures, checkOldKeys } from "./legacy/old-features.ts";
+import { checkOldFeatures, checkOldKeys, isUpgradeFirst } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 import type { Receipts } from "./receipts.ts";
 import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
@@ -131,6 +131,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       view.work.checkFrame(view.writes.items);
     } catch (thrown) {
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
+      this.#checkPending(thrown);
       error = thrown;
     }
     if (expensive) {
@@ -147,11 +148,17 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       if (error === undefined) this.#join(request, view, undefined);
       else this.#refuse(request, error);
     } catch (thrown) {
+      this.#checkPending(thrown);
       const isFull = thrown instanceof KvError && thrown.code === "out_of_memory";
       if (!isFull || !request.isInDoubt) throw thrown;
       this.#refuse(request, thrown);
     }
     return true;
+  }
+
+  #checkPending(error: unknown): void {
+    const { levelPending } = this.#leader;
+    if (levelPending && isUpgradeFirst(error)) throw levelPending;
   }
 
   #newView(): View {

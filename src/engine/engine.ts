@@ -83,7 +83,8 @@ class LeaderEngine implements Engine {
   }
 
   block(wait: Wait): Waiting {
-    if (this.#leader.featureLevel < 1) throw needsUpgrade("Blocking commands");
+    const { featureLevel, levelPending } = this.#leader;
+    if (featureLevel < 1) throw levelPending ?? needsUpgrade("Blocking commands");
     return this.#parts.waiters.start(wait);
   }
 

@@ -6,6 +6,10 @@
 import type { HelloMessage } from "../api/messages.ts";
 import { FEATURE_LEVEL_MAX, OLD_PROTOCOL, PROTOCOL, type Protocol } from "../api/protocol.ts";
 import type { LevelStatus } from "../api/status.ts";
+import type { Clock } from "../base/clock.ts";
+
+/** How long a new group or cluster may take to start all of its nodes. */
+const FIRST_START_MS = 60_000;
 
 /** Marks builds with batches and TTLs. Release 0.2 looks for it at the end. */
 const BATCHES_MARK = "~2";
@@ -56,6 +60,9 @@ export class Builds {
   /** By address, the name of the node that was there before. */
   readonly #formerNames = new Map<string, string>();
   #metOld = false;
+  /** Whether any node has ever been known to support only level 0. */
+  #metLevelZero = false;
+  #pendingUntilMs = Number.POSITIVE_INFINITY;
   readonly #options: LevelOptions | undefined;
   #featureLevel: number;
   readonly featureLevelMax: number;
@@ -69,6 +76,19 @@ export class Builds {
   /** Every member supports this level, and no node that lacks it is accepted. It only rises. */
   get featureLevel(): number {
     return this.#featureLevel;
+  }
+
+  /**
+   * Whether the level is 0 only because this node, or its whole group, has just started. A member
+   * that stays away for longer needs an operator, which `upgrade_first` says.
+   */
+  isLevelPending(clock: Clock): boolean {
+    return this.#featureLevel === 0 && !this.#metLevelZero && clock.nowMs() < this.#pendingUntilMs;
+  }
+
+  /** Called when this node leads, follows a leader or hears a controller, who know the level. */
+  joined(clock: Clock): void {
+    this.#pendingUntilMs = Math.min(this.#pendingUntilMs, clock.nowMs() + FIRST_START_MS);
   }
 
   get status(): LevelStatus {
@@ -100,6 +120,7 @@ export class Builds {
     if (name !== hello.node) this.#formerNames.set(address, name);
     this.#known.set(address, hello);
     this.#metOld ||= this.isOld(address);
+    this.#metLevelZero ||= levelMaxOf(hello) === 0;
   }
 
   /** The name of the node that another one has replaced at this address, if any. */

@@ -4,12 +4,14 @@
  */
 
 import { isTouchesTooMuch } from "../api/transaction.ts";
+import { isUpgradeFirst } from "../engine/legacy/old-features.ts";
 import { admit, isPointless } from "./admit.ts";
 import { block } from "./blocked.ts";
 import type { Client, Command, NamedCommand, Plan, ScriptCommand } from "./client.ts";
 import { enqueue, QUEUED } from "./commands/multi.ts";
 import { commandOf } from "./commands/table.ts";
 import { errorReply } from "./errors.ts";
+import { awaitLevel } from "./level-wait.ts";
 import { merge } from "./merge.ts";
 import { type Args, type Parser, ProtocolError } from "./parser.ts";
 import { callOf, type Part, planOfCall, replyTo } from "./plans.ts";
@@ -43,7 +45,10 @@ export function dispatch(
     admit(command, args, client);
     if (client.queue !== undefined && enqueue(client, command, args)) return QUEUED;
   } catch (error) {
-    return refuse(args, client, error);
+    if (args instanceof Error || !isUpgradeFirst(error) || !client.server.peers.isLevelPending) {
+      return refuse(args, client, error);
+    }
+    return awaitLevel(args, client, following, (late) => refuse(args, client, late));
   }
   if (isPointless(command, client)) return "";
   if (needsRoom(command, args, client)) return dispatchWithRoom(args, client, following);
@@ -62,7 +67,10 @@ export function dispatch(
       }
       case "view": {
         const timeoutMs = command.blocking?.timeoutMs(args);
-        if (timeoutMs !== undefined) return block(command, args, timeoutMs, client);
+        if (timeoutMs !== undefined) {
+          if (client.server.peers.isLevelPending) return awaitLevel(args, client, following);
+          return block(command, args, timeoutMs, client);
+        }
         if (command.local && waitsForBarrier(client, resume)) return undefined;
         const call = callOf(command, args, client);
         const view = command.local ? client.keyspace.viewHere(call.keys) : undefined;

@@ -16,7 +16,8 @@ export function refuseSize(client: Client, bytes: number, args: number): ReplyEr
   if (!client.admitted) return notAdmitted();
   const { server } = client;
   // A node of an earlier release would seem to have failed while it applied a larger one.
-  const memoryBytes = server.peers.featureLevel >= 2 ? server.maxMemoryBytes : 0;
+  const { featureLevel, isLevelPending } = server.peers;
+  const memoryBytes = featureLevel >= 2 || isLevelPending ? server.maxMemoryBytes : 0;
   const affordable = Math.floor((memoryBytes - MEMORY.smallest) / MEMORY.perArg);
   const argsMax = Math.max(ARGS.min, Math.min(ARGS.max, affordable));
   if (args > argsMax) return tooLarge(`${args} arguments`, argsMax);

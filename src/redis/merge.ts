@@ -23,6 +23,8 @@ export function merge(
 ): Pipeline | undefined {
   // CLIENT REPLY SKIP drops one reply, which must not include others.
   if (following.peek() === undefined || client.muted === 1) return undefined;
+  // Together they would wait for a feature level, which plain writes do not need.
+  if (client.server.peers.isLevelPending) return undefined;
   const pipeline = new Pipeline(args, client, following);
   try {
     let part = plan ?? takeTransaction(pipeline, client, following);

@@ -38,6 +38,8 @@ export interface RedisParts {
   /** The limit on buffered commands across all clients, in bytes. */
   readonly pendingBytes: number;
   readonly durable: boolean;
+  /** How long a command may wait for the group to become ready. */
+  readonly requestTimeoutMs: number;
   /** Called with the size of each chunk of input, and of each large reply. */
   madeGarbage(bytes: number): void;
 }

@@ -1,8 +1,10 @@
 /** Validates the parts of `PATCH /config` that group members and workers share. */
 
+import { LEVEL_PENDING } from "../api/protocol.ts";
 import type { ConfigureOptions } from "../api/service.ts";
 import type { Delays } from "../api/status.ts";
 import { refusal } from "../base/errors.ts";
+import type { Node } from "../replication/node.ts";
 import { invalid } from "./refusals.ts";
 
 /** The longest simulated delay. A larger value is probably a mistake in the unit. */
@@ -10,10 +12,11 @@ const DELAY_MS_MAX = 60_000;
 
 /** Throws `upgrade_first` for a temporary change that release 0.1 or 0.2 can't revert. */
 export function checkRevertible(
-  node: { readonly featureLevel: number },
+  node: Pick<Node, "featureLevel" | "builds" | "clock">,
   options: ConfigureOptions,
 ) {
   if (options.revertAfterMs === undefined || node.featureLevel >= 1) return;
+  if (node.builds.isLevelPending(node.clock)) throw LEVEL_PENDING;
   throw refusal(
     "upgrade_first",
     "A change can be temporary only after all nodes have run this release at the same time; " +

@@ -15,6 +15,7 @@ import { Scripts } from "../redis/scripts/scripts.ts";
 import { Discovery, type Term } from "../redis/sentinel/discovery.ts";
 import { endpointOf } from "../redis/sentinel/endpoint.ts";
 import type { Node } from "../replication/node.ts";
+import { requestTimeoutOf } from "../replication/options.ts";
 import type { Mesh } from "../routing/peers/mesh.ts";
 
 const CHECK_EVERY_MS = 1_000;
@@ -51,6 +52,7 @@ export function createCommands(options: CommandParts) {
     clients,
     counts: new Counts(),
     maxValueBytes: settings.maxValueBytes,
+    requestTimeoutMs: requestTimeoutOf(settings),
     scripts: new Scripts(parts),
     channels,
     notifier,

@@ -232,6 +232,7 @@ export class Worker {
       });
     }
     this.node.builds.raiseLevel(answer.featureLevel ?? (answer.upgraded ? 1 : 0));
+    this.node.builds.joined(this.#parts.clock);
     this.#hasSuccessors = answer.successors ?? true;
     const updates = this.map.take(answer);
     this.directory.update(answer.spares ?? {}, updates.length > 0);

@@ -1,5 +1,7 @@
 /** Pub/sub between real nodes. See also replies.test.ts for Redis, and access.test.ts. */
 import { beforeAll, expect, test } from "bun:test";
+import { freePort } from "../support/free-port.ts";
+import { PATIENT, untilLogged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
@@ -7,6 +9,9 @@ import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
 const PLACES = ["group", "partitioned cluster"] as const;
+const NEED_A_LEVEL =
+  "PUBLISH b 1|PUBSUB NUMPAT|HSET h a 1|SET t 1 EX 9|BLPOP \xff\xff 0.01|" +
+  "CONFIG SET notify-keyspace-events Ex|EVAL return(redis.call('SPUBLISH','b',1)) 0";
 /** A node that stalls for longer than this may miss messages. */
 let places: Record<(typeof PLACES)[number], [GroupNode, GroupNode, GroupNode]>;
 
@@ -16,12 +21,6 @@ beforeAll(async () => {
     nodes.cluster(directory(), {}),
   ]);
   places = { group, "partitioned cluster": workers };
-  for (const node of [...group, ...workers]) {
-    using wire = dial(node);
-    await waitUntil(async () => (await wire.ask("PUBSUB NUMPAT")) === ":0\r\n", {
-      what: "pub/sub",
-    });
-  }
 });
 
 async function subscribed(node: GroupNode, line: string): Promise<Wire> {
@@ -146,4 +145,24 @@ test("messages keep flowing while the leader is down and after it is replaced", 
   const isWritable = async () => (await Promise.all([writer.ask("SET k 1"), publish()]))[0] === OK;
   await waitUntil(isWritable, { what: "a new leader", timeoutMs: 60_000 });
   await publish();
+});
+
+test("commands wait until a node that has just started knows the feature level", async () => {
+  const late = String(freePort());
+  const early = nodes.start({ ...PATIENT, ROLE: "follower" });
+  const hasty = nodes.start({ ROLE: "follower", REPLICATION_TIMEOUT: "100ms" });
+  for (const node of [early, hasty]) await untilLogged(node, "node.started");
+  using stack = new DisposableStack();
+  const ask = (node: GroupNode, line: string) => stack.use(dial(node)).ask(line);
+  const waiting = [ask(hasty, "SUBSCRIBE a"), ask(early, "SSUBSCRIBE a")];
+  expect(await ask(hasty, "PUBLISH a 1")).toStartWith("-LOADING ");
+  const FOLLOWERS = `${early.url},${hasty.url},127.0.0.1:${late}`;
+  const leader = nodes.start({ ...PATIENT, FOLLOWERS, WRITE_QUORUM: "1" });
+  await nodes.ready(leader);
+  for (const line of NEED_A_LEVEL.split("|")) waiting.push(ask(early, line), ask(leader, line));
+  const { status } = await nodes.ask(leader, "PUT /kv/a?db=1", { body: { value: 1 } });
+  expect(status).toBe(503);
+  expect(await stack.use(dial(leader)).pipelined(["SET a 1", "SET b 1"])).toEqual([OK, OK]);
+  nodes.start({ ROLE: "follower", PORT: late });
+  for (const reply of await Promise.all(waiting)) expect(reply).toMatch(/^[+:*$]/);
 });

@@ -2,7 +2,7 @@
 
 import { hasBinaryKey } from "../../api/keys.ts";
 import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
-import { type KvError, refusal } from "../../base/errors.ts";
+import { KvError, refusal } from "../../base/errors.ts";
 import { databaseOf } from "../../entries/databases.ts";
 import type { Write } from "../../entries/entry.ts";
 import { isCollection, toJson } from "../../entries/value.ts";
@@ -28,6 +28,10 @@ export function checkOldKeys(keys: readonly string[]): void {
 
 export function binaryKeysNeedUpgrade(): KvError {
   return needsUpgrade("Keys that are empty, binary or longer than 1,024 bytes");
+}
+
+export function isUpgradeFirst(error: unknown): boolean {
+  return error instanceof KvError && error.code === "upgrade_first";
 }
 
 /** `feature` is a plural. */

@@ -22,7 +22,7 @@ const FIRST_KEY = "0";
 
 export const CONFIG: Commands = {
   "config|get": atNode(-3, get, { evaluate }),
-  "config|set": atNode(-4, set, { needs: "admin", evaluate }),
+  "config|set": atNode(-4, set, { needs: "admin", check, evaluate }),
   "config|resetstat": atNode(2, resetStatistics, { needs: "admin" }),
 };
 
@@ -52,6 +52,11 @@ async function get(args: Args, { server, protocol }: Client): Promise<Reply> {
   return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
 }
 
+function check([, , name]: Args, { server }: Client): void {
+  const isEarly = name?.toLowerCase() === NOTIFY && server.peers.featureLevel < 2;
+  if (isEarly) throw needsUpgrade("Keyspace notifications");
+}
+
 async function set(args: Args, client: Client): Promise<Reply> {
   const { server, keyspace } = client;
   if (args.length % 2 === 1) throw syntaxError();
@@ -62,7 +67,6 @@ async function set(args: Args, client: Client): Promise<Reply> {
   if (flags === undefined) {
     throw new ReplyError(`ERR Invalid event class; use only the letters ${EVENT_FLAGS}.`);
   }
-  if (server.peers.featureLevel < 2) throw needsUpgrade("Keyspace notifications");
   // A request is routed by its key, so this finds one for each partition.
   const keys = new Map<number, string>();
   const count = server.service.partitioned?.countPartitions() ?? 1;

@@ -3,7 +3,7 @@
 import { systemClock } from "../../base/clock.ts";
 import { compileGlob } from "../../base/glob.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import type { Client, Command, Commands, NamedCommand } from "../client.ts";
+import type { Client, Command, Commands, NamedCommand, NodeCommand } from "../client.ts";
 import { errorReply } from "../errors.ts";
 import type { Args } from "../parser.ts";
 import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
@@ -21,11 +21,11 @@ export const PUBSUB: Commands = {
   unsubscribe: changing("unsubscribe", "channel"),
   punsubscribe: changing("unsubscribe", "pattern"),
   sunsubscribe: changing("unsubscribe", "shard"),
-  "pubsub|channels": atNode(-2, (args, client) => listChannels(args, client, "channel")),
-  "pubsub|shardchannels": atNode(-2, (args, client) => listChannels(args, client, "shard")),
-  "pubsub|numsub": atNode(-2, (args, client) => countSubscribers(args, client, "channel")),
-  "pubsub|shardnumsub": atNode(-2, (args, client) => countSubscribers(args, client, "shard")),
-  "pubsub|numpat": atNode(2, countPatterns),
+  "pubsub|channels": asking(-2, (args, client) => listChannels(args, client, "channel")),
+  "pubsub|shardchannels": asking(-2, (args, client) => listChannels(args, client, "shard")),
+  "pubsub|numsub": asking(-2, (args, client) => countSubscribers(args, client, "channel")),
+  "pubsub|shardnumsub": asking(-2, (args, client) => countSubscribers(args, client, "shard")),
+  "pubsub|numpat": asking(2, countPatterns),
 };
 
 /** Any token may subscribe to these, because each event is checked by its key. */
@@ -40,6 +40,10 @@ export function checkWhileSubscribed({ typed }: NamedCommand): void {
     `ERR Can't execute '${typed.toLowerCase().replace(" ", "|")}': only (P|S)SUBSCRIBE / ` +
       "(P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context",
   );
+}
+
+function asking(arity: number, run: NodeCommand["run"]): Command {
+  return atNode(arity, run, { check: (_, { server }) => server.channels.check([]) });
 }
 
 function publishing(kind: ChannelKind): Command {
@@ -151,6 +155,5 @@ async function countSubscribers(
 }
 
 async function countPatterns(_: Args, { server, token }: Client): Promise<Reply> {
-  server.channels.check([]);
   return integer((await server.channels.census.names("pattern", prefixOf(token))).size);
 }

@@ -257,6 +257,7 @@ export class Acceptor {
     follower.follow({ link, epoch, address }, keeps);
     this.leaderAddress = address;
     state.afterwards(() => this.#sendState(link, epoch));
+    state.options.builds.joined(state.options.clock);
     state.options.followed();
   }
 

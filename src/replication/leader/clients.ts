@@ -7,6 +7,7 @@
 import type { CommitTimes } from "../../api/disk.ts";
 import type { Engine } from "../../api/engine.ts";
 import type { Downtime, Proposer, Waiter } from "../../api/proposer.ts";
+import { LEVEL_PENDING } from "../../api/protocol.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
 import { type LongWork, sharedClockOf } from "../../base/long-work.ts";
@@ -133,6 +134,11 @@ export class Clients implements Proposer {
 
   get featureLevel(): number {
     return this.#parts.links.builds.featureLevel;
+  }
+
+  get levelPending(): KvError | undefined {
+    const { links, clock } = this.#parts;
+    return links.builds.isLevelPending(clock) ? LEVEL_PENDING : undefined;
   }
 
   get workBytesMax(): number {

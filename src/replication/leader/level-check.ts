@@ -20,6 +20,7 @@ export class LevelCheck {
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
+    parts.links.builds.joined(parts.clock);
   }
 
   /** Call it before the follower gets any entries, so that it stores the level first. */

@@ -1,5 +1,7 @@
 /** Accepts requests to change the members at a leader, and takes the steps of steps.ts. */
+
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import { LEVEL_PENDING } from "../../api/protocol.ts";
 import { defaultWriteQuorum } from "../../base/default-quorum.ts";
 import {
   changingMember,
@@ -54,8 +56,9 @@ export class MemberChanges {
 
   /** Throws unless a change could start now. */
   checkIdle(): void {
-    const { links, leader } = this.#parts;
+    const { links, leader, clock } = this.#parts;
     const { changing } = this;
+    if (links.builds.isLevelPending(clock)) throw LEVEL_PENDING;
     if (links.builds.featureLevel < 1) throw refusals.notUpgraded();
     if (changing !== undefined && INJECTED_BUG !== "two-changes") {
       throw refusals.memberIsChanging(changing);

@@ -19,7 +19,7 @@ import { type Answer, type Message, PROBE } from "./records.ts";
 const UNANSWERED_PROBES_MAX = 3;
 
 export interface MeshOptions {
-  readonly node: Pick<Node, "hello" | "featureLevel" | "settings" | "acceptors">;
+  readonly node: Pick<Node, "hello" | "featureLevel" | "settings" | "acceptors" | "builds">;
   readonly directory: Directory;
   readonly network: Network;
   readonly clock: Clock;
@@ -62,6 +62,11 @@ export class Mesh implements Peers {
 
   get featureLevel(): number {
     return this.#options.node.featureLevel;
+  }
+
+  get isLevelPending(): boolean {
+    const { node, clock } = this.#options;
+    return node.builds.isLevelPending(clock);
   }
 
   /** How many links other nodes have open to this one. */

@@ -17,6 +17,7 @@ const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 function alone(pendingBytes = 64 * MIB, upgraded = true) {
   const peers: Peers = {
     featureLevel: upgraded ? 1 : 0,
+    isLevelPending: false,
     count: 0,
     isolation: undefined,
     broadcast() {},

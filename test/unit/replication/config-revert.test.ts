@@ -141,6 +141,8 @@ describe("a temporary change", () => {
     group.follower(0).start();
     await group.untilHolds(() => group.leader.service.readiness().ready);
     const change = () => group.outcome(group.leader.service.configure(SLOW, TEN_SECONDS));
+    expect((await kvErrorOf(change)).code).toBe("recovering");
+    await group.clock.advance(60_000);
     expect((await kvErrorOf(change)).code).toBe("upgrade_first");
     group.follower(1).start();
     await group.untilHolds(() => group.leader.node.featureLevel >= 1);
