@@ -47,9 +47,14 @@ export type Sent<T> =
   /** The request was at least partly sent but got no response, so it may have been applied. */
   | { readonly kind: "lost" };
 
+export interface Sender {
+  /** Asked just before a call leaves the node. If it returns true, the call ends as `unsent`. */
+  withdraws(): boolean;
+}
+
 /** Forwards the requests on keys. `to` is the other node's URL. The promises never reject. */
 export interface KeyForward {
-  execute(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>>;
+  execute(to: string, transaction: Transaction, sender?: Sender): Promise<Sent<TransactionAnswer>>;
   settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>>;
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>>;
 }

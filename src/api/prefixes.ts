@@ -2,6 +2,7 @@
 
 import type { ReadEntry } from "../entries/reading.ts";
 import type { Usage } from "./answers.ts";
+import type { Origin } from "./origin.ts";
 import {
   about,
   closed,
@@ -82,6 +83,7 @@ export interface UsagePage extends Omit<Usage, "truncated"> {
 
 export interface DeletePrefixOptions {
   readonly prefix: string;
+  readonly origin?: Origin | undefined;
   /** Stops after the batches in progress. The call then fails, with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /** Called after each batch with the number of keys deleted so far. It may throw to stop. */

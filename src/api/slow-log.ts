@@ -47,6 +47,7 @@ export class SlowLog {
 
   giveBack(timing: Timing): void {
     timing.reset();
+    timing.origin = undefined;
     if (this.#spare.length < SPARE_MAX) this.#spare.push(timing);
   }
 

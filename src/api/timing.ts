@@ -3,6 +3,7 @@
  * with the request, and reuses it for later ones. Requests without one are not timed.
  */
 import type { CommitTimes } from "./disk.ts";
+import type { Origin } from "./origin.ts";
 import type { Transaction } from "./transaction.ts";
 
 type Wait = "nothing" | "queue" | "leader" | "disk" | "quorum";
@@ -20,9 +21,15 @@ export class Timing {
   leaderMs = 0;
   /** The request's latest transaction, which names its keys. */
   transaction: Transaction | undefined;
+  /** Where the request came from. A write without an origin is never dropped for its client. */
+  origin: Origin | undefined;
   #wait: Wait = "nothing";
   #sinceMs = 0;
   #commit: CommitTimes | undefined;
+
+  constructor(origin?: Origin) {
+    this.origin = origin;
+  }
 
   reset(): void {
     this.queueMs = 0;

@@ -3,6 +3,7 @@
 import type { CollectionType } from "../base/collection-types.ts";
 import { refusal } from "../base/errors.ts";
 import type { RedisCall } from "./operations.ts";
+import type { Origin } from "./origin.ts";
 import type { SlotAttempt } from "./slot.ts";
 import type { TransactionAnswer } from "./transaction.ts";
 
@@ -14,6 +15,7 @@ export interface Wait {
   readonly type: CollectionType;
   /** Infinite for none. With 0 it is tried once. */
   readonly timeoutMs: number;
+  readonly origin?: Origin | undefined;
   /** Set by the router. Without it, nothing is recorded, and a lost answer can't be repeated. */
   readonly attempt?: Attempt | undefined;
 }

@@ -130,6 +130,11 @@ export function delay(clock: Pick<Clock, "after">, delayMs: number): Promise<voi
   return new Promise((resolve) => clock.after(delayMs, resolve));
 }
 
+/** Resolves when the event loop has read its sockets again, which it does between two turns. */
+export function afterInput(clock: Pick<Clock, "endOfTurn">): Promise<void> {
+  return new Promise((resolve) => clock.endOfTurn(() => clock.endOfTurn(resolve)));
+}
+
 /** Resolves when the condition holds or the time is up. It is checked at once, too. */
 export async function poll(
   clock: Clock,

@@ -6,6 +6,7 @@ import type { Timing } from "../api/timing.ts";
 import { storedKey } from "../entries/databases.ts";
 import { tokenOf } from "./access/caller.ts";
 import type { Connections } from "./connections.ts";
+import { RequestOrigin } from "./request/origin.ts";
 import { keyOfPath } from "./request/path.ts";
 import { databaseIn } from "./request/query.ts";
 import { errorCodeOf } from "./response/answers.ts";
@@ -43,6 +44,7 @@ export class SlowRequests {
   /** The timing to pass to the service. It must not be used after the response. */
   timingOf(request: Timed): Timing {
     request[TIMING] ??= this.log.borrow();
+    request[TIMING].origin ??= new RequestOrigin(request);
     return request[TIMING];
   }
 

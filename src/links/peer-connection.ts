@@ -57,6 +57,8 @@ export interface ConnectionParts extends DialParts {
   readonly disk?: { readonly status: DiskStatus };
   /** How long the peer may be silent before it counts as gone. */
   readonly silenceMs: number;
+  /** Called for each message, with the time on `ownClock`. */
+  readonly heard?: (atMs: number) => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -262,6 +264,7 @@ export class PeerConnection {
 
   #onMessage(message: LinkTraffic): void {
     this.#lastHeardMs = this.#nowMs();
+    this.#options.heard?.(this.#lastHeardMs);
     if (message.type === "pong") {
       this.#answered(message);
     } else if (message.type !== "ping" && message.type !== "leave" && message.type !== "calls") {

@@ -15,7 +15,8 @@ export function block(command: ViewCommand, args: Args, timeoutMs: number, clien
   if (client.ended) return hangUp(client);
   const { type, keyCount, pinned } = command.blocking as Blocking;
   const awaited = call.keys.slice(0, keyCount);
-  const wait = { call, awaited, type, timeoutMs: timeoutMs || Number.POSITIVE_INFINITY };
+  const { origin } = client.controls;
+  const wait = { call, awaited, type, origin, timeoutMs: timeoutMs || Number.POSITIVE_INFINITY };
   return blocked(wait, pinned !== undefined && args.includes("$"), client);
 }
 

@@ -13,6 +13,7 @@ import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
 import type { InputMemory } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
+import type { ConnectionOrigin } from "./origin.ts";
 import type { Args, Parser } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
 import type { Mailbox } from "./pubsub/mailbox.ts";
@@ -164,6 +165,7 @@ interface Remote {
 }
 
 interface Controls {
+  readonly origin: ConnectionOrigin;
   openMailbox(): Mailbox;
   /** Closes the connection once its current command has ended. */
   kill(): void;

@@ -15,6 +15,7 @@ import { errorReply } from "./errors.ts";
 import { refuseSize } from "./input-limits.ts";
 import { InputThrottle } from "./input-throttle.ts";
 import type { Waiter } from "./keyspace.ts";
+import { ConnectionOrigin } from "./origin.ts";
 import { Outbox, type Output } from "./outbox.ts";
 import type { Overflow } from "./overflow.ts";
 import { Parser } from "./parser.ts";
@@ -64,6 +65,7 @@ export class Connection {
   }
 
   readonly client: Client;
+  readonly origin: ConnectionOrigin;
   readonly #socket: Socket<unknown>;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
@@ -93,6 +95,13 @@ export class Connection {
     this.#outbox = new Outbox(this);
     this.#done = done;
     this.#parser = new Parser((bytes, args) => refuseSize(this.client, bytes, args));
+    this.origin = new ConnectionOrigin(server.clock, {
+      hasEnded: () => this.client.ended,
+      isPaused: () => this.#throttle.isPaused,
+      resume: () => this.#resume(),
+      // The client has some time to read the refusals, and then needs a new connection.
+      abandoned: () => server.clock.after(LEFTOVER_MS, () => this.quit()),
+    });
     this.client = new Client(server, socket, this.#parser, this);
     this.#timer = new CommandTimer(this.client);
     this.#throttle = new InputThrottle(socket, this.client, () => this.#resume());
@@ -107,6 +116,7 @@ export class Connection {
     if (this.#chunk !== undefined) this.#feedParser();
     else if (this.#turn.readers.push(this) === 1) this.#clock.endOfTurn(this.#readAll);
     this.#chunk = bytes as TextBytes;
+    this.origin.receivedBytes += bytes.length;
     this.#throttle.received(this.#parser.heldBytes + bytes.length);
   }
 
@@ -187,6 +197,7 @@ export class Connection {
   /** Takes and returns the current time, so that one reading ends a command and starts the next. */
   #execute(startedAtMs: number, gatheredUnits = 0): number {
     if (this.#finished || this.#busy) return startedAtMs;
+    this.origin.waitsSinceMs = Math.min(this.origin.waitsSinceMs, startedAtMs);
     const { overflow } = this.#throttle;
     const nowMs = overflow
       ? this.#refuseAll(overflow)
@@ -261,6 +272,7 @@ export class Connection {
     if (isIdle && (client.quits || client.ended)) this.#finish();
     else if (this.#killed && !this.#busy) this.terminate();
     else this.#throttle.update(this.#parser, this.#busy, this.#outbox.blocked);
+    if (isIdle && client.inputBytes === 0) this.origin.waitsSinceMs = Number.POSITIVE_INFINITY;
   }
 
   #next(nowMs: number): ReturnType<typeof dispatch> {

@@ -40,6 +40,10 @@ export class InputThrottle implements Receiver {
     this.#resume = resume;
   }
 
+  get isPaused(): boolean {
+    return this.#paused;
+  }
+
   /** The runtime keeps reading a socket within one turn, so this can't wait for `update`. */
   received(waitingBytes: number): void {
     if (waitingBytes > Math.max(READ_AHEAD_BYTES, this.reservedBytes)) this.#pause(true);
@@ -65,8 +69,8 @@ export class InputThrottle implements Receiver {
     const backlogBytes = isIdle && !waits ? 0 : Math.max(0, waitingBytes - READ_AHEAD_BYTES);
     const takenBytes = Math.max(client.heldBytes, isBusy ? this.#largeBytes : 0);
     this.#hold(waitingBytes - backlogBytes + takenBytes, backlogBytes);
-    // A paused socket would not report that a blocked client has disconnected.
-    const isHeldUp = isBlocked || client.unblock !== undefined;
+    // A paused socket would not report that a waiting client has disconnected.
+    const isHeldUp = isBlocked || client.unblock !== undefined || client.controls.origin.isReading;
     const hasBudget = server.counts.backlogBytes < backlogBudgetOf(server);
     const mayBorrow = isHeldUp && client.admitted && hasBudget;
     const refusesAll = this.overflow !== undefined;

@@ -5,6 +5,7 @@
 
 import { databaseService } from "../api/database-service.ts";
 import type { Operation, Result } from "../api/operations.ts";
+import type { Origin } from "../api/origin.ts";
 import type { KeyService, ListPage } from "../api/service.ts";
 import { Timing } from "../api/timing.ts";
 import {
@@ -46,6 +47,7 @@ interface Owner {
   readonly reads: FreshReads;
   readonly room: ReplyRoom;
   readonly account: Account;
+  readonly controls: { readonly origin: Origin };
 }
 
 const NO_CONDITIONS: readonly Condition[] = [];
@@ -54,7 +56,7 @@ export class Keyspace {
   /** Restricted to the prefix of the connection's token, if it has one. */
   service: KeyService;
   /** The waits of the command in progress. */
-  readonly timing = new Timing();
+  readonly timing: Timing;
   readonly #parts: RedisParts;
   readonly #reads: FreshReads;
   readonly #room: ReplyRoom;
@@ -63,7 +65,8 @@ export class Keyspace {
   readonly #written: Position[] = [];
   #acks: number | undefined;
 
-  constructor(parts: RedisParts, { reads, room, account }: Owner) {
+  constructor(parts: RedisParts, { reads, room, account, controls }: Owner) {
+    this.timing = new Timing(controls.origin);
     this.#account = account;
     this.#room = room;
     this.#parts = parts;
@@ -216,7 +219,8 @@ export class Keyspace {
 
   /** Deletes the keys of a database that the token may access. Resolves to their number. */
   deleteAll(database: number): Promise<number> {
-    return databaseService(this.service, database).deletePrefix({ prefix: "" });
+    const { origin } = this.timing;
+    return databaseService(this.service, database).deletePrefix({ prefix: "", origin });
   }
 
   /** Makes later reads, and WAIT, cover the writes of `deleteAll`, which reports no version. */
@@ -254,7 +258,7 @@ export class Keyspace {
 
   /** Times one of a command's parallel requests. The command has the waits of the last to end. */
   async #inParallel<T>(request: (timing: Timing) => Promise<T>): Promise<T> {
-    const timing = new Timing();
+    const timing = new Timing(this.timing.origin);
     try {
       return await request(timing);
     } finally {

@@ -113,6 +113,7 @@ export class InboundLinks {
 
   #message(inbound: InboundLink, message: PeerMessage): void {
     inbound.lastHeardMs = this.#work.ownClock.nowMs();
+    this.#options.heard?.(inbound.lastHeardMs);
     const { link, hello } = inbound;
     if (message.type === "hello" && hello !== undefined) {
       link.close("received a second hello on the same link");

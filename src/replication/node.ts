@@ -20,7 +20,7 @@ import {
 import { type Cancel, type Clock, poll } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
-import { ownClockOf } from "../base/long-work.ts";
+import { LongWork, ownClockOf } from "../base/long-work.ts";
 import { randomId } from "../base/random.ts";
 import { Scheduler } from "../base/scheduler.ts";
 import { Builds, instanceOf } from "../links/builds.ts";
@@ -102,6 +102,7 @@ export class Node {
   #tickedAtMs = 0;
   #stopTicking: Cancel = () => {};
   #stopping = false;
+  #heardAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: NodeParts) {
     const { settings, storage } = parts;
@@ -140,7 +141,8 @@ export class Node {
     this.disk = disk;
     const refusals = new LinkRefusals(parts.clock);
     this.refusals = refusals;
-    const linkParts = { ...parts, hello: this.hello, builds, refusals, silenceMs, disk };
+    const heard = (atMs: number) => (this.#heardAtMs = atMs);
+    const linkParts = { ...parts, hello: this.hello, builds, refusals, silenceMs, disk, heard };
     this.#pool = new LinkPool(linkParts);
     this.journal = new Journal({ ...parts, disk });
     this.#inbound = new InboundLinks({
@@ -227,6 +229,12 @@ export class Node {
       ? `This node's disk is slow (${Math.round(own.commitMs)} ms per commit), which delays ` +
           "every request here; use another node, and check or replace the disk."
       : undefined;
+  }
+
+  /** For how long a ping or its answer has been overdue on all links, or 0. */
+  get silentMs(): number {
+    const { ownClock, isAnyPeerWorking } = LongWork.of(this.clock);
+    return isAnyPeerWorking ? 0 : Math.max(0, ownClock.nowMs() - this.#heardAtMs - TICK_EVERY_MS);
   }
 
   /** All groups of which this node has a replica, by number. */

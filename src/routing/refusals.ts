@@ -8,6 +8,12 @@ import { formatVersion, type Version } from "../entries/version.ts";
 
 export const PAUSED = refusal("recovering", "Writes are paused for a backup; try again.");
 
+export const ABANDONED = refusal(
+  "recovering",
+  "This node was unavailable while the write waited, and its client may have given up, so it was " +
+    "not applied; send it again on a new connection, and wait for the reply.",
+);
+
 /** A read requires a newer version than this node has. */
 export function behind(version: Version, timeoutMs: number): KvError {
   return new KvError({

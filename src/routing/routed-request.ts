@@ -3,11 +3,17 @@
  *
  * If there is briefly no leader (during an election or handover, or while a node is down), the
  * request waits and is retried, so the client sees a slow response instead of an error. A write is
- * retried if it was definitely not applied, or if it has a slot that records its outcome.
+ * retried if it was definitely not applied, or if it has a slot that records its outcome. After
+ * an outage, a write is attempted only while its client is still there.
  */
 
 import type { Recovery } from "../api/engine.ts";
-import { FORWARD_MARGIN_MS, type ForwardPort, type Sent } from "../api/forward-port.ts";
+import {
+  FORWARD_MARGIN_MS,
+  type ForwardPort,
+  type Sender,
+  type Sent,
+} from "../api/forward-port.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { SlotAttempt, SlotUse } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
@@ -15,7 +21,8 @@ import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
 import { sharedClockOf } from "../base/long-work.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
-import { readLost, writeLost } from "./refusals.ts";
+import type { WriteAttempt } from "./outages.ts";
+import { ABANDONED, readLost, writeLost } from "./refusals.ts";
 import type { Router } from "./router.ts";
 import type { Route } from "./topology.ts";
 
@@ -58,10 +65,10 @@ export interface LeaderCall<Request, Answer> {
     recovery?: Recovery<Answer>,
   ): Promise<Answer>;
   /** Forwards the request to the leader at this URL. */
-  there(port: ForwardPort, to: string, request: Request): Promise<Sent<Answer>>;
+  there(port: ForwardPort, to: string, request: Request, sender: Sender): Promise<Sent<Answer>>;
 }
 
-export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
+export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender {
   readonly #router: Router;
   readonly #partition: number;
   readonly #call: LeaderCall<Request, Answer>;
@@ -72,7 +79,8 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   /** Created when the request leaves the fast path of a local leader. */
   #outcome: PromiseWithResolvers<Answer> | undefined;
   #use: SlotUse | undefined;
-  #sentAtMs = 0;
+  /** When the latest attempt began, or the request. */
+  #sentAtMs: number;
   /** Set once an attempt may have been applied. Only a recorded outcome replaces its error. */
   #doubt: { readonly sinceMs: number; readonly error: KvError } | undefined;
 
@@ -87,16 +95,17 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     this.#partition = partition;
     this.#call = call;
     this.#request = request;
-    this.#deadlineMs = sharedClockOf(clock).nowMs() + requestTimeoutOf(node.settings);
+    this.#sentAtMs = clock.nowMs();
+    this.#deadlineMs = sharedClockOf(clock).at(this.#sentAtMs) + requestTimeoutOf(node.settings);
   }
 
   /** Resolves to the leader's response, or rejects with a KvError, at the latest on timeout. */
   start(timing?: Timing): Promise<Answer> {
     this.#timing = timing;
     const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
-    if (leader === undefined) {
+    if (leader === undefined || this.#mayBeAbandoned(leader, this.#sentAtMs)) {
       this.#outcome = Promise.withResolvers();
-      this.#forward();
+      this.#attempt(this.#sentAtMs);
       return this.#outcome.promise;
     }
     try {
@@ -114,14 +123,51 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     return this.#outcome.promise;
   }
 
+  withdraws(): boolean {
+    const attempt = this.#writeAttempt(undefined);
+    return !!attempt && this.#router.outages.holdsBack(attempt, this.#sentAtMs) && this.#writes;
+  }
+
   get #writes(): boolean {
     return this.#call.writes && !this.#call.repeats?.onlyReads(this.#request);
   }
 
-  #attempt(): void {
+  #writeAttempt(leader: GroupLeader | undefined): WriteAttempt | undefined {
+    const origin = this.#timing?.origin;
+    return origin && { origin, partition: this.#partition, epoch: leader?.epoch };
+  }
+
+  #mayBeAbandoned(leader: GroupLeader | undefined, nowMs: number): boolean {
+    const attempt = this.#writeAttempt(leader);
+    return !!attempt && this.#router.outages.affects(attempt, nowMs) && this.#writes;
+  }
+
+  /** This node's leader, if the next attempt goes there. */
+  #localLeader(): GroupLeader | undefined {
     const leader = this.#router.parts.node.groups.get(this.#partition)?.leader;
     // An isolated local leader may have been replaced, so alternate with the newer one.
-    if (!leader || (this.#retries % 2 === 1 && this.#router.isReplaced(this.#partition, leader))) {
+    const isSkipped =
+      this.#retries % 2 === 1 && leader && this.#router.isReplaced(this.#partition, leader);
+    return isSkipped ? undefined : leader;
+  }
+
+  #attempt(nowMs: number): void {
+    const leader = this.#localLeader();
+    if (!this.#mayBeAbandoned(leader, nowMs)) {
+      this.#send(leader);
+      return;
+    }
+    this.#router.outages
+      .isWanted(this.#writeAttempt(leader) as WriteAttempt)
+      .then((isWanted) => {
+        if (isWanted) this.#send(this.#localLeader());
+        else this.#reject(this.#doubt?.error ?? ABANDONED);
+      })
+      .catch((error) => this.#reject(error));
+  }
+
+  #send(leader: GroupLeader | undefined): void {
+    if (leader === undefined) {
       this.#forward();
       return;
     }
@@ -152,7 +198,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
       return;
     }
     this.#router.sentOn += 1;
-    const sending = this.#call.there(forward, to, this.#nextRequest());
+    const sending = this.#call.there(forward, to, this.#nextRequest(), this);
     this.#timing?.start("leader", this.#sentAtMs);
     // A write that can't be repeated waits for its reply, which a deposed leader may still send.
     if (this.#use === undefined && this.#writes) {
@@ -227,6 +273,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   /** Fails if there is no time for another attempt. */
   #retry(last: KvError): void {
     const { clock, topology } = this.#router.parts;
+    this.#router.outages.failed(this.#partition, this.#sentAtMs);
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
     if (sharedClockOf(clock).nowMs() + pauseMs > this.#deadlineMs) {
       // A refusal says nothing about a lost attempt, and a library would send the write again.
@@ -238,7 +285,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
     const again = () => {
       this.#timing?.stop(clock.nowMs());
       this.#retries += 1;
-      this.#attempt();
+      this.#attempt(clock.nowMs());
     };
     this.#router
       .pause(this.#partition, pauseMs)
@@ -247,6 +294,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer> {
   }
 
   #resolve(answer: Answer): void {
+    this.#router.outages.succeeded(this.#partition);
     if (this.#use) this.#giveBack((this.#call.repeats?.sizeOf(answer) ?? 0) > RELEASED_ABOVE_BYTES);
     this.#outcome?.resolve(answer);
   }

@@ -7,6 +7,7 @@ import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
 import { InFlight } from "./in-flight.ts";
+import { Outages } from "./outages.ts";
 import type { Route, Topology } from "./topology.ts";
 
 export interface RouterParts {
@@ -21,6 +22,7 @@ export type Target = GroupLeader | string;
 
 export class Router {
   readonly parts: RouterParts;
+  readonly outages: Outages;
   /** How many requests have been forwarded. */
   sentOn = 0;
   onWake: (partition: number) => void = () => {};
@@ -32,10 +34,12 @@ export class Router {
 
   constructor(parts: RouterParts) {
     this.parts = parts;
+    this.outages = new Outages(parts);
   }
 
   /** Retries the requests that are waiting for this partition, because something changed. */
   wake(partition: number): void {
+    this.outages.changed();
     const waiting = this.#waiting.get(partition) ?? [];
     this.#waiting.delete(partition);
     for (const go of waiting) go();

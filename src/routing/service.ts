@@ -6,7 +6,7 @@ import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../api/prefi
 import type { ReadSource } from "../api/proposer.ts";
 import type { FoundEntry, KvService } from "../api/service.ts";
 import { sizeOfResults } from "../api/slot.ts";
-import type { Timing } from "../api/timing.ts";
+import { Timing } from "../api/timing.ts";
 import {
   type InDoubtRequest,
   keysIn,
@@ -40,7 +40,14 @@ export type Ranges = Pick<KvService, "list" | "usage" | "watch" | "moment">;
 
 /** The requests about the node itself. */
 export type Admin = Required<Omit<KvService, keyof Service | keyof Ranges | Optional>>;
-type Optional = "here" | "copies" | "partitioned" | "readBarrier" | "traceWrite" | "members";
+type Optional =
+  | "watchOutages"
+  | "here"
+  | "copies"
+  | "partitioned"
+  | "readBarrier"
+  | "traceWrite"
+  | "members";
 
 const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
   writes: false,
@@ -98,9 +105,9 @@ export class Service {
       // The leader may change during the pause, so the request is routed again.
       return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
     },
-    there: (port, to, transaction) =>
+    there: (port, to, transaction, sender) =>
       this.#node.featureLevel >= 2
-        ? port.execute(to, transaction)
+        ? port.execute(to, transaction, sender)
         : executeWidened(port, to, transaction),
   };
 
@@ -135,17 +142,19 @@ export class Service {
   async deletePrefix(options: DeletePrefixOptions): Promise<number> {
     const { clock } = this.#node;
     const partitions = this.#topology.partitionsWith(options.prefix);
-    return deletePrefix({ clock, partitions, deleteBatch: this.deleteBatch.bind(this) }, options);
+    const deleteBatch = (step: DeleteStep) => this.deleteBatch(step, new Timing(options.origin));
+    return deletePrefix({ clock, partitions, deleteBatch }, options);
   }
 
-  deleteBatch(step: DeleteStep): Promise<DeletedBatch> {
-    return this.#atLeader(step.partition, this.#deleteBatch, step);
+  deleteBatch(step: DeleteStep, timing?: Timing): Promise<DeletedBatch> {
+    return this.#atLeader(step.partition, this.#deleteBatch, step, timing);
   }
 
   readonly #deleteBatch: LeaderCall<DeleteStep, DeletedBatch> = {
     writes: true,
-    here: (leader, step) =>
-      this.#topology.admitWrite()?.then(() => this.deleteBatch(step)) ?? deleteBatch(leader, step),
+    here: (leader, step, timing) =>
+      this.#topology.admitWrite()?.then(() => this.deleteBatch(step, timing)) ??
+      deleteBatch(leader, step),
     there: (port, to, step) => port.deleteBatch(to, step),
   };
 

@@ -20,6 +20,8 @@ export interface Topology {
   route(partition: number): Route;
   /** Called while requests wait for a leader, because `route` may be out of date. */
   outdated(): void;
+  /** Whether this node hears from others in time, and in a group has a leader with a quorum. */
+  isConnected(): boolean;
   /** The replica that serves local reads, or undefined if they must go to the leader. */
   replicaOf(partition: number): Group | undefined;
   /** Throws if this node's replicas must not be read now. */

@@ -16,7 +16,7 @@ export function createForward(node: Node, network: Network): LeaderForward {
   const caller = new Caller({ node, network, clock, timeoutMs, fallback: createHttpCalls(http) });
   return {
     ...createHttpForward(http),
-    execute: (to, transaction) => caller.execute(to, transaction),
+    execute: (to, transaction, sender) => caller.execute(to, transaction, sender),
     block: (to, wait) => caller.block(to, wait),
     confirm: (to, receipt) => caller.confirm(to, receipt),
     settle: (to, request) => caller.settle(to, request),

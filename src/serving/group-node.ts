@@ -34,6 +34,7 @@ export function serveGroupNode(options: ServeInput<GroupNodeSettings>): Promise<
           membership.start();
           // If the start fails, the check's timer must not keep the process alive.
           closeLast({ close: () => membership.stop() });
+          closeLast({ close: anyKey.watchOutages() });
           // No group knows a port that the system has just chosen.
           return configured.port === 0 ? undefined : membership.listen();
         },

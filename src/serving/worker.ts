@@ -52,6 +52,7 @@ export function serveWorker(
         here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,
+        prepare: (closeLast) => void closeLast({ close: worker.service.watchOutages() }),
         start: () => {
           controller.start();
           worker.start();

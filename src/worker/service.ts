@@ -54,6 +54,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     ...ranges,
     ...admin,
     partitioned,
+    watchOutages: () => router.outages.watch(),
     counters: () => ({ ...admin.counters(), sentOn: router.sentOn }),
     wake: (partition: number) => router.wake(partition),
   });

@@ -2,6 +2,7 @@
 import { partitionIn, partitionOfPrefix } from "../api/placement.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
+import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import type { Group } from "../replication/group.ts";
 import { stopping } from "../routing/refusals.ts";
 import type { Route, Topology } from "../routing/topology.ts";
@@ -50,6 +51,12 @@ export class WorkerTopology implements Topology {
 
   route(partition: number): Route {
     return routeOf(partition, this.#parts.map.get(partition));
+  }
+
+  /** A worker may have no links, because it shares no partition with a live one. */
+  isConnected(): boolean {
+    const { node, contact } = this.#parts;
+    return node.silentMs === 0 || (node.silentMs > SILENCE_MAX_MS && contact().state === "heard");
   }
 
   /** An empty or incomplete replica serves no reads. */

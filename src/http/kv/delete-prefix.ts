@@ -8,6 +8,7 @@ import { type HttpParts, rangesFor } from "../parts.ts";
 import { invalidField, invalidRequest, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { boundOf } from "../request/key-encoding.ts";
+import { RequestOrigin } from "../request/origin.ts";
 import { failWithoutKey } from "../request/path.ts";
 import { databaseIn, flagOf, queryOf, strictQuery } from "../request/query.ts";
 import { errorFields, jsonOf, LINES_HEADERS, toKvError } from "../response/answers.ts";
@@ -24,7 +25,7 @@ export function deletePrefix(parts: HttpParts) {
     noteAudited(request, { prefix, ...(db > 0 && { db }) });
     parts.connections?.disableTimeout(request);
     const { service } = rangesFor(request, parts);
-    const options = { prefix, signal: clientGone(request) };
+    const options = { prefix, signal: clientGone(request), origin: new RequestOrigin(request) };
     if (!progress) return jsonOf({ deleted: await service.deletePrefix(options) });
     const lines = progressLines(options.signal);
     const deleting = service.deletePrefix({ ...options, onProgress: lines.progress });

@@ -62,7 +62,7 @@ export class RoutedWait implements Waiting {
   }
 
   /** Makes an attempt if there is a leader and time is left. None may be in progress. */
-  proceed(target: Target | undefined): void {
+  proceed(target: Target | undefined, isWanted = false): void {
     // However short its timeout is, it is tried once if there is a leader.
     const isFirst = !this.#tried && target !== undefined;
     if (this.#ended || (!isFirst && this.#endIfOver())) return;
@@ -70,6 +70,7 @@ export class RoutedWait implements Waiting {
       this.#room.pause(this);
       return;
     }
+    if (!isWanted && this.#waitsForCheck(target)) return;
     this.#tried = true;
     const sentAtMs = this.#nowMs();
     this.#skippedMs = this.#timeouts.skippedMs(sentAtMs);
@@ -91,6 +92,20 @@ export class RoutedWait implements Waiting {
   /** Gives up an attempt at another leader than this one, which may be frozen or cut off. */
   leaveUnless(target: Target): void {
     if (this.#attempt !== undefined && this.#attempt.target !== target) this.#attempt.abandon();
+  }
+
+  /** After an outage, a command that takes an element first checks that its client is there. */
+  #waitsForCheck(target: Target): boolean {
+    const { router, partition } = this.#room;
+    const { origin, call } = this.#wait;
+    const epoch = typeof target === "string" ? undefined : target.epoch;
+    const attempt = origin && { origin, partition, epoch };
+    if (!attempt || !call.writes || !router.outages.affects(attempt)) return false;
+    void router.outages.isWanted(attempt).then((isWanted) => {
+      if (isWanted) this.proceed(router.target(partition), true);
+      else this.cancel();
+    });
+    return true;
   }
 
   #startHere(leader: GroupLeader, wait: Wait, sentAtMs: number): void {

@@ -2,7 +2,7 @@
  * Forwards requests on keys over call links: one for each node, opened when it is first needed. It
  * is separate from the replication link, so that large answers never delay a heartbeat.
  */
-import type { ForwardedWait, KeyForward, Sent } from "../../api/forward-port.ts";
+import type { ForwardedWait, KeyForward, Sender, Sent } from "../../api/forward-port.ts";
 import { hasBinaryKey } from "../../api/keys.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
@@ -49,9 +49,9 @@ export class Caller implements KeyForward {
     this.#options = options;
   }
 
-  execute(to: string, transaction: Transaction): Promise<Sent<TransactionAnswer>> {
+  execute(to: string, transaction: Transaction, sender?: Sender): Promise<Sent<TransactionAnswer>> {
     if (this.#isUpgrading && hasBinaryKey(keysIn(transaction))) return refusedKey();
-    return this.#call(to, EXECUTE, transaction);
+    return this.#call(to, EXECUTE, transaction, sender);
   }
 
   block(to: string, wait: Wait): ForwardedWait {
@@ -85,7 +85,7 @@ export class Caller implements KeyForward {
     return this.#options.node.builds.featureLevel < 2;
   }
 
-  #call<Q, A>(to: string, method: Method<Q, A>, request: Q): Promise<Sent<A>> {
+  #call<Q, A>(to: string, method: Method<Q, A>, request: Q, sender?: Sender): Promise<Sent<A>> {
     const { clock, fallback, timeoutMs } = this.#options;
     const madeAtMs = clock.nowMs();
     const open = this.#links.get(to);
@@ -95,7 +95,7 @@ export class Caller implements KeyForward {
     const link = open ?? this.#dial(to);
     const deadlineMs = sharedClockOf(clock).at(madeAtMs) + timeoutMs;
     return new Promise((resolve) => {
-      link.add({ method, request, madeAtMs, deadlineMs, resolve: resolve as Call["resolve"] });
+      link.add({ method, request, sender, madeAtMs, deadlineMs, resolve } as Call);
       if (this.#closed) link.retire();
     });
   }

@@ -3,7 +3,7 @@
  * order. A call that ends without a reply is `unsent` only if the peer certainly did not run it.
  */
 
-import type { ForwardedWait, Sent } from "../../api/forward-port.ts";
+import type { ForwardedWait, Sender, Sent } from "../../api/forward-port.ts";
 import type { HelloMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { Receipt } from "../../api/slot.ts";
@@ -33,6 +33,7 @@ const UNSENT = { kind: "unsent" } as const;
 const LOST = { kind: "lost" } as const;
 
 export interface Call extends Invocation {
+  readonly sender: Sender | undefined;
   readonly madeAtMs: number;
   /** On the clock that leaves out long commands. */
   readonly deadlineMs: number;
@@ -170,6 +171,11 @@ export class OutgoingCalls {
     }
     if (call === undefined || this.#unanswered === UNANSWERED_MAX) return this.#blocked.write(to);
     this.#lastSent = id;
+    if (call.sender?.withdraws()) {
+      this.#calls.delete(id);
+      call.resolve(UNSENT);
+      return true;
+    }
     this.#unanswered += 1;
     writeCall(to, id, call);
     return true;

@@ -33,7 +33,7 @@ export function createGroupService(node: Node) {
 export function createForwardingService(
   node: Node,
   { forward, clock }: { readonly forward: LeaderForward; readonly clock: Clock },
-): KvService & { readonly here: KvService } {
+): KvService & Required<Pick<KvService, "here" | "watchOutages">> {
   const topology = new GroupTopology(node);
   const router = new Router({ node, topology, forward, clock });
   node.groupChanged = () => router.wake(ONLY);
@@ -61,6 +61,7 @@ export function createForwardingService(
       const there = (_port: unknown, to: string) => forward.configure(to, change, options);
       return routed({ writes: true, here: local, there }, undefined);
     },
+    watchOutages: () => router.outages.watch(),
     counters: () => ({ ...here.counters(), sentOn: router.sentOn }),
     copies: {
       keys: () => keysOf(node),

@@ -50,6 +50,13 @@ export class GroupTopology implements Topology {
 
   outdated(): void {}
 
+  isConnected(): boolean {
+    const { leader, follower } = this.#group;
+    if (leader?.quorum.writes === 0) return true;
+    const hasLeader = leader?.reachesQuorum ?? follower.leadership !== undefined;
+    return hasLeader && this.#node.silentMs === 0;
+  }
+
   replicaOf(): Group {
     return this.#group;
   }

@@ -65,5 +65,6 @@ export function openPort(world: SimulatedWorld, process: Process, served: Served
     listen: listen as unknown as typeof Bun.listen,
   });
   watchGroup(served.node, server);
+  served.service.watchOutages?.();
   return { ...served, process, handler: handler as Port["handler"] };
 }

@@ -1,0 +1,72 @@
+/** Which writes a node drops after an outage. The simulator checks that it drops enough. */
+import { expect, test } from "bun:test";
+import { ConnectionOrigin } from "../../../src/redis/origin.ts";
+import { Outages } from "../../../src/routing/outages.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+type Parts = ConstructorParameters<typeof Outages>[0];
+
+/** A node that leads partition 0 in epoch 1, with a connection that was opened at the start. */
+function setUp() {
+  const clock = new VirtualClock();
+  const state = { isConnected: true, hasEnded: false, isPaused: false, isClosing: false };
+  const node = { groups: new Map([[0, { leader: { epoch: 1 } }]]) };
+  const topology = { isConnected: () => state.isConnected };
+  const outages = new Outages({ clock, node, topology } as unknown as Parts);
+  outages.watch();
+  const origin = new ConnectionOrigin(clock, {
+    hasEnded: () => state.hasEnded,
+    isPaused: () => state.isPaused,
+    resume() {},
+    abandoned: () => (state.isClosing = true),
+  });
+  clock.advanceNow(500);
+  /** Whether a write that is read now is forwarded. */
+  function forwards(partition: number): Promise<boolean> | boolean {
+    const attempt = { origin, partition };
+    origin.waitsSinceMs = clock.nowMs();
+    const isWanted = !outages.affects(attempt) || outages.isWanted(attempt);
+    clock.advanceNow(2_000);
+    return isWanted;
+  }
+  return { clock, state, outages, forwards };
+}
+
+test.each([
+  { cutMs: 800, laterMs: 0, isDropped: false },
+  { cutMs: 5_000, laterMs: 5_000, isDropped: true },
+  { cutMs: 5_000, laterMs: 7_000, isDropped: false },
+])("a client that sends and closes after a cut: %j", async ({ cutMs, laterMs, isDropped }) => {
+  const { clock, state, forwards } = setUp();
+  state.isConnected = false;
+  clock.advanceNow(cutMs);
+  state.isConnected = true;
+  clock.advanceNow(laterMs);
+  state.hasEnded = true;
+  expect(await forwards(1)).toBe(!isDropped);
+});
+
+test("only a deposed leader drops writes for too much input, and then all later ones", async () => {
+  const { clock, state, forwards } = setUp();
+  state.isPaused = true;
+  clock.skip(1_000);
+  expect(await forwards(1)).toBe(true);
+  clock.skip(1_000);
+  expect(await forwards(0)).toBe(false);
+  state.isPaused = false;
+  expect(await forwards(1)).toBe(false);
+  expect(state.isClosing).toBe(true);
+});
+
+test("a partition that fails for a second affects its own writes, until one succeeds", () => {
+  const { clock, outages } = setUp();
+  const origin = { openAtMs: 0, waitsSinceMs: clock.nowMs() + 1_001 } as ConnectionOrigin;
+  const affected = () => [1, 2].filter((partition) => outages.affects({ origin, partition }));
+  for (const expected of [[], [1]]) {
+    clock.advanceNow(500);
+    outages.failed(1, clock.nowMs() - 500);
+    expect(affected()).toEqual(expected);
+  }
+  outages.succeeded(1);
+  expect(affected()).toEqual([]);
+});
