@@ -45,7 +45,8 @@ export class ConnectedClient {
     this.#timeoutMs = logUniform(random, 300, 3_000);
     this.#thinkMs = logUniform(random, 100, 600);
     this.#usesSentinels = chance(random, 0.7);
-    this.#isRemote = chance(random, 0.4);
+    // Of two machines, a cut isolates both.
+    this.#isRemote = chance(random, 0.4) && parts.world.allMachines.length > 2;
     this.#machines = shuffled(random, parts.world.machines);
   }
 
