@@ -12,11 +12,11 @@ import type { RedisParts } from "../redis/parts.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
 import { Notifier } from "../redis/pubsub/notifier.ts";
 import { Scripts } from "../redis/scripts/scripts.ts";
-import { Discovery, type Term } from "../redis/sentinel/discovery.ts";
 import { endpointOf } from "../redis/sentinel/endpoint.ts";
 import type { Node } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import type { Mesh } from "../routing/peers/mesh.ts";
+import { createDiscovery } from "./discovery.ts";
 
 const CHECK_EVERY_MS = 1_000;
 /** Redis connections stay open, so they must leave some file descriptors to HTTP clients. */
@@ -39,7 +39,6 @@ export function createCommands(options: CommandParts) {
   const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
   const clients = new Set<Client>();
   const notifier = new Notifier({ ...parts, channels, clients, storedFlags });
-  const term = settings.role === "worker" ? undefined : () => termOf(node);
   const server = {
     service,
     peers,
@@ -56,7 +55,7 @@ export function createCommands(options: CommandParts) {
     scripts: new Scripts(parts),
     channels,
     notifier,
-    discovery: new Discovery({ ...parts, channels, term, own: endpointOf(settings) }),
+    discovery: createDiscovery(node, { ...parts, channels, own: endpointOf(settings) }),
   };
   const partitionOf = (key: string) => service.partitioned?.partitionOf(key) ?? 0;
   const interpreter = { ...createInterpreter({ server, partitionOf }), eventSink: notifier };
@@ -66,11 +65,6 @@ export function createCommands(options: CommandParts) {
 /** Tells the clients of a Redis port when the leader changes or the node is isolated. */
 export function watchGroup(node: Node, server: ReturnType<typeof createCommands>["server"]) {
   const { peers, channels, discovery } = server;
-  const { groupChanged } = node;
-  node.groupChanged = (group) => {
-    groupChanged(group);
-    discovery.check();
-  };
   const close = node.clock.every(CHECK_EVERY_MS, () => {
     peers.probe();
     server.counts.sample(node.clock.nowMs());
@@ -79,9 +73,4 @@ export function watchGroup(node: Node, server: ReturnType<typeof createCommands>
     discovery.check();
   });
   return { close };
-}
-
-function termOf({ group: { leader, follower } }: Node): Term | undefined {
-  const leadership = leader ?? follower.leadership;
-  return leadership && { epoch: leadership.epoch, leads: leader !== undefined };
 }

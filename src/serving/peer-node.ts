@@ -144,7 +144,10 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       return {
         audience: { node, recipients: () => recipientsOf(served as Served, faults) },
         fetch: (request) => fetchInTurn(app, request, garbage),
-        end: () => Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]),
+        end() {
+          server.discovery.stop();
+          return Promise.all([redis?.drain(), end().then(() => callee.stop(LAST_REPLIES_MS))]);
+        },
       };
     },
   });

@@ -24,6 +24,8 @@ const PROGRAMS = [
 ].filter(({ need, program, probe }) => has(need, succeeds(program, ...probe)));
 
 let group: [GroupNode, GroupNode, GroupNode];
+/** A node that was never added to the group. Every library has it as its first sentinel. */
+let stranger: GroupNode;
 
 async function logIn(node: GroupNode, holder: Holder = "app") {
   const wire = dial(node, tls);
@@ -31,7 +33,15 @@ async function logIn(node: GroupNode, holder: Holder = "app") {
   return wire;
 }
 
+async function untilNamesNobody(node: GroupNode) {
+  const wire = await waitUntil(() => logIn(node), { what: "the node to start" });
+  const isEmpty = async () => (await wire.ask("SENTINEL masters")) === "*0\r\n";
+  await waitUntil(isEmpty, { what: "the node to name nobody" });
+  return wire;
+}
+
 beforeAll(async () => {
+  stranger = nodes.start({ ...env, SENTINEL_NAME: name, ROLE: "follower" });
   group = await nodes.group({ ...env, SENTINEL_NAME: name, FAILOVER_TIMEOUT: "3s" });
   for (const node of group) {
     using wire = await logIn(node);
@@ -79,9 +89,14 @@ test("CLIENT LIST shows a token its own connections at all nodes", async () => {
   expect((await admin.ask("CLIENT LIST")).match(/ user=read /g)).toHaveLength(2);
 });
 
+test("a node that was never added names nobody", async () => {
+  using reader = await untilNamesNobody(stranger);
+  expect(await reader.ask(GET_MASTER)).toStartWith("-IDONTKNOW This node has no leader");
+});
+
 /** Returns a function for each client, which writes a key and returns the port of its node. */
 async function connectFromNpm(stack: AsyncDisposableStack) {
-  const sentinels = group.map((node) => ({ host, port: portOf(node) }));
+  const sentinels = [stranger, ...group].map((node) => ({ host, port: portOf(node) }));
   const secure = { tls, sentinelTLS: tls, enableTLSForSentinelMode: true };
   const ioredis = new Redis({ name, sentinels, password, sentinelPassword: password, ...secure });
   stack.defer(() => ioredis.disconnect());
@@ -106,7 +121,7 @@ test("every library finds the leader, and another node after it is killed", asyn
   await using stack = new AsyncDisposableStack();
   const [first = 0, ...survivors] = group.map(portOf);
   const programs = PROGRAMS.map(({ program, type }) =>
-    startKvnode([first, ...survivors].map(String), {
+    startKvnode([portOf(stranger), first, ...survivors].map(String), {
       command: [program, join(import.meta.dir, `programs/sentinel_client.${type}`)],
       env: { TOKEN: password, CA: files.TLS_CA },
     }),
@@ -144,7 +159,6 @@ test("a node that reaches no other disconnects its subscribers and refuses PUBLI
   for (const node of [group[0], group[2]]) node.kill("SIGKILL");
   expect(await subscriber.rest()).toBe("");
   expect(await jedis.ask("PING")).toContain("pong");
-  using wire = await logIn(group[1]);
+  using wire = await untilNamesNobody(group[1]);
   expect(await wire.ask("PUBLISH app/news x")).toStartWith("-TRYAGAIN This node reaches no other");
-  expect(await wire.ask(GET_MASTER)).toBe(encode(`${host} ${portOf(group[1])}`));
 });

@@ -9,11 +9,14 @@ import { atNode } from "./shapes.ts";
 export const SENTINEL: Commands = {
   role: atNode(1, role),
   "sentinel|get-master-addr-by-name": atNode(3, masterAddress),
-  "sentinel|master": byName(describeMaster),
-  // redis-py goes on to the next sentinel after an empty list, but not after an error.
-  "sentinel|masters": atNode(2, async (_, client) =>
-    array(client.server.peers.isolation === "removed" ? [] : [await describeMaster(client)]),
+  "sentinel|master": byName(async (client) =>
+    describeMaster(client, (await masterFor(client)) ?? namesNobody(client)),
   ),
+  // redis-py goes on to the next sentinel after an empty list, but not after an error.
+  "sentinel|masters": atNode(2, async (_, client) => {
+    const master = await masterFor(client);
+    return array(master === undefined ? [] : [describeMaster(client, master)]);
+  }),
   "sentinel|sentinels": byName(describeOthers),
   "sentinel|replicas": byName(() => array([])),
   "sentinel|slaves": byName(() => array([])),
@@ -38,17 +41,19 @@ function byName(reply: (client: Client) => Reply | Promise<Reply>) {
 
 async function masterAddress([, , name]: Args, client: Client): Promise<Reply> {
   if (name !== client.server.discovery.name) return nil(client.protocol, "*");
-  const { host, port } = await masterFor(client);
+  const { host, port } = (await masterFor(client)) ?? namesNobody(client);
   return array([bulk(host), bulk(port)]);
 }
 
-async function masterFor(client: Client): Promise<Endpoint> {
-  const { peers, discovery } = client.server;
-  if (peers.isolation === "removed") {
-    throw new ReplyError("IDONTKNOW This node was removed from its group; ask another node.");
-  }
-  const master = await discovery.master();
-  if (reaches(client, master)) return master;
+/** Predis goes on to the next sentinel only after this error, and not after nil. */
+function namesNobody({ server }: Client): never {
+  const why = server.discovery.unavailable ?? "knows no master";
+  throw new ReplyError(`IDONTKNOW This node ${why}; ask another node.`);
+}
+
+async function masterFor(client: Client): Promise<Endpoint | undefined> {
+  const master = await client.server.discovery.master(client.ip);
+  if (master === undefined || reaches(client, master)) return master;
   throw new ReplyError(
     `ERR The master's only known address is ${master.host}, which a client at ${client.ip} ` +
       "can't use; set REDIS_ADDRESS on each node to the host:port at which clients reach it.",
@@ -59,9 +64,9 @@ function reaches({ ip }: Client, { isLocal }: Endpoint): boolean {
   return !isLocal || LOOPBACK_IP.test(ip);
 }
 
-async function describeMaster(client: Client): Promise<Reply> {
+function describeMaster(client: Client, master: Endpoint): Reply {
   const { discovery, peers } = client.server;
-  return describe(client, await masterFor(client), {
+  return describe(client, master, {
     name: discovery.name,
     flags: "master",
     "role-reported": "master",
@@ -73,7 +78,7 @@ async function describeMaster(client: Client): Promise<Reply> {
 }
 
 async function describeOthers(client: Client): Promise<Reply> {
-  const others = (await client.server.discovery.others()).filter((one) => reaches(client, one));
+  const others = (await client.server.discovery.sentinels()).filter((one) => reaches(client, one));
   return array(others.map((one) => describe(client, one, { flags: "sentinel" })));
 }
 

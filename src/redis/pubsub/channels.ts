@@ -34,7 +34,7 @@ export const SHARD_MARK = SWITCH_MASTER;
 
 export interface Recipient {
   readonly mailbox: Mailbox;
-  readonly client: { readonly protocol: Protocol; readonly quits: boolean };
+  readonly client: { readonly protocol: Protocol; readonly quits: boolean; readonly ip: string };
   /** It receives only the channels that start with these bytes. */
   readonly prefix: string;
   /** What its subscriptions count toward the node's limits. */
@@ -105,9 +105,18 @@ export class Channels {
     throw new ReplyError(`ERR Only nodes publish to ${SWITCH_MASTER}; use another channel.`);
   }
 
-  /** Delivers a Sentinel event to this node's subscribers, whatever their prefix. */
-  announce(channel: string, message: string): void {
-    this.#visit("channel", channel, new Envelope(channel, message), null);
+  /** Delivers a Sentinel event to the subscribers for which there is one, whatever their prefix. */
+  announce(channel: string, messageFor: (ip: string) => string | undefined): void {
+    const deliver = (recipients: Iterable<Recipient> = [], pattern?: string) => {
+      for (const { mailbox, client } of recipients) {
+        const message = client.quits ? undefined : messageFor(client.ip);
+        if (message) new Envelope(channel, message).deliver(mailbox, client.protocol, pattern);
+      }
+    };
+    deliver(this.local.channel.get(channel));
+    for (const pattern of this.#patterns.matching(channel)) {
+      deliver(this.local.pattern.get(pattern), pattern);
+    }
   }
 
   /**
@@ -206,18 +215,17 @@ export class Channels {
     return count;
   }
 
-  /** A recipient's prefix must cover `scope`, unless that is null. */
+  /** A recipient's prefix must cover `scope`. */
   #visit(
     kind: ChannelKind,
     channel: string,
     envelope: Envelope | undefined,
-    scope: string | null,
+    scope: string,
   ): number {
     let count = 0;
     const visit = (recipients: Iterable<Recipient> = [], pattern?: string) => {
       for (const { mailbox, client, prefix } of recipients) {
-        if (client.quits || (prefix !== "" && scope !== null && !scope.startsWith(prefix)))
-          continue;
+        if (client.quits || (prefix !== "" && !scope.startsWith(prefix))) continue;
         envelope?.deliver(mailbox, client.protocol, pattern);
         count += 1;
       }

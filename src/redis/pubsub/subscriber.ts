@@ -12,6 +12,7 @@ export const SUBSCRIPTIONS_MAX = 100_000;
 interface Owner {
   readonly protocol: Protocol;
   readonly token: Token | undefined;
+  readonly ip: string;
   quits: boolean;
 }
 

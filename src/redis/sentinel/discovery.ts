@@ -1,27 +1,35 @@
 /** Decides which node Sentinel clients are sent to, and announces each change; see DESIGN.md. */
 import type { Peers } from "../../api/peers.ts";
-import { type Clock, delay } from "../../base/clock.ts";
+import type { Clock } from "../../base/clock.ts";
+import { ownClockOf } from "../../base/long-work.ts";
 import { type Channels, SWITCH_MASTER } from "../pubsub/channels.ts";
-import { type Endpoint, textOf } from "./endpoint.ts";
+import { chooserOf, type Endpoint, textOf } from "./endpoint.ts";
+import { type Description, type Health, Surveys } from "./surveys.ts";
 
-/** How long a command waits for other nodes. Predis gives up on a sentinel after 100 ms. */
-const WAIT_MS = 75;
-/** Commands cause at most one survey in this time. */
-const FRESH_MS = 500;
-/** A node that does not answer a survey in this time counts as down. */
-const DOWN_AFTER_MS = 3_000;
+/** Without automatic failover, how long a node without a leader still names itself. */
+const GRACE_MS = 4_000;
 
-/** The leadership that a node holds or follows. */
-export interface Term {
+/** What a node knows about itself without a survey. */
+export interface Standing {
+  /** See Description. */
+  readonly id: string;
+  /** Why it can't serve even with a leader. It continues the sentence "This node …". */
+  readonly fault: string | undefined;
+  /** The epoch that it leads or follows. It is 0 without a leader, and at a worker. */
   readonly epoch: number;
   readonly leads: boolean;
+  /** Whether it leads with enough followers to write. A worker must need none. */
+  readonly commits: boolean;
+  /** The IDs of its group's voters. */
+  readonly voters: readonly string[];
 }
 
 export interface DiscoveryOptions {
   /** Undefined without a Redis port. Such a node only answers surveys. */
   readonly own: Endpoint | undefined;
-  /** Returns undefined while there is no leader. A worker has no such function. */
-  readonly term: (() => Term | undefined) | undefined;
+  readonly standing: () => Standing;
+  readonly isWorker: boolean;
+  readonly failoverMs: number | undefined;
   readonly sentinelName: string;
   readonly peers: Peers;
   readonly channels: Pick<Channels, "announce" | "local">;
@@ -30,22 +38,28 @@ export interface DiscoveryOptions {
 
 export class Discovery {
   readonly #options: DiscoveryOptions;
-  /** The other nodes with a Redis port, and the number of the last survey when each was heard. */
-  readonly #others = new Map<string, { readonly endpoint: Endpoint; readonly survey: number }>();
+  readonly #surveys: Surveys;
   /** The latest leader that has described itself. */
-  #leader: { readonly epoch: number; readonly endpoint: Endpoint | undefined } | undefined;
-  #announced: Endpoint | undefined;
+  #lastLeader: Description | undefined;
+  #waitingSinceMs: number | undefined;
+  #stopping = false;
+  /** The result of `#masters` and `#selfNamed` when subscribers were last told. */
+  #announced: { masters: Endpoint[]; selfNamed: Endpoint[] } = { masters: [], selfNamed: [] };
   /** Whether a client was sent to this node since then, for lack of a leader. */
   #stoodIn = false;
+  #namedNobody = false;
   /** Whether any client has asked for the master. */
   #used = false;
-  #survey = { number: 0, epoch: 0, atMs: Number.NEGATIVE_INFINITY, waited: Promise.resolve() };
 
   constructor(options: DiscoveryOptions) {
     this.#options = options;
-    options.peers.serve("discovery", (description) => {
-      this.#learn(description);
-      return this.#description();
+    this.#surveys = new Surveys({
+      ...options,
+      describe: () => {
+        const { id, epoch, leads } = options.standing();
+        return { id, led: leads ? epoch : 0, endpoint: options.own, health: this.#health() };
+      },
+      learned: (other) => this.#learned(other),
     });
   }
 
@@ -54,105 +68,195 @@ export class Discovery {
   }
 
   get epoch(): number {
-    return this.#options.term?.()?.epoch ?? 0;
+    return this.#options.standing().epoch;
   }
 
-  /** Only for a node with a Redis port. */
-  async master(): Promise<Endpoint> {
-    if (this.#lacksLeaderAddress()) await this.#refresh();
-    // Only the failure of a node that is already known can be announced.
-    else if (this.#isOneOfMany()) void this.#refresh();
-    const current = this.#current();
+  /** Why clients should leave this node, if they should. It continues "This node …". */
+  get unavailable(): string | undefined {
+    const { standing, isWorker, failoverMs, clock } = this.#options;
+    const health = this.#health();
+    if (health === "failed") return standing().fault ?? "is stopping";
+    if (health === "serving" || this.#waitingSinceMs === undefined) return undefined;
+    const waitedMs = ownClockOf(clock).nowMs() - this.#waitingSinceMs;
+    const graceMs = failoverMs === undefined ? GRACE_MS : 2 * failoverMs;
+    if (waitedMs < graceMs || this.#isMajorityLeaderless()) return undefined;
+    return isWorker ? "reaches no other worker" : "has no leader that accepts writes";
+  }
+
+  /** The answer for the client at this IP address; undefined for nobody. It needs a Redis port. */
+  async master(ip: string): Promise<Endpoint | undefined> {
     this.#used = true;
-    this.#stoodIn ||= current === undefined;
-    return current ?? (this.#options.own as Endpoint);
+    if (this.#options.isWorker || this.#lacksLeaderAddress()) await this.#surveys.refresh();
+    this.check();
+    const chosen = chooserOf(this.#masters())(ip);
+    if (chosen !== undefined || this.unavailable !== undefined) return chosen;
+    this.#stoodIn = true;
+    return this.#options.own;
   }
 
-  async others(): Promise<Endpoint[]> {
-    await this.#refresh();
-    return [...this.#others.values()].map(({ endpoint }) => endpoint);
+  async sentinels(): Promise<Endpoint[]> {
+    await this.#surveys.refresh();
+    // Predis replaces its list with this one, and would be left with a node that is cut off.
+    const others = this.#health() === "serving" ? this.#surveys.reached : this.#surveys.known;
+    return endpointsOf(others.filter(({ health }) => health !== "failed"));
   }
 
-  /** Call it when the leader may have changed, and every second. */
+  /** The Redis port of the member at this address, if it is known. */
+  endpointOf(address: string): Endpoint | undefined {
+    return this.#surveys.known.find(({ id }) => id === address)?.endpoint;
+  }
+
+  /** Call it every second. */
   check(): void {
-    const { own, channels } = this.#options;
+    const { own, isWorker, channels } = this.#options;
     if (own === undefined) return;
-    const watchesOthers = this.#isOneOfMany() && channels.local.channel.has(SWITCH_MASTER);
-    const isNewEpoch = this.epoch > this.#survey.epoch;
-    if (isNewEpoch || watchesOthers || this.#lacksLeaderAddress()) void this.#refresh();
-    const current = this.#current();
-    if (current === undefined) return;
-    const named = [this.#announced, this.#stoodIn ? own : undefined];
-    const previous = named.find((one) => one !== undefined && textOf(one) !== textOf(current));
-    this.#announced = current;
-    this.#stoodIn = false;
-    if (previous !== undefined) this.#announce(previous, current);
+    const hasClients = this.#used || channels.local.channel.has(SWITCH_MASTER);
+    const watchesOthers = isWorker || (hasClients && this.#hasLeaderWithoutPort());
+    if (watchesOthers || this.#health() !== "serving") void this.#surveys.refresh();
+    this.#review();
   }
 
-  /** Undefined while the leader or its address is unknown. */
-  #current(): Endpoint | undefined {
-    const { own, term } = this.#options;
-    if (term === undefined || term()?.leads) return own;
-    return this.#leader?.epoch === this.epoch ? (this.#leader.endpoint ?? own) : undefined;
+  /** Call it when a leader or follower has come or gone. */
+  changed(): void {
+    this.#surveys.outdate();
+    // At a worker, this happens for many partitions at once.
+    if (!this.#options.isWorker) this.check();
+  }
+
+  /** Tells the other nodes that the Redis port is closing. */
+  stop(): void {
+    this.#stopping = true;
+    this.check();
+  }
+
+  #learned(other: Description | undefined): void {
+    const led = other?.led ?? 0;
+    const isLatest = led === this.epoch || led > (this.#lastLeader?.led ?? 0);
+    if (led > 0 && isLatest) this.#lastLeader = other;
+    // A worker hears this from every other each second, so it waits for the end of the survey.
+    if (!this.#options.isWorker || other?.health !== "serving") this.#review();
+  }
+
+  #health(): Health {
+    const { standing, isWorker, own, peers } = this.#options;
+    const { fault, epoch, leads, commits } = standing();
+    if (fault !== undefined || this.#stopping) return "failed";
+    if (commits) return "serving";
+    const surveys = own !== undefined && peers.featureLevel >= 2;
+    if (isWorker) {
+      const isAlone = surveys ? this.#surveys.reached.length === 0 : peers.isolation !== undefined;
+      return isAlone || peers.count === 0 ? "waiting" : "serving";
+    }
+    if (leads || epoch === 0) return "waiting";
+    const leader = this.#leader();
+    return (leader === undefined ? !surveys : serves(leader)) ? "serving" : "waiting";
+  }
+
+  /** The leader that this node follows, once it has described itself. */
+  #leader(): Description | undefined {
+    return this.#lastLeader?.led === this.epoch ? this.#lastLeader : undefined;
   }
 
   #lacksLeaderAddress(): boolean {
-    return this.epoch > 0 && this.#current() === undefined;
+    const { epoch, leads } = this.#options.standing();
+    return epoch > 0 && !leads && this.#leader() === undefined;
   }
 
-  /** Whether every node names itself, because there is no leader with a Redis port to wait for. */
-  #isOneOfMany(): boolean {
-    const { own, term } = this.#options;
-    return this.#current() === own && !term?.()?.leads;
+  #hasLeaderWithoutPort(): boolean {
+    const leader = this.#leader();
+    return leader !== undefined && leader.endpoint === undefined;
   }
 
-  #announce(from: Endpoint, to: Endpoint): void {
-    const { channels } = this.#options;
-    channels.announce(SWITCH_MASTER, `${this.name} ${textOf(from)} ${textOf(to)}`);
-    // node-redis does not listen to +switch-master, and would stay at a frozen leader.
-    if (this.#used) channels.announce("+sdown", `master ${this.name} ${textOf(from)}`);
+  /** If it is, a client would find no better node than this one. */
+  #isMajorityLeaderless(): boolean {
+    const { id, voters } = this.#options.standing();
+    const { reached } = this.#surveys;
+    const present = voters.filter(
+      (voter) => voter === id || reached.some((one) => one.id === voter),
+    );
+    return 2 * present.length > voters.length && !reached.some(serves);
   }
 
-  /** Asks all nodes to describe themselves, unless that has just been done. */
-  async #refresh(): Promise<void> {
-    const { peers, clock } = this.#options;
-    if (peers.featureLevel < 2) return;
-    if (this.epoch > this.#survey.epoch || clock.nowMs() - this.#survey.atMs >= FRESH_MS) {
-      const number = this.#survey.number + 1;
-      const asking = { timeoutMs: DOWN_AFTER_MS, onAnswer: this.#learn };
-      const done = peers
-        .ask("discovery", this.#description(), asking)
-        .then(() => this.#forgetSilent(number));
-      const waited = Promise.race([done, delay(clock, WAIT_MS)]);
-      this.#survey = { number, epoch: this.epoch, atMs: clock.nowMs(), waited };
+  /** The nodes among which clients are divided. Empty during a failover. */
+  #masters(): Endpoint[] {
+    const own = this.#options.own as Endpoint;
+    const isServing = this.#health() === "serving";
+    if (this.#options.isWorker) {
+      const others = endpointsOf(this.#surveys.reached.filter((one) => one.health === "serving"));
+      if (isServing) return [own, ...others];
+      return others.length > 0 ? others : this.#selfNamed();
     }
-    await this.#survey.waited;
+    if (this.#options.standing().leads) return isServing ? [own] : [];
+    const leader = this.#leader();
+    if (leader === undefined || leader.health === "failed" || this.unavailable) return [];
+    return [leader.endpoint ?? own];
   }
 
-  #forgetSilent(number: number): void {
-    const { own } = this.#options;
-    const silent = [...this.#others.values()].filter(({ survey }) => survey < number);
-    for (const { endpoint } of silent) this.#others.delete(textOf(endpoint));
-    // A node that has lost several at once and hears nobody is probably the one that is cut off.
-    const mayBeCutOff = this.#others.size === 0 && silent.length > 1;
-    if (own === undefined || mayBeCutOff || !this.#isOneOfMany()) return;
-    for (const { endpoint } of silent) this.#announce(endpoint, own);
+  /** The other nodes that send clients to themselves, which this node would not choose. */
+  #selfNamed(): Endpoint[] {
+    const { reached } = this.#surveys;
+    if (this.#options.isWorker) return endpointsOf(reached.filter((one) => !one.health));
+    return this.#hasLeaderWithoutPort() ? endpointsOf(reached.filter(serves)) : [];
   }
 
-  /** The epoch that this node leads, or 0, followed by its endpoint. */
-  #description(): string[] {
-    const { own, term } = this.#options;
-    const led = String(term?.()?.leads ? this.epoch : 0);
-    return own === undefined ? [led] : [led, own.host, own.port, own.isLocal ? "local" : ""];
+  /** Tells the other nodes and the subscribers whatever has changed. */
+  #review(): void {
+    const { own, isWorker, peers, clock } = this.#options;
+    if (own === undefined) return;
+    if (this.#health() === "serving") this.#waitingSinceMs = undefined;
+    else this.#waitingSinceMs ??= ownClockOf(clock).nowMs();
+    if (this.#surveys.isOutdated) void this.#surveys.refresh();
+    const masters = this.#masters();
+    const namesNobody = masters.length === 0 && this.unavailable !== undefined;
+    if (namesNobody && !this.#namedNobody) this.#announceDown(() => own);
+    this.#namedNobody = namesNobody;
+    // A node that has lost several others and reaches none is probably the one that is cut off.
+    const isAlone = peers.count > 1 && this.#surveys.reached.length === 0;
+    const mayBeCutOff = isAlone && (isWorker || this.#hasLeaderWithoutPort());
+    if (masters.length > 0 && !mayBeCutOff) this.#announce(masters, own);
   }
 
-  readonly #learn = ([led, host, port, local]: readonly string[]): void => {
-    const isLocal = local === "local";
-    const isUsable = host && port && (!isLocal || this.#options.own?.isLocal);
-    const endpoint = isUsable ? { host, port, isLocal } : undefined;
-    if (endpoint) this.#others.set(textOf(endpoint), { endpoint, survey: this.#survey.number });
-    const epoch = Number(led);
-    if (epoch > (this.#leader?.epoch ?? 0)) this.#leader = { epoch, endpoint };
-    this.check();
-  };
+  #announce(masters: Endpoint[], own: Endpoint): void {
+    const earlier = this.#announced;
+    const selfNamed = this.#selfNamed();
+    this.#announced = { masters, selfNamed };
+    const stoodIn = this.#stoodIn;
+    this.#stoodIn = false;
+    const gone = without(earlier.selfNamed, selfNamed);
+    const changes = [...without(earlier.masters, masters), ...without(masters, earlier.masters)];
+    if (changes.length + gone.length === 0 && !stoodIn) return;
+    const [before, now] = [chooserOf(earlier.masters), chooserOf(masters)];
+    const left = (ip: string) => {
+      const named = [before(ip) ?? [], stoodIn ? own : [], gone].flat();
+      return without(named, [now(ip) as Endpoint])[0];
+    };
+    this.#options.channels.announce(SWITCH_MASTER, (ip) => {
+      const from = left(ip);
+      return from && `${this.name} ${textOf(from)} ${textOf(now(ip) as Endpoint)}`;
+    });
+    this.#announceDown(left);
+  }
+
+  /** node-redis does not listen to +switch-master, and reconnects to a node that has closed it. */
+  #announceDown(downFor: (ip: string) => Endpoint | undefined): void {
+    if (!this.#used) return;
+    this.#options.channels.announce("+sdown", (ip) => {
+      const down = downFor(ip);
+      return down && `master ${this.name} ${textOf(down)}`;
+    });
+  }
+}
+
+/** A node of release 0.4 is assumed to. */
+function serves({ health = "serving" }: Description): boolean {
+  return health === "serving";
+}
+
+function endpointsOf(nodes: readonly Description[]): Endpoint[] {
+  return nodes.flatMap(({ endpoint }) => endpoint ?? []);
+}
+
+function without(endpoints: readonly Endpoint[], others: readonly Endpoint[]): Endpoint[] {
+  const excluded = new Set(others.map(textOf));
+  return endpoints.filter((one) => !excluded.has(textOf(one)));
 }

@@ -1,4 +1,6 @@
 /** The address at which Redis clients reach a node. */
+import { maxOf } from "../../base/arrays.ts";
+import { mixBits, sha256Prefix } from "../../base/hash.ts";
 import { hostnameOf, isLoopback } from "../../base/loopback.ts";
 
 export interface Endpoint {
@@ -28,4 +30,17 @@ export function endpointOf({ address, redisPort, redisAddress }: Advertised): En
 /** The form that Sentinel's events use. */
 export function textOf({ host, port }: Endpoint): string {
   return `${host} ${port}`;
+}
+
+/**
+ * Chooses an endpoint for a client's IP address by rendezvous hashing, so that the order does not
+ * matter, and a node that comes or goes moves only its own clients. All releases must agree on it.
+ */
+export function chooserOf(endpoints: readonly Endpoint[]): (ip: string) => Endpoint | undefined {
+  const seeds = endpoints.map((endpoint) => sha256Prefix(textOf(endpoint)));
+  return (ip) => {
+    const hash = sha256Prefix(ip);
+    const scores = seeds.map((seed) => mixBits(seed ^ hash));
+    return endpoints[scores.indexOf(maxOf(scores))];
+  };
 }

@@ -48,7 +48,7 @@ function alone(pendingBytes = 64 * MIB, upgraded = true) {
       ledger: channels.deliveries,
       isListening: () => true,
     });
-    const client = { protocol: 2 as const, token: undefined, quits: false };
+    const client = { protocol: 2 as const, token: undefined, quits: false, ip: "::1" };
     const subscriber = new Subscriber(client, channels, mailbox);
     Array.from(subscriber.subscribe(kind, names));
     return { socket, mailbox, subscriber };
