@@ -62,7 +62,10 @@ const LEAD_REPORT = object({
   epoch: about(AMOUNT, "The exact epoch, as used in versions."),
   open: flag(true, "A write quorum has every write that earlier generations acknowledged."),
   founded: flag(false, "It bootstrapped the group, because every member that responded was empty."),
-  possibleLosses: about(COUNT, "How often this process has reported a possible loss here."),
+  possibleLosses: about(
+    COUNT,
+    "How often this process has warned of a possible loss here, or 0 if no warning stands.",
+  ),
   followers: orElse([], list(FOLLOWER_REPORT, { maxItems: FOLLOWERS_MAX })),
 });
 export type LeadReport = TypeOf<typeof LEAD_REPORT>;
@@ -105,6 +108,8 @@ export const HEARTBEAT = object({
     }),
   ),
   instance: orElse("", about(ID, "Changes when the worker restarts.")),
+  serial: rare(COUNT, "Rises with each heartbeat of this instance. An older one is ignored."),
+  challenge: rare(AMOUNT, "The `challenge` of the last response, if it had one."),
   clusterId: rare(ID, "The cluster that the worker's data belongs to, if it has data."),
   settings: orElse({}, SETTINGS),
   mapVersion: orElse(0, about(COUNT, "The newest map version that the worker has applied.")),
@@ -136,6 +141,11 @@ export const HEARTBEAT_ANSWER = {
     description: "Those of any partition that have changed since the worker's `mapVersion`.",
   }),
   wantsAll: flag(true, "Asks for all replica reports in the next heartbeat."),
+  challenge: rare(
+    AMOUNT,
+    "For a heartbeat with a `serial` and a new `instance`: its reports were ignored, and the " +
+      "next heartbeat must repeat this number, which shows that the process is still running.",
+  ),
   successors: rare(
     flag(true),
     "For a worker that is stopping: whether it should wait, because others will soon lead its " +

@@ -60,6 +60,10 @@ export class Worker {
   lastHeartbeatMs: number;
   /** The random ID of its process, from the last heartbeat. Undefined before the first one. */
   instance: string | undefined;
+  /** The number of the last accepted heartbeat from `instance`, or 0 if it had none. */
+  serial = 0;
+  /** The last process that was asked to show that it is running, and when. */
+  challenge: { readonly instance: string; readonly atMs: number } | undefined;
   /** Earlier instances. Heartbeats from them are most likely delayed. */
   formerInstances: readonly string[] = [];
   /** The former instance that sent a heartbeat after the last one from `instance`, if any. */

@@ -193,14 +193,19 @@ export class Controller implements ControllerPort {
    */
   async heartbeat(heartbeat: Heartbeat): Promise<HeartbeatAnswer> {
     try {
-      const { state, wantsAll } = this.#receive(heartbeat);
+      const { state, wantsAll, challenge } = this.#receive(heartbeat);
       await this.#rounds.next();
       this.#count("taken");
       this.refusals.forget(heartbeat.id, heartbeat.address);
       return {
         cluster: state.identity,
-        mapVersion: state.mapVersion,
-        assignments: assignmentsSince(state, heartbeat.mapVersion),
+        // A worker that is back must not act on the map that was made without it.
+        ...(challenge === undefined
+          ? {
+              mapVersion: state.mapVersion,
+              assignments: assignmentsSince(state, heartbeat.mapVersion),
+            }
+          : { mapVersion: heartbeat.mapVersion, assignments: [], challenge }),
         wantsAll,
         ...(expectsChange(state) && { expectsChange: true }),
         ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
@@ -233,7 +238,7 @@ export class Controller implements ControllerPort {
     await this.#rounds.next();
   }
 
-  #receive(heartbeat: Heartbeat): { state: ClusterState; wantsAll: boolean } {
+  #receive(heartbeat: Heartbeat) {
     if (this.#stopped) {
       throw stopping();
     }
@@ -242,7 +247,7 @@ export class Controller implements ControllerPort {
     if (answer.refused !== undefined) {
       throw refused(answer.refused);
     }
-    return { state, wantsAll: answer.wantsAll };
+    return { state, ...answer };
   }
 
   /** The first worker's heartbeat may create or complete the cluster's identity. */

@@ -5,10 +5,9 @@ import type { MemberView, PartitionState, PartitionView, WorkerView } from "../a
 import { allWants, anyOf, list } from "../base/words.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import {
-  canElect,
   hasData,
-  isBootstrapping,
   isCopy,
+  isLost,
   isSynced,
   livingMembers,
   missingForElection,
@@ -72,24 +71,12 @@ function conditionOf(view: View): PartitionState {
   return stable && ideal.every(member) ? "ok" : "moving";
 }
 
-/** Whether no primary can be elected, and no outstanding report could change that. */
-function isLost(view: View): boolean {
-  if (isBootstrapping(view) && view.primary.liveness !== "down") {
-    return false;
-  }
-  const unknown = view.assignment.members.some((copy) => {
-    const { liveness, reported } = workerOf(view, copy);
-    return liveness === "unheard" || (liveness === "up" && !reported);
-  });
-  return !unknown && !canElect(view);
-}
-
 function missingOf(view: View): string[] {
   const { assignment } = view;
   const copies = [assignment, ...assignment.earlier].flatMap((one) => one.members);
   const missing = copies.filter((copy) => {
     const { liveness } = workerOf(view, copy);
-    return liveness === "down" || (!isBootstrapping(view) && reportsEmpty(view, copy));
+    return liveness === "down" || (assignment.begun && reportsEmpty(view, copy));
   });
   return [...new Set(missing.map((copy) => copy.worker))];
 }

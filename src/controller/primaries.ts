@@ -11,6 +11,7 @@ import {
   inIdealOrder,
   isBootstrapping,
   isFit,
+  isLost,
   isSlow,
   isSynced,
   isUpToDate,
@@ -43,8 +44,7 @@ export function replacePrimary(view: View): Step | "lost" | undefined {
   const successor = successorOf(view, trouble);
   if (successor === undefined || !isWorthwhile(view, trouble)) {
     const leads = trouble === "starved" || trouble === "leaving";
-    const isStarting = isBootstrapping(view) && primary.liveness === "up";
-    return leads || isStarting || canElect(view) ? undefined : "lost";
+    return leads || !isLost(view) ? undefined : "lost";
   }
   const step = newPrimary(view, successor, trouble === "leaving" ? "handover" : "takeover");
   return trouble === "idle" || trouble === "starved"

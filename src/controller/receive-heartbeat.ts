@@ -15,6 +15,7 @@ import {
 } from "../api/heartbeat.ts";
 import type { ClusterState, Partition, Worker } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
+import { challengeFor, isOutdated, refusedInstance } from "./heartbeat-order.ts";
 import { hasOtherName } from "./identity.ts";
 import { supportsHashTags } from "./legacy/hash-tags.ts";
 import type { Refusal } from "./refusals.ts";
@@ -23,9 +24,9 @@ import { isCopy } from "./view.ts";
 
 export type HeartbeatResult =
   | { readonly refused: Refusal }
-  | { readonly refused: undefined; readonly wantsAll: boolean };
+  | { readonly refused: undefined; readonly wantsAll: boolean; readonly challenge?: number };
 
-/** How often all reports are requested again, so that a reordered one does not stay forever. */
+/** How often all reports are requested again, in case a worker does not number its heartbeats. */
 const REPORT_ALL_MS = 60_000;
 const FORMER_INSTANCES_MAX = 16;
 
@@ -40,8 +41,19 @@ export function receiveHeartbeat(
   if (refused !== undefined) {
     return { refused };
   }
-  const worker = state.byId.get(heartbeat.id) ?? join(state, heartbeat);
+  const known = state.byId.get(heartbeat.id);
+  if (known !== undefined && isOutdated(known, heartbeat)) {
+    return { refused: undefined, wantsAll: true };
+  }
+  const challenge = known && challengeFor(known, heartbeat, state.nowMs);
+  if (known !== undefined && challenge !== undefined) {
+    // While this controller's disk fails, no response gets out, and the worker must not time out.
+    if (known.liveness !== "down") known.lastHeartbeatMs = state.nowMs;
+    return { refused: undefined, wantsAll: true, challenge };
+  }
+  const worker = known ?? join(state, heartbeat);
   updateWorker(state, worker, heartbeat);
+  worker.serial = heartbeat.serial ?? 0;
   worker.lastHeartbeatMs = state.nowMs;
   worker.formerSender = undefined;
   worker.featureLevelMax = levelMaxOf(heartbeat);
@@ -177,22 +189,6 @@ function refusedName(state: ClusterState, heartbeat: Heartbeat): Refusal | undef
     }
   }
   return undefined;
-}
-
-/**
- * Refuses a delayed heartbeat from an old process, or one from a second process with the same ID.
- * The controller can't be sure which instance is newer, as it may have restarted and seen a delayed
- * heartbeat first. So it accepts an instance that sends two heartbeats while the other is silent.
- */
-function refusedInstance(state: ClusterState, heartbeat: Heartbeat): Refusal | undefined {
-  const { id, instance } = heartbeat;
-  const worker = state.byId.get(id);
-  if (!worker?.formerInstances.includes(instance) || worker.formerSender === instance) {
-    return undefined;
-  }
-  worker.formerSender = instance;
-  const message = `A newer process is running as ${id}: stop this one, or give it another NODE_ID.`;
-  return { code: "superseded", message };
 }
 
 function join(state: ClusterState, heartbeat: Heartbeat): Worker {
@@ -347,8 +343,8 @@ function reportLosses(state: ClusterState, partition: Partition, lead: LeadRepor
   const worker = assignment?.primary;
   const slot = assignment?.members.find((copy) => copy.worker === worker)?.slot ?? -1;
   if (lead.founded && lead.epoch !== bootstrapEpoch) {
-    // If no follower was ever synced, there was nothing to lose.
-    if (bootstrapEpoch > 0 || lastFollowers.some(({ synced }) => synced)) {
+    // A partition that was never open had nothing to lose.
+    if (assignment?.begun && (bootstrapEpoch > 0 || lastFollowers.some(({ synced }) => synced))) {
       state.clusterChanges.push({ type: "began_anew", worker, partition: partition.partition });
     }
     partition.bootstrapEpoch = lead.epoch;

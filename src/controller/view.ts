@@ -130,6 +130,19 @@ export function canElect(view: View, ballot: Ballot = {}): boolean {
   return shortfalls(view, ballot).length === 0;
 }
 
+/** Whether no primary can be elected, and no outstanding report could change that. */
+export function isLost(view: View): boolean {
+  // A partition that was never open is elected as soon as all of its members reply.
+  if (!view.assignment.begun && view.primary.liveness !== "down") {
+    return false;
+  }
+  const unknown = view.assignment.members.some((copy) => {
+    const { liveness, reported } = workerOf(view, copy);
+    return liveness === "unheard" || (liveness === "up" && !reported);
+  });
+  return !unknown && !canElect(view);
+}
+
 /** The workers that must come back, with their data, before an election can succeed. */
 export function missingForElection(view: View): Want {
   return allWants(shortfalls(view, {}));

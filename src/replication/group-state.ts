@@ -83,6 +83,9 @@ export class GroupState {
 
   assign(assignment: Assignment, cluster: ClusterIdentity): void {
     const groupId = `${cluster.id}/${assignment.partition}`;
+    for (const { slot } of this.assigned?.assignment.members ?? []) {
+      if (!assignment.members.some((member) => member.slot === slot)) this.losses.dismiss(slot);
+    }
     this.assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
   }
 
@@ -186,6 +189,14 @@ export class GroupState {
       incarnation: randomId(this.options.random),
       rolledBack: { synced, watermark, commitWatermark },
     });
+    this.schedule();
+  }
+
+  /** Makes this follower, which has no entries, an empty node. It still keeps its vote. */
+  leaveGroup(): void {
+    const { promised, before } = this.record;
+    this.resetFollower({ epoch: 0, replica: this.replica, watermark: 0, commitWatermark: 0 });
+    this.update({ ...blankRecord(randomId(this.options.random)), promised, before });
     this.schedule();
   }
 

@@ -435,6 +435,9 @@ export class Group implements Participant {
         return;
       }
     }
+    if (message.type === "lead" || message.type === "requestVote") {
+      this.#roles.considerGivingWay(message.identity);
+    }
     this.#roles.checkForRollback(message);
     if (message.type === "barrier") {
       this.barriers.answered(link, message);

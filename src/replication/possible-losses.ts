@@ -14,13 +14,12 @@ const WARNINGS_KEPT = 20;
 interface Bootstrap {
   readonly warning: string;
   /** The slots of the members that did not reply. */
-  readonly absent: readonly number[];
+  absent: readonly number[];
   state: "pending" | "withdrawn" | "confirmed";
 }
 
 export class PossibleLosses {
-  /** How many warnings have ever been raised. Never decreases. */
-  raised = 0;
+  #raised = 0;
   #permanent: readonly string[] = [];
   #bootstrap: Bootstrap | undefined;
 
@@ -31,6 +30,14 @@ export class PossibleLosses {
     return [bootstrap.warning, ...this.#permanent];
   }
 
+  /**
+   * How many warnings have ever been raised, or 0 if none stands. A controller reports each rise,
+   * and a new one starts counting at 0.
+   */
+  get raised(): number {
+    return this.warnings.length === 0 ? 0 : this.#raised;
+  }
+
   /** How many of the current warnings may still be withdrawn. */
   get pending(): number {
     return this.#bootstrap?.state === "pending" ? 1 : 0;
@@ -38,7 +45,7 @@ export class PossibleLosses {
 
   /** With `absent`, the warning is pending until the members in those slots have joined. */
   raise(warning: string, absent?: readonly number[]): void {
-    this.raised += 1;
+    this.#raised += 1;
     if (absent !== undefined && this.#bootstrap?.state !== "confirmed") {
       this.#bootstrap = { warning, absent, state: "pending" };
     } else {
@@ -63,6 +70,14 @@ export class PossibleLosses {
         (incarnationRecord) => incarnationRecord.slot === slot && isUnique(incarnationRecord),
       );
     if (bootstrap.absent.every(hasJoined)) bootstrap.state = "withdrawn";
+  }
+
+  /** Stops waiting for this member, because it has no entries or is no longer a member. */
+  dismiss(slot: number): void {
+    const bootstrap = this.#bootstrap;
+    if (bootstrap?.state !== "pending") return;
+    bootstrap.absent = bootstrap.absent.filter((other) => other !== slot);
+    if (bootstrap.absent.length === 0) bootstrap.state = "withdrawn";
   }
 
   /**

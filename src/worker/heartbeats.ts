@@ -4,6 +4,7 @@
  *
  * Only one heartbeat is in flight at a time. It carries the reports that changed since the last
  * acknowledged one. If a response is lost, it is unknown what arrived, so the next sends them all.
+ * The lost one may still arrive later, so each has a number. Its response is never processed.
  */
 
 import {
@@ -47,6 +48,9 @@ export class Heartbeats {
   readonly #options: HeartbeatsOptions;
   /** The last acknowledged report of each partition. If undefined, the next heartbeat sends all. */
   #acknowledged: ReadonlyMap<number, string> | undefined;
+  #serial = 0;
+  /** From the last response; see HeartbeatAnswer. */
+  #challenge: number | undefined;
   #wasAccepted = false;
   #inFlight = false;
   #hasChanges = false;
@@ -103,15 +107,21 @@ export class Heartbeats {
     this.#lastSentMs = clock.nowMs();
     const { copies, complete, sending } = this.#collect();
     let waitMs = intervalMs;
+    let spacingMs = SPACING_MS;
     try {
       const answer = await controller.heartbeat({
         protocol: HEARTBEAT_PROTOCOL,
         ...describeWorker(),
+        serial: ++this.#serial,
+        ...(this.#challenge !== undefined && { challenge: this.#challenge }),
         copies,
         complete,
       });
       if (!this.#stopped) {
         this.#acknowledged = answer.wantsAll ? undefined : sending;
+        // A restarted worker gets no map until it has answered, but it must not spin either.
+        if (answer.challenge !== undefined && this.#challenge === undefined) spacingMs = 0;
+        this.#challenge = answer.challenge;
         this.#hasChanges ||= answer.wantsAll;
         onResponse(answer);
         this.#succeeded();
@@ -122,7 +132,7 @@ export class Heartbeats {
       this.#failed(error);
     }
     this.#inFlight = false;
-    this.#plan(this.#lastSentMs + (this.#hasChanges ? SPACING_MS : waitMs));
+    this.#plan(this.#lastSentMs + (this.#hasChanges ? spacingMs : waitMs));
   }
 
   #isSteady({ mapVersion, assignments, expectsChange }: HeartbeatAnswer): boolean {

@@ -24,6 +24,7 @@ const GROUP_BUGS = {
   "read-unconfirmed": "a linearizable read does not confirm that the node is still the leader",
   "stands-unasked": "a node starts an election although other nodes still have a leader",
   "timer-outlives-term": "a leader counts its time without a quorum from an earlier term",
+  "first-start-stuck": "the empty nodes of an interrupted first start count as having lost data",
   "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
 } as const;
 

@@ -33,12 +33,14 @@ export class Recovery {
     this.#operators = new Operators(world, random, new GroupVictims(world, random));
   }
 
-  /** Waits until the first leader accepts writes and every follower is synced. */
+  /** Waits until a leader has synced every follower, and every warning of a loss is withdrawn. */
   untilFormed(timeoutMs: number): boolean {
     return this.#world.pollUntil(() => {
-      const status = this.#world.machine(0).process?.service.status();
+      const { leader, processes } = this.#world;
+      const status = leader?.service.status();
       const synced = status?.followers.filter((each) => each.connected && each.synced) ?? [];
-      return status?.epoch !== 0 && synced.length === this.#world.parameters.nodes - 1;
+      const warns = processes.some(({ node }) => node.group.counters.pendingLosses > 0);
+      return status !== undefined && synced.length === this.#world.parameters.nodes - 1 && !warns;
     }, timeoutMs);
   }
 

@@ -1,5 +1,5 @@
 /**
- * One run of a group. The group forms without faults, clients work while faults are injected, and
+ * One run of a group. The group forms, clients work while faults are injected, and
  * then all faults heal. The group must then accept writes, converge, and still have every
  * acknowledged write.
  *
@@ -10,9 +10,11 @@
 import type { Clients } from "./clients.ts";
 import { CollectionClients } from "./collections/clients.ts";
 import { playOutages } from "./downtime/rounds.ts";
-import { pick } from "./draw.ts";
+import { chance, pick } from "./draw.ts";
 import { drawParameters } from "./draw-parameters.ts";
+import { drawFirstStart, interruptFirstStart } from "./faults/first-start.ts";
 import { GroupFaults } from "./faults/group-faults.ts";
+import { FirstStartVictims } from "./faults/group-victims.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import { FullMemory } from "./full-memory.ts";
 import { GroupClients } from "./group-clients.ts";
@@ -44,7 +46,7 @@ export interface RunResult extends SimulatedRun {
   readonly parameters: Parameters;
 }
 
-/** The time limit for the group to form, without faults. */
+/** The time limit for the group to form once nothing interrupts it. */
 const FORMING_MS = 30_000;
 /** The time limit for all client requests to complete or time out. */
 const ANSWERS_MS = 10_000;
@@ -82,14 +84,11 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const freshReads = new FreshReads(world);
   const collections = new CollectionClients(world);
   const fullMemory = new FullMemory(world);
-  for (const member of world.machines) {
-    member.start();
-  }
+  startMembers(world, clients);
   if (!recovery.untilFormed(FORMING_MS)) {
     world.broken("formed", `the group did not form within ${FORMING_MS} ms`);
     return 0;
   }
-  world.bounds.formed(world.processes.map(({ service }) => service.status()));
   const stopLooking = clock.every(CHECK_EVERY_MS, () => look(world));
   if (parameters.schedule !== "none") {
     const { play } = SCHEDULES[parameters.schedule as ScheduleName];
@@ -148,6 +147,21 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
     converge: () => recovery.untilEqual(),
   });
   return undecided + unjudged;
+}
+
+function startMembers(world: World, clients: Clients): void {
+  const { machines, parameters } = world;
+  const random = drawFirstStart(world);
+  if (random === undefined) {
+    for (const member of machines) member.start();
+    return;
+  }
+  // In a larger group, more than W nodes could still be empty when a write is acknowledged.
+  const isCovered = parameters.nodes <= 2 * parameters.writeQuorum + 1;
+  const victims = new FirstStartVictims(world, random);
+  victims.losesFounder = isCovered && chance(random, 0.4);
+  const writes = isCovered && !victims.losesFounder;
+  interruptFirstStart({ world, victims, machines, clients: writes ? clients : undefined }, random);
 }
 
 function look({ processes, bounds }: World): void {

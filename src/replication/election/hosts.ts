@@ -71,4 +71,5 @@ export type RolesHost = CandidateRoleHost &
   RollbackHost & {
     assign(assignment: Assignment, cluster: ClusterIdentity): void;
     markRolledBack(): void;
+    leaveGroup(): void;
   };

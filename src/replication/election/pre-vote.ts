@@ -12,6 +12,7 @@ import { maxOf } from "../../base/arrays.ts";
 import type { KvError } from "../../base/errors.ts";
 import { isVoter } from "../../entries/membership.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
+import { givesWay } from "../founding.ts";
 import { HANDOVER_MS, slowDiskAllowanceMs } from "../leader/handover.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
 import { inPlace } from "../members.ts";
@@ -290,12 +291,16 @@ export class PreVote {
   #dryRun(answers: Answers = this.#answers): PreVoteResult {
     const { campaign, state } = this.#options;
     const { manual } = campaign;
+    const own = state.record.identity;
     const count = newVoteCount(this.#options);
     // Two rounds, because a reply that a later one puts in doubt has to be requested again.
     for (let round = 0; round < 2; round++) {
-      answers.forEach(({ identity, voteState }, slot) => {
-        if (!hasData(voteState) || identity?.groupId === state.record.identity?.groupId) {
+      answers.forEach((reply, slot) => {
+        const { identity, voteState } = reply;
+        if (!hasData(voteState) || identity?.groupId === own?.groupId) {
           count.addVote(slot, count.requestVote(slot), voteState);
+        } else if (own !== undefined && givesWay(reply, own)) {
+          count.addVote(slot, count.requestVote(slot), { ...voteState, blank: true });
         }
       });
     }
@@ -334,6 +339,7 @@ export function whyUnsafe(
     blank: addressesOf(campaign, sorted(decision.blank)),
     needed: decision.needed - decision.counted.length,
     inMemory: !state.options.durable,
+    unused: decision.unused,
     moved: campaign.moved,
   };
   return unsafeElection(missing, campaign.manual?.force === false);
@@ -401,12 +407,17 @@ export function decideBootstrap(answers: Answers, writeQuorum: number): Bootstra
       groups.set(groupId, group);
     }
   });
-  const [first, second] = groups.values();
-  if (second !== undefined) {
-    return { step: "conflict", groups: [...groups.values()].map(({ slots }) => slots) };
+  const holders = [...answers.values()].filter(({ voteState }) => hasData(voteState));
+  const prevailing = groups.values().find(({ identity }) => {
+    return holders.every((one) => {
+      return one.identity?.groupId === identity.groupId || givesWay(one, identity);
+    });
+  });
+  if (prevailing !== undefined) {
+    return { step: "recover", identity: prevailing.identity };
   }
-  if (first !== undefined) {
-    return { step: "recover", identity: first.identity };
+  if (groups.size > 0) {
+    return { step: "conflict", groups: [...groups.values()].map(({ slots }) => slots) };
   }
   return blank >= writeQuorum ? { step: "bootstrap" } : { step: "wait", blank };
 }

@@ -35,6 +35,8 @@ export interface Missing {
   readonly needed: number;
   /** The nodes have no disks, so a restarted node has lost its data. */
   readonly inMemory: boolean;
+  /** No reply shows a sign of an acknowledged write, so the empty members may just be new. */
+  readonly unused?: boolean;
   /** The members' new addresses, if they seem to have moved; see configuredMembers. */
   readonly moved?: readonly string[] | undefined;
 }
@@ -48,11 +50,13 @@ export function unsafeElection(missing: Missing, asked: boolean): KvError {
   const force =
     " If they are permanently lost, repeat kvnode promote with --force-unclean; writes stored " +
     "only there will be lost.";
+  const problem =
+    missing.unused && !asked
+      ? "This node has no writes yet, and must hear from the others before it becomes leader"
+      : "Acknowledged writes could be lost if this node became leader now";
   return refusal(
     "unsafe",
-    "Acknowledged writes could be lost if this node became leader now: " +
-      `${whatItTakes(missing)}${orMove}.` +
-      (forceHelps ? force : ""),
+    `${problem}: ${whatItTakes(missing)}${orMove}.${forceHelps ? force : ""}`,
     { missing: [...silent, ...blank], blank, needed, forceHelps },
   );
 }
@@ -67,7 +71,7 @@ export function tooFewNodes(silent: readonly string[], needed: number): KvError 
   );
 }
 
-function whatItTakes({ silent, blank, needed, inMemory }: Missing): string {
+function whatItTakes({ silent, blank, needed, inMemory, unused }: Missing): string {
   const lost = `${list(blank)} lost ${blank.length === 1 ? "its" : "their"} data`;
   if (silent.length === 0) {
     const directories = needed === 1 ? "directory of one node" : `directories of ${needed} nodes`;
@@ -77,7 +81,7 @@ function whatItTakes({ silent, blank, needed, inMemory }: Missing): string {
     // Once all members have replied, no more data can turn up, so the election proceeds.
     return `reconnect ${anyOf(silent, needed)} if still running, or else start all nodes`;
   }
-  return `start ${anyOf(silent, needed)}${silent.length < needed ? ` (${lost})` : ""}`;
+  return `start ${anyOf(silent, needed)}${silent.length < needed && !unused ? ` (${lost})` : ""}`;
 }
 
 /** An empty node cannot be promoted. */

@@ -5,6 +5,7 @@
  */
 
 import { type Assignment, type ClusterIdentity, isNewer } from "../../api/assignment.ts";
+import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { AnswerMessage, GroupMessage } from "../../api/messages.ts";
 import { maxOf } from "../../base/arrays.ts";
@@ -14,6 +15,7 @@ import type { Link } from "../../links/network.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { PeerLinks } from "../../links/peer-links.ts";
 import type { Leadership } from "../follower/group-follower.ts";
+import { givesWay } from "../founding.ts";
 import { REMOVED } from "../membership/roster.ts";
 import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
 import { see } from "../votes.ts";
@@ -23,7 +25,7 @@ import { CandidateRole } from "./candidate-role.ts";
 import { ElectionTimer } from "./election-timer.ts";
 import type { RolesHost } from "./hosts.ts";
 import { applyAssignment, LeaderRole } from "./leader-role.ts";
-import { blankElection, notVoter } from "./refusals.ts";
+import { blankElection, notVoter, superseded } from "./refusals.ts";
 import { SettingsCheck } from "./settings-check.ts";
 
 /** A deposed leader or failed candidate waits one to two times this long before it campaigns. */
@@ -261,6 +263,17 @@ export class Roles {
     const { follower } = this.#state;
     if (follower.leadership !== undefined && follower.leadership.epoch < epoch) {
       follower.unfollow();
+    }
+  }
+
+  /** Called when a leader or candidate of this group makes contact; see `givesWay`. */
+  considerGivingWay(other: GroupIdentity): void {
+    const state = this.#state;
+    const { record, options, voteState, follower } = state;
+    const leader = state.leader ? options.address : (follower.leadership?.address ?? "");
+    if (!state.blank && options.copy === 0 && givesWay({ ...record, voteState, leader }, other)) {
+      this.#candidateRole.fail(superseded());
+      state.leaveGroup();
     }
   }
 

@@ -23,6 +23,8 @@
  *   unless the vote was requested after the candidate learned of that incarnation. Its sender may
  *   have lost the vote and may now acknowledge another leader's writes. The slot in the incarnation
  *   record proves nothing, because the node may have been reached at another member's address.
+ * - An unused group needs no R votes once every member has replied. Each empty member then puts the
+ *   earlier replies in doubt too, which proves that all of them were empty at the same time.
  */
 
 import type { IncarnationRecord } from "../../api/group-record.ts";
@@ -32,6 +34,7 @@ import { maxOf, minOf } from "../../base/arrays.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { type Membership, votersOf } from "../../entries/membership.ts";
 import { type QuorumState, stableQuorum } from "../../entries/quorum-entry.ts";
+import { isUnused } from "../founding.ts";
 import { compareProgress } from "../rollback/positions.ts";
 import { newestIncarnationRecords } from "../votes.ts";
 
@@ -65,6 +68,8 @@ export type ElectionDecision =
       readonly tooFewReachable?: true;
       /** The newest membership does not allow the candidate to lead. */
       readonly notVoter?: true;
+      /** The replies so far show no sign of an acknowledged write. */
+      readonly unused: boolean;
     }
   /** This node was the last leader and no other has led since, so its state is the group's. */
   | ({ readonly step: "again" } & StateMerge)
@@ -168,6 +173,9 @@ export class VoteCount {
       ...answer.incarnationRecords,
     ]);
     this.#trackIncarnations(answer.incarnationRecords);
+    if (this.#isUnused) {
+      this.#trackIncarnations([...this.#replies.values()].filter(({ blank }) => blank));
+    }
     return [...this.#received]
       .filter(([voter, { answer: given }]) => {
         return (this.#lastRequest.get(voter) ?? 0) <= this.#doubtedUpTo(given);
@@ -233,6 +241,7 @@ export class VoteCount {
     const missing = this.#missing();
     const everybody = missing.length === 0 && options.without === undefined;
     const short = tallies.find((tally) => tally.counted.length < tally.needed);
+    const mayLoseWrites = short !== undefined && !(everybody && this.#isUnused);
     const rolledBack = short === undefined ? [] : this.#rolledBack();
     // If all nodes were restored from copies, no better data can turn up.
     const wereRestored = tallies.every(({ counted: { length }, needed }, at) => {
@@ -242,14 +251,14 @@ export class VoteCount {
     const proceeds =
       options.force === true || (everybody && (this.#options.inMemory || wereRestored));
     const sources = withLastResort(chooseSources(counted, newest), rolledBack);
-    if (sources.length === 0 || (short !== undefined && !proceeds)) {
+    if (sources.length === 0 || (mayLoseWrites && !proceeds)) {
       return this.#wait(short ?? { needed: 1, counted: [] });
     }
     return {
       step: "merge",
       epoch: maxOf(sources.map(([, answer]) => answer.synced)),
       sources: sources.map(([slot]) => slot),
-      mayLoseWrites: short !== undefined,
+      mayLoseWrites,
       missing,
       ...this.#stateMerge(sources.map(([, answer]) => answer)),
     };
@@ -260,7 +269,18 @@ export class VoteCount {
     const blank = [...this.#received]
       .filter(([slot, { answer }]) => answer.blank && !missing.includes(slot))
       .map(([slot]) => slot);
-    return { step: "wait", needed, counted, blank, missing } as const;
+    return { step: "wait", needed, counted, blank, missing, unused: this.#isUnused } as const;
+  }
+
+  /** The candidate's state and the latest replies, valid or not, by slot. */
+  get #replies(): Map<number, VoteState> {
+    const received = [...this.#received].map(([slot, { answer }]): Source => [slot, answer]);
+    return new Map([[this.#slot, this.#own], ...received]);
+  }
+
+  get #isUnused(): boolean {
+    const replies = this.#replies;
+    return isUnused([...replies.values()], (slot) => replies.get(slot)?.blank === true);
   }
 
   #forgetElsewhere(slot: number, incarnation: string): void {
@@ -275,9 +295,7 @@ export class VoteCount {
   #counted(): Map<number, VoteState> {
     const counted = new Map<number, VoteState>();
     // Members then differ in their roles, so a node at another member's address can't vote for it.
-    const hasChanged = [this.#own, ...this.#received.values().map(({ answer }) => answer)].some(
-      ({ quorum }) => quorum.membership !== undefined,
-    );
+    const hasChanged = this.#replies.values().some(({ quorum }) => quorum.membership !== undefined);
     if (hasState(this.#own)) {
       counted.set(this.#slot, this.#own);
     }
@@ -293,8 +311,7 @@ export class VoteCount {
 
   /** The members that were rolled back, with the data that they still have. */
   #rolledBack(): Source[] {
-    const replies = [...this.#received].map(([slot, { answer }]): Source => [slot, answer]);
-    return [[this.#slot, this.#own] as const, ...replies]
+    return [...this.#replies]
       .filter(([, { provenance }]) => provenance?.rolledBack !== undefined)
       .map(([slot, answer]) => [slot, withKeptData(answer)]);
   }
@@ -383,8 +400,8 @@ export class VoteCount {
     };
   }
 
-  #trackIncarnations(incarnationRecords: readonly IncarnationRecord[]): void {
-    for (const { incarnation } of incarnationRecords) {
+  #trackIncarnations(known: readonly { readonly incarnation: string }[]): void {
+    for (const { incarnation } of known) {
       if (!this.#firstSeen.has(incarnation)) {
         this.#firstSeen.set(incarnation, this.#requests);
       }

@@ -20,7 +20,7 @@
  *   cannot come back, so waiting is pointless, and the loss is logged. "At the same time" needs
  *   proof, because a node that reported being empty may have synced with another leader since. When
  *   a node connects, the earlier nodes that answer its record request as *still* empty were empty
- *   when it connected.
+ *   when it connected. The nodes of an unused group may just be new, so they wait for the records.
  *
  * Admissions last as long as their leader. Until then, only the number of incarnations and records
  * grows.
@@ -192,11 +192,12 @@ export class Admissions {
 
   /**
    * Returns the connected nodes that may now catch up, each once per connection. During a change of
-   * the write quorum, `writes` is the higher value.
+   * the write quorum, `writes` is the higher value. `isUnused` gets the slots of the empty nodes.
    */
-  take(writes: number): Admitted[] {
+  take(writes: number, isUnused = (_empty: readonly number[]) => false): Admitted[] {
     const admitted: Admitted[] = [];
-    this.#countLost(writes);
+    const unsynced = [...this.#newcomers].filter(([, { synced }]) => !synced);
+    if (!isUnused(unsynced.map(([slot]) => slot))) this.#countLost(writes);
     for (const [slot, newcomer] of this.#newcomers) {
       if (newcomer.reported || !newcomer.connected) {
         continue;

@@ -7,6 +7,7 @@
 import type { IncarnationRecordedMessage } from "../../api/messages.ts";
 import type { VoteState } from "../../api/replica-state.ts";
 import { votersOf } from "../../entries/membership.ts";
+import { isUnused } from "../founding.ts";
 import { Admissions } from "./admission.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { NOTHING } from "./progress.ts";
@@ -120,7 +121,10 @@ export class GroupAdmission {
   #admit(): void {
     const { links, host, logger, leader, pages } = this.#parts;
     const addressOf = (slot: number) => links.at(slot)?.address ?? "this node";
-    for (const { slot, because, unanswered } of this.#admissions.take(leader.writeQuorum)) {
+    const admitted = this.#admissions.take(leader.writeQuorum, (empty) =>
+      isUnused([host.voteState], (slot) => empty.includes(slot)),
+    );
+    for (const { slot, because, unanswered } of admitted) {
       const node = addressOf(slot);
       logger.info("follower.admitted", { address: node, because });
       if (because === "loss") {

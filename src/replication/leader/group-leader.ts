@@ -327,7 +327,7 @@ export class GroupLeader {
     }
     this.#clients.committed(committed);
     if (ack.synced && wasSynced === false) {
-      this.#joining.admission.synced(index);
+      this.#joining.synced(index);
       this.#options.changed();
     }
     if (follower?.streaming === false && this.#clients.memory.allowsPage(index)) {

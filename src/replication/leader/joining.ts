@@ -11,6 +11,7 @@ import { hasData } from "../../api/replica-state.ts";
 import { METADATA_KEY } from "../../entries/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Member } from "../../links/peer-link.ts";
+import { givesWay } from "../founding.ts";
 import { GroupAdmission } from "./group-admission.ts";
 import { LevelCheck } from "./level-check.ts";
 import type { PagingParts } from "./page-sender.ts";
@@ -58,6 +59,12 @@ export class Joining {
     this.admission.peerUp(index);
   }
 
+  synced(index: number): void {
+    this.admission.synced(index);
+    // Until the first write, only the positions show that the group has formed.
+    if (this.#parts.leader.sequence === 0) this.#positions.report();
+  }
+
   peerDown(index: number): void {
     this.#positions.report();
     this.admission.peerDown(index);
@@ -87,8 +94,10 @@ export class Joining {
     }
     this.#level.joined(index, message.featureLevel);
     this.#positions.onState(message);
-    const { leader, pages } = this.#parts;
+    const { leader, pages, host } = this.#parts;
     const { epoch } = leader;
+    const { blank, sequence, provenance } = voteState;
+    if (!blank && sequence === 0 && provenance) host.losses.dismiss(provenance.slot);
     const { learner, outgoing } = leader.followers[index] ?? {};
     const isLearner = learner === true && !outgoing;
     if (voteState.synced === epoch && building?.epoch !== epoch) {
@@ -171,7 +180,9 @@ export class Joining {
     const { links, leadership, leader, host } = this.#parts;
     const peer = links.peers[index];
     if (hasData(voteState) && identity?.groupId !== leadership.identity.groupId) {
-      host.losses.onForeignData(links.slotOf(index));
+      // A node that has not noticed the end of an earlier first start joins at a later attempt.
+      const isLeftOver = givesWay({ identity, voteState, leader: "" }, leadership.identity);
+      if (!isLeftOver) host.losses.onForeignData(links.slotOf(index));
       peer?.reject(
         "it holds data of another group, which is left untouched; check which node is at " +
           "this address, or let it join by starting it with another DATA_DIR (without one, " +

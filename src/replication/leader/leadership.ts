@@ -7,6 +7,7 @@ import type {
   KnownPositions,
 } from "../../api/group-record.ts";
 import type { Waiter } from "../../api/proposer.ts";
+import type { VoteState } from "../../api/replica-state.ts";
 import type { GroupMember } from "../../entries/membership.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
@@ -40,6 +41,7 @@ export interface LeaderHost {
   /** Adds an incarnation record to the next transaction and calls back when it is stored. */
   recordIncarnation(incarnationRecord: IncarnationRecord, kept: () => void): void;
   readonly lineage: Lineage;
+  readonly voteState: VoteState;
   readonly knownPositions: KnownPositions | undefined;
   /** Adds these positions to the next transaction. */
   learnPositions(positions: KnownPositions): void;
@@ -47,7 +49,7 @@ export interface LeaderHost {
   readonly clock: { read(): number };
   /** Warns the operator that acknowledged writes may be lost. */
   possibleLoss(sentence: string): void;
-  readonly losses: Pick<PossibleLosses, "onForeignData">;
+  readonly losses: Pick<PossibleLosses, "onForeignData" | "dismiss">;
   /** Brings the process's `Memory` up to date with this group's replica. */
   countMemory(): void;
   /** Reports that more writes are committed. */

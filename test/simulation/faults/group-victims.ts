@@ -61,3 +61,16 @@ export class GroupVictims extends Victims<Member> {
     return this.#world.machines.filter(({ blank, counts }) => blank && counts);
   }
 }
+
+/**
+ * During a first start, empty nodes have nothing to lose. If no client writes, the founder may lose
+ * its data however many others are still empty, provided that it is the only one to do so.
+ */
+export class FirstStartVictims extends GroupVictims {
+  losesFounder = false;
+
+  override mayLoseData(member: Member): boolean {
+    if (member.blank) return true;
+    return this.losesFounder ? member.process?.name === "node0.0" : super.mayLoseData(member);
+  }
+}

@@ -142,13 +142,13 @@ export class FaultInjector<M extends NodeMachine> {
     }
   }
 
-  pause(machine: Machine | undefined): void {
+  pause(machine: Machine | undefined, forMs?: number): void {
     const { trace, machines } = this.world;
     const process = machine?.process;
     if (process !== undefined) {
       process.gate.stop();
       trace.log(`${process.name} is paused`);
-      this.lasting(logUniform(this.random, 5, 5_000), () => {
+      this.lasting(forMs ?? logUniform(this.random, 5, 5_000), () => {
         trace.log(`${process.name} resumes`);
         process.gate.resume();
         if (process.slot < machines.length) this.#options.woken?.(process.slot);

@@ -19,8 +19,6 @@ export class Bounds {
   readonly #broken: (rule: Rule, message: string) => void;
   readonly #highest = new Map<string, Highest>();
 
-  readonly #ignored = new Set<string>();
-
   constructor(parameters: Parameters, broken: (rule: Rule, message: string) => void) {
     const { linkQueueBytes, clients, membership } = parameters;
     const nodes = parameters.nodes + (membership?.spares ?? 0);
@@ -29,13 +27,6 @@ export class Bounds {
     const turnBytes = 4 * entryBytes * (clients.keys + clients.count) + 4_000 * nodes;
     this.#queueBytesMax = linkQueueBytes + turnBytes + PINGS_BYTES_MAX;
     this.#broken = broken;
-  }
-
-  /** Called once the group has formed. Warnings of possible loss up to then are ignored. */
-  formed(statuses: readonly NodeStatus[]): void {
-    for (const sentence of statuses.flatMap(({ possibleLoss }) => possibleLoss)) {
-      this.#ignored.add(sentence);
-    }
   }
 
   /** `name` is the name of the process, which changes each time a node starts. */
@@ -62,9 +53,7 @@ export class Bounds {
       );
     }
     this.#highest.set(name, { promised, epoch, commitWatermark });
-    const warnings = possibleLoss
-      .filter(isUnexpected)
-      .filter((sentence) => !this.#ignored.has(sentence));
+    const warnings = possibleLoss.filter(isUnexpected);
     if (warnings.length > 0) {
       this.#broken("loss", `${name} warns: ${warnings.join(" ")}`);
     }

@@ -30,13 +30,13 @@ export class Recovery {
     this.#random = createStream(world.parameters.seed, "recovery");
   }
 
-  /** Waits until every partition has a primary whose followers are synced. */
+  /** Waits until every partition has a primary whose followers are synced, and none warns. */
   untilFormed(timeoutMs: number): boolean {
     return this.#world.pollUntil(() => {
       const { parameters, processes } = this.#world;
-      const leads = processes.flatMap(({ worker }) =>
-        [...worker.node.groups.values()].flatMap((group) => group.report().leads ?? []),
-      );
+      const groups = processes.flatMap(({ worker }) => [...worker.node.groups.values()]);
+      if (groups.some(({ counters }) => counters.pendingLosses > 0)) return false;
+      const leads = groups.flatMap((group) => group.report().leads ?? []);
       const complete = leads.filter(
         ({ open, followers }) => open && followers.every(({ synced }) => synced),
       );

@@ -1,7 +1,7 @@
 /**
- * One run of a partitioned cluster. The cluster forms without faults, clients work while faults are
- * injected, and then all faults heal. The cluster must then accept writes, move every replica to
- * its preferred worker, converge, and still have every acknowledged write.
+ * One run of a partitioned cluster. The cluster forms, clients work while faults are injected, and
+ * then all faults heal. The cluster must then accept writes, move every replica to its preferred
+ * worker, converge, and still have every acknowledged write.
  *
  * A run stops at the first violated invariant. It is a single synchronous call and is deterministic
  * for its seed.
@@ -10,6 +10,7 @@
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { createStream, pick } from "../draw.ts";
+import { drawFirstStart, interruptFirstStart } from "../faults/first-start.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { restoreDisks } from "../rollback/restores.ts";
 import { isUnexpected } from "../rollback/warnings.ts";
@@ -17,6 +18,7 @@ import { ClusterClients } from "./clients.ts";
 import { drawClusterParameters } from "./draw-parameters.ts";
 import { ClusterFaults } from "./faults/faults.ts";
 import { UNDRAIN_AFTER_MS } from "./faults/operators.ts";
+import { ClusterVictims } from "./faults/victims.ts";
 import type { ClusterParameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { CLUSTER_SCHEDULES, type ClusterScheduleName } from "./schedules/schedules.ts";
@@ -34,7 +36,7 @@ export interface ClusterRunOptions {
   readonly change?: Partial<ClusterParameters>;
 }
 
-/** The time limit for the cluster to form, without faults. */
+/** The time limit for the cluster to form once nothing interrupts it. */
 const FORMING_MS = 30_000;
 /** How often the workers are checked for warnings of possible loss. */
 const LISTEN_EVERY_MS = 100;
@@ -61,10 +63,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   const { world, clients, faults } = parts;
   const { parameters } = world;
   const recovery = new Recovery(world, clients);
-  world.controller.start();
-  for (const machine of world.machines.slice(0, parameters.workers - parameters.lateWorkers)) {
-    machine.start();
-  }
+  startMachines(world, clients);
   if (!recovery.untilFormed(FORMING_MS)) {
     world.broken("formed", `the cluster did not form within ${FORMING_MS} ms`);
     return 0;
@@ -88,9 +87,6 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   recovery.untilWritable();
   // The placement is not final until the operators have canceled their drains.
   world.runUntil(() => false, UNDRAIN_AFTER_MS);
-  // A late heartbeat replaces newer reports, which can cause a takeover one timeout later.
-  const calmAtMs = world.calls.lateUntilMs + 2 * parameters.calls.heartbeatTimeoutMs;
-  world.runUntil(() => false, Math.max(0, calmAtMs - world.clock.nowMs()));
   recovery.untilInPlace();
   world.forwarded.conclude();
   const unjudged = collections.conclude();
@@ -122,21 +118,28 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   return undecided + unjudged;
 }
 
-/** Checks that no worker warns of possible loss. Warnings from cluster formation are ignored. */
+function startMachines(world: ClusterWorld, clients: Clients): void {
+  const { workers, lateWorkers, replicas, writeQuorum } = world.parameters;
+  const machines = [world.controller, ...world.machines.slice(0, workers - lateWorkers)];
+  const random = drawFirstStart(world);
+  if (random === undefined) {
+    for (const machine of machines) machine.start();
+    return;
+  }
+  // With more replicas, a write quorum of them could still be empty when a write is acknowledged.
+  const writers = replicas < 2 * writeQuorum ? clients : undefined;
+  const victims = new ClusterVictims(world, random);
+  interruptFirstStart({ world, victims, machines, clients: writers }, random);
+}
+
+/** Checks that no worker warns of possible loss. */
 function listenForLoss(world: ClusterWorld): () => void {
-  const said = () =>
-    world.processes.flatMap(({ name, worker }) =>
-      [...worker.node.groups].flatMap(([partition, { possibleLoss }]) =>
-        possibleLoss
-          .filter(isUnexpected)
-          .map((sentence) => `${name}, partition ${partition}: ${sentence}`),
-      ),
-    );
-  const past = new Set(said());
   return world.clock.every(LISTEN_EVERY_MS, () => {
-    const news = said().find((sentence) => !past.has(sentence));
-    if (news !== undefined) {
-      world.broken("loss", news);
+    for (const { name, worker } of world.processes) {
+      for (const [partition, { possibleLoss }] of worker.node.groups) {
+        const warning = possibleLoss.find(isUnexpected);
+        if (warning) world.broken("loss", `${name}, partition ${partition}: ${warning}`);
+      }
     }
   });
 }

@@ -26,7 +26,7 @@ const SEED = 2;
  * With SEED, these schedules' messages arrive further apart, which makes their stories too long.
  */
 const SEEDS: Partial<Record<ScheduleName, number>> = {
-  "promise-under-way": 6,
+  "promise-under-way": 3,
   "unnoted-memory": 6,
 };
 const FORMING_MS = 30_000;

@@ -32,4 +32,5 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "rollback-unnoticed",
   "rollback-by-watermark",
   "lost-unsaved",
+  "first-start-stuck",
 ];

@@ -490,7 +490,7 @@ describe("a worker that answers at another worker's address", () => {
         countMemory() {},
         clock: { read: () => 0 },
         committed() {},
-        losses: { onForeignData() {} },
+        losses: { onForeignData() {}, dismiss() {} },
         roster: { members: [], noteOwnMove() {} },
         tombstoneLimits: new TombstoneLimits({
           memory: { dataLimitBytes: 0 },
@@ -498,6 +498,7 @@ describe("a worker that answers at another worker's address", () => {
         }),
         lineage: { epoch: 0, history: [] },
         knownPositions: undefined,
+        voteState: undefined as never,
         learnPositions() {},
       },
     };

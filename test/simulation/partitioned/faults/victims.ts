@@ -25,7 +25,12 @@ export class ClusterVictims extends Victims<WorkerMachine> {
       const counting = this.#countingIn(assignment, machine);
       const own = counting.get(machine.id);
       const forgets = own !== undefined && machine.remembers(partition) === own;
-      return !forgets || this.#allowsOneMore(partition, counting, machine);
+      // A founder that no other member has synced with cannot have acknowledged a write.
+      const isAlone =
+        !assignment.begun &&
+        this.#world.parameters.writeQuorum > 1 &&
+        this.#world.machines.every((one) => one === machine || !one.remembers(partition));
+      return !forgets || isAlone || this.#allowsOneMore(partition, counting, machine);
     });
   }
 

@@ -158,16 +158,10 @@ export function gracefulShutdown(stage: ClusterStage): void {
  */
 export function diesDeciding(stage: ClusterStage): void {
   const { world } = stage;
-  const { controller, answerListeners } = world;
-  const { generation } = stage.decided;
+  const campaigns = (letter: string) => stage.group(letter)?.role === "candidate";
   stage.kill("A");
-  answerListeners.push(({ assignments }) => {
-    if (assignments.some((one) => one.generation > generation)) {
-      answerListeners.length = 0;
-      world.clock.after(1, () => stage.kill("*"));
-    }
-  });
-  stage.until("the controller crashes", () => controller.process === undefined);
+  stage.until("the successor hears of it", () => campaigns("B") || campaigns("C"));
+  stage.kill("*");
   stage.until("another worker leads", () => stage.leads("B") || stage.leads("C"));
   const [successor, other] = stage.leads("B") ? ["B", "C"] : ["C", "B"];
   stage.cut(successor, `A${other}D*`);

@@ -52,8 +52,6 @@ export class Calls {
   readonly #options: CallsOptions;
   /** Whether calls are lost, delayed and duplicated. True from the first fault until all heal. */
   rough = false;
-  /** When the last late message arrives, which may be after the faults have healed. */
-  lateUntilMs = 0;
 
   constructor(options: CallsOptions) {
     this.#options = options;
@@ -135,7 +133,6 @@ export class Calls {
     const late = this.rough && chance(random, parameters.late);
     const lateMs = late ? logUniform(random, 10, LATE_MS) : 0;
     const leavesAtMs = "gate" in sender ? sender.gate.nowMs : clock.nowMs();
-    if (late) this.lateUntilMs = Math.max(this.lateUntilMs, leavesAtMs + lateMs);
     clock.at(leavesAtMs + delayMs(sender.slot, to) + lateMs, () => {
       if (!("gate" in sender) || sender.diedAtMs >= leavesAtMs) {
         this.#enter(sender.slot, to, clock.nowMs() + GIVEN_UP_MS, arrive);

@@ -314,11 +314,14 @@ export class ElectionWorld {
       return;
     }
     const voteCount = new VoteCount({ slot, electorates: everybody(this.members.length), own });
-    for (const each of asked) {
+    const queue = [...asked];
+    for (const each of queue) {
       const answer = each === slot ? undefined : this.#member(each).grantVote(epoch);
       if (answer !== undefined) {
         this.endTurn(each);
-        voteCount.addVote(each, voteCount.requestVote(each), this.#member(each).voteState());
+        const vote = this.#member(each).voteState();
+        const inDoubt = voteCount.addVote(each, voteCount.requestVote(each), vote);
+        queue.push(...inDoubt);
       }
     }
     const { forced: force = false, merge } = this.#sabotage;

@@ -26,7 +26,7 @@ function here(remembers: string | undefined, leader = ""): StateMessage {
       synced: remembers === undefined ? 0 : 1,
       watermark: 0,
       commitWatermark: 0,
-      sequence: 0,
+      sequence: remembers === undefined ? 0 : 1,
       quorum: stableQuorum(1),
       incarnationRecords: [],
     },
@@ -46,6 +46,7 @@ function received(answers: readonly (StateMessage | undefined)[]): Map<number, S
 const N = undefined;
 const B = here(undefined);
 const R = here("A");
+const UNUSED = { ...here("B"), voteState: { ...R.voteState, sequence: 0 } };
 
 describe("an empty node that is configured as leader", () => {
   const table: readonly [string, (StateMessage | undefined)[], number, string][] = [
@@ -74,6 +75,7 @@ describe("an empty node that is configured as leader", () => {
     ["bootstraps alone at quorum 0", [N, N, N], 0, "bootstrap"],
     ["bootstraps alone without followers", [N], 0, "bootstrap"],
     ["does nothing when it finds two groups", [N, R, here("B"), B], 1, "conflict"],
+    ["joins the other group if one of two has no entries", [N, R, UNUSED, B], 1, "recover"],
   ];
 
   test.each(table)("%s", (_, answers, writeQuorum, step) => {

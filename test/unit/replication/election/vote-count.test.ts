@@ -54,6 +54,7 @@ describe("an election needs", () => {
   test("R = N − W votes, including the candidate's own (N=5, W=2)", () => {
     expect(voteCountOf({ answers: { 0: {} } }).decide()).toEqual({
       step: "wait",
+      unused: false,
       needed: 3,
       counted: [0, 1],
       blank: [],
@@ -227,6 +228,14 @@ describe("an election with too few votes", () => {
 
   test("keeps waiting with disks", () => {
     expect(voteCountOf({ answers: { ...answers, 4: EMPTY } }).decide().step).toBe("wait");
+  });
+
+  test("proceeds in an unused group, once its members are proven empty at the same time", () => {
+    const count = voteCountOf({ own: { sequence: 0 }, answers: { ...answers, 4: EMPTY } });
+    // The first may have been rebuilt before the last one lost its data.
+    expect(count.decide()).toMatchObject({ step: "wait", missing: [0, 2, 3] });
+    for (const slot of [0, 2, 3]) castVote(count, slot, EMPTY);
+    expect(count.decide()).toMatchObject({ step: "merge", mayLoseWrites: false });
   });
 });
 
