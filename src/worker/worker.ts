@@ -17,6 +17,7 @@ import {
   type Heartbeat,
   type HeartbeatAnswer,
   keepsOtherData,
+  type ReplicaReport,
   WORKER_BUILD,
 } from "../api/heartbeat.ts";
 import { PROTOCOL } from "../api/protocol.ts";
@@ -25,6 +26,7 @@ import { KvError } from "../base/errors.ts";
 import { randomId } from "../base/random.ts";
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/epoch.ts";
+import type { Group } from "../replication/group.ts";
 import { Node, type NodeParts } from "../replication/node.ts";
 import type { NodeSettings } from "../replication/options.ts";
 import { WorkerDirectory } from "./directory.ts";
@@ -94,7 +96,7 @@ export class Worker {
       logger,
       intervalMs: settings.heartbeatIntervalMs,
       describeWorker: () => this.#describeWorker(),
-      reports: () => [...this.node.groups.values()].map((group) => group.report()),
+      reports: () => [...this.node.groups.values()].map((group) => this.#reportOf(group)),
       orphaned: () => this.#hasOrphan(),
       onResponse: (answer) => this.#onResponse(answer),
     });
@@ -155,6 +157,14 @@ export class Worker {
     this.service.stop();
     this.node.stop();
     this.#forward.close();
+  }
+
+  /** A primary whose disk has failed can commit with no follower, so it must be replaced. */
+  #reportOf(group: Group): ReplicaReport {
+    const report = group.report();
+    if (report.leads === undefined || this.node.journal.failure === undefined) return report;
+    const followers = report.leads.followers.map((one) => ({ ...one, connected: false }));
+    return { ...report, leads: { ...report.leads, followers } };
   }
 
   /**

@@ -54,3 +54,13 @@ export function busyWorkers(stage: ClusterStage): void {
     world.broken("busy", "slow reads delay the election of the new primary");
   }
 }
+
+/** A's disk fills up. It still sends heartbeats and reaches its followers, but must be replaced. */
+export function fullPrimary(stage: ClusterStage): void {
+  const conditions = stage.at("A").disk?.conditions ?? {};
+  Object.assign(conditions, { full: true });
+  stage.ask("B", "write", stage.key);
+  stage.pass(DETECTION_MS);
+  if (!stage.leads("B") && !stage.leads("C")) stage.world.broken("served", "A was not replaced");
+  Object.assign(conditions, { full: false });
+}

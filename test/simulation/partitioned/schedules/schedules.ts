@@ -68,6 +68,7 @@ export const CLUSTER_SCHEDULES = {
   "leaves-in-peace": { finds: undefined, needs: FOUR, play: plays.gracefulShutdown },
   "laggard-next-in-line": { finds: undefined, needs: FOUR, play: gray.laggardNextInLine },
   "slow-primary": { finds: undefined, needs: PATIENT, play: gray.slowPrimary },
+  "full-primary": { finds: undefined, needs: PATIENT, play: gray.fullPrimary },
   "busy-workers": { finds: undefined, needs: PATIENT, play: gray.busyWorkers },
   "crash-is-noticed": { finds: undefined, needs: PATIENT, play: plays.crashIsNoticed },
   "dies-deciding": { finds: "generation-reissued", needs: FOUR, play: plays.diesDeciding },
