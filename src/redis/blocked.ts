@@ -2,7 +2,7 @@
 import type { Wait } from "../api/wait.ts";
 import { KvError } from "../base/errors.ts";
 import { type Blocking, type Client, notAdmitted, type ViewCommand } from "./client.ts";
-import { errorReply } from "./errors.ts";
+import { errorReply, isUnavailable } from "./errors.ts";
 import type { Args } from "./parser.ts";
 import { callOf } from "./plans.ts";
 import { fromBytes, nil, type Reply } from "./reply.ts";
@@ -28,10 +28,14 @@ async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply
   revoked?.addEventListener("abort", unblock);
   try {
     const reply = await (pins ? pinThenWait(wait, client) : replyTo(wait, client));
-    return reply === undefined ? unserved(client) : fromBytes(reply);
+    if (reply !== undefined) return fromBytes(reply);
+    // Without a leader, a consumer would take its timeouts for an empty queue.
+    if (wait.call.writes) client.writeRefused();
+    return unserved(client);
   } catch (error) {
     if (!(error instanceof KvError)) throw error;
     if (client.ended) return hangUp(client);
+    if (wait.call.writes && isUnavailable(error)) client.writeRefused();
     if (client.unblockedBy && error.outcome === "refused") return unserved(client);
     return errorReply(revoked?.aborted && error.outcome === "refused" ? notAdmitted() : error);
   } finally {

@@ -46,7 +46,15 @@ export interface Session {
   readonly server: Pick<Server, "scripts" | "channels" | "maxValueBytes" | "counts" | ForInfo>;
 }
 
-type ForInfo = "service" | "clients" | "stalls" | "port" | "version" | "durable" | "maxConnections";
+type ForInfo =
+  | "service"
+  | "discovery"
+  | "clients"
+  | "stalls"
+  | "port"
+  | "version"
+  | "durable"
+  | "maxConnections";
 
 export interface Plan {
   readonly operations: readonly Operation[];
@@ -265,6 +273,11 @@ export class Client implements Session {
     this.token = token;
     this.subscriber?.useToken(token);
     this.keyspace.service = token === undefined ? service : scopeService(service, token);
+  }
+
+  /** Makes a Sentinel client look for another node, if this one can't serve. */
+  writeRefused(): void {
+    this.quits ||= this.server.discovery.unavailable !== undefined;
   }
 
   /** Clears the queue and the watched keys. */

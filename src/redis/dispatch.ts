@@ -131,6 +131,8 @@ function refuse(args: Args | Error, client: Client, error: unknown): Reply {
   const name = args instanceof Error ? "" : (args[0] ?? "");
   client.quits ||= error instanceof ProtocolError || OF_HTTP.test(name);
   if (OF_HTTP.test(name)) return "";
+  // A PUBLISH that could reach no other node.
+  if (error instanceof ReplyError && error.message.startsWith("TRYAGAIN")) client.writeRefused();
   if (client.queue !== undefined) {
     // The queue may be large, and will never run.
     client.discard();

@@ -24,6 +24,11 @@ export function exceedsLimit(error: unknown): boolean {
   return error instanceof KvError && error.code === "too_large";
 }
 
+/** Whether the node could not serve the request, whatever it asked for. */
+export function isUnavailable(error: unknown): boolean {
+  return error instanceof KvError && (error.status === 503 || error.status === 504);
+}
+
 /** Formats an error reply. Rethrows internal errors. */
 export function errorReply(error: unknown): Reply {
   if (error instanceof ReplyError) return Buffer.from(lineOf(error.message), "latin1");

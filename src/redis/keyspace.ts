@@ -26,6 +26,7 @@ import { View } from "../engine/view.ts";
 import type { BodyBytes } from "../entries/body.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { formatVersion } from "../entries/version.ts";
+import { isUnavailable } from "./errors.ts";
 import type { FreshReads, Position } from "./fresh-reads.ts";
 import { ARG_OVERHEAD_BYTES } from "./parser.ts";
 import type { RedisParts } from "./parts.ts";
@@ -48,6 +49,7 @@ interface Owner {
   readonly room: ReplyRoom;
   readonly account: Account;
   readonly controls: { readonly origin: Origin };
+  writeRefused(): void;
 }
 
 const NO_CONDITIONS: readonly Condition[] = [];
@@ -60,17 +62,17 @@ export class Keyspace {
   readonly #parts: RedisParts;
   readonly #reads: FreshReads;
   readonly #room: ReplyRoom;
-  readonly #account: Account;
+  readonly #owner: Owner;
   /** The connection's last write to each partition, as a sparse array. */
   readonly #written: Position[] = [];
   #acks: number | undefined;
 
-  constructor(parts: RedisParts, { reads, room, account, controls }: Owner) {
-    this.timing = new Timing(controls.origin);
-    this.#account = account;
-    this.#room = room;
+  constructor(parts: RedisParts, owner: Owner) {
+    this.timing = new Timing(owner.controls.origin);
+    this.#owner = owner;
+    this.#room = owner.room;
     this.#parts = parts;
-    this.#reads = reads;
+    this.#reads = owner.reads;
     this.service = parts.service;
   }
 
@@ -294,7 +296,7 @@ export class Keyspace {
       if (!runsScript(operations)) throw error;
       // The script may have run in a later turn or at another node, where nobody was charged.
       if (error instanceof KvError && error.code === "too_large") {
-        this.#account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
+        this.#owner.account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
       }
       return this.#execute(amended(transaction, error), timing, service);
     };
@@ -351,6 +353,7 @@ export class Keyspace {
   #failed(thrown: unknown, beganAtMs: number): unknown {
     const error = thrown instanceof KvError ? withOutcome(thrown) : thrown;
     this.#parts.meter.writeFailed(performance.now() - beganAtMs, error);
+    if (isUnavailable(error)) this.#owner.writeRefused();
     return error;
   }
 }

@@ -25,7 +25,10 @@ export async function awaitLevel(
   client.started = false;
   const isOver = () => !peers.isLevelPending || client.ended;
   await poll(clock, isOver, { timeoutMs, everyMs: CHECK_EVERY_MS });
-  if (peers.isLevelPending) return refuse(new ReplyError(`LOADING ${LEVEL_PENDING.message}`));
+  if (peers.isLevelPending) {
+    if (client.command?.needs === "write") client.writeRefused();
+    return refuse(new ReplyError(`LOADING ${LEVEL_PENDING.message}`));
+  }
   counts.commands -= 1;
   following.putBack(args);
   return "";

@@ -89,9 +89,26 @@ test("CLIENT LIST shows a token its own connections at all nodes", async () => {
   expect((await admin.ask("CLIENT LIST")).match(/ user=read /g)).toHaveLength(2);
 });
 
-test("a node that was never added names nobody", async () => {
+test("a node that names nobody closes a connection after a refused write", async () => {
   using reader = await untilNamesNobody(stranger);
   expect(await reader.ask(GET_MASTER)).toStartWith("-IDONTKNOW This node has no leader");
+  const repliesTo = async (commands: string) => {
+    using wire = await logIn(stranger);
+    await wire.send(`${commands.replaceAll("|", "\r\n")}\r\nPING\r\n`);
+    return (await wire.rest()).match(/^[-+*]-?\w+/gm)?.join(" ");
+  };
+  const writes = {
+    "SET app/a 1": "-TRYAGAIN",
+    "MULTI|SET app/a 1|EXEC": "+OK +QUEUED -TRYAGAIN",
+    "BLPOP app/a 0.1": "-LOADING",
+    FLUSHDB: "-TRYAGAIN",
+  };
+  const [read, ...replies] = await Promise.all([
+    reader.ask("GET app/a"),
+    ...Object.keys(writes).map(repliesTo),
+  ]);
+  expect(replies).toEqual(Object.values(writes));
+  expect([read?.slice(0, 9), await reader.ask("PING")]).toEqual(["-TRYAGAIN", "+PONG\r\n"]);
 });
 
 /** Returns a function for each client, which writes a key and returns the port of its node. */
@@ -161,4 +178,8 @@ test("a node that reaches no other disconnects its subscribers and refuses PUBLI
   expect(await jedis.ask("PING")).toContain("pong");
   using wire = await untilNamesNobody(group[1]);
   expect(await wire.ask("PUBLISH app/news x")).toStartWith("-TRYAGAIN This node reaches no other");
+  expect(await wire.rest()).toBe("");
+  using consumer = await logIn(group[1]);
+  await consumer.send("BLPOP app/jobs 0.1\r\nPING\r\n");
+  expect(await consumer.rest()).toBe("*-1\r\n");
 });

@@ -86,6 +86,8 @@ describe("without automatic failover", () => {
     using redis = new Wire(redisPort);
     const replies = await redis.oneByOne(["SET a 2", "GET a", "WAIT 1 20"]);
     expect(replies).toEqual([OK, "$1\r\n2\r\n", ":0\r\n"]);
+    const atLeader = await redis.ask(["EVAL", "return redis.call('INFO', 'replication')", "0"]);
+    expect(atLeader).toMatch(/connected_slaves:0\r\n.*kvnode_role:leader/s);
     const [list, status] = await Promise.all([
       kvnode(distant, "member", "list"),
       kvnode(distant, "status"),
@@ -95,9 +97,11 @@ describe("without automatic failover", () => {
 
     await call("DELETE", `${distant.url}/members/distant`);
     await untilLogged(distant, "member.removed");
-    for (const reply of await redis.oneByOne(["GET a", "SET a 3", "DBSIZE", "SCAN 0"])) {
+    const reads = await redis.oneByOne(["GET a", "DBSIZE", "SCAN 0"]);
+    for (const reply of [...reads, ...(await redis.pipelined(["SET a 3", "INCR a"]))]) {
       expect(reply).toStartWith("-TRYAGAIN This node was removed");
     }
+    expect(await redis.rest()).toBe("");
     expect((await call("PUT", `${distant.url}/kv/a`, { value: 3 })).body).toMatchObject({
       outcome: "refused",
       message: expect.stringContaining("was removed"),

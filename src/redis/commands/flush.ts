@@ -29,6 +29,7 @@ async function flush(args: Args, client: Client): Promise<Reply> {
     await deleteAll(client, databasesOf(name, client));
   } catch (error) {
     audit(error);
+    client.writeRefused();
     throw error;
   }
   audit();
