@@ -46,7 +46,9 @@ beforeAll(async () => {
 test("INFO counts keys, TTLs, hits and misses, and names the followers", async () => {
   const info = await infoOf(dial(leader));
   expect({ ...info }).toMatchObject({ ...EXPECTED, connected_slaves: "1" });
-  expect(info.slave0).toStartWith(`ip=127.0.0.1,port=${follower.env.PORT},state=online,offset=`);
+  using wire = dial(leader);
+  const listed = await waitUntil(async () => (await infoOf(wire)).slave0, { what: "the follower" });
+  expect(listed).toStartWith(`ip=127.0.0.1,port=${portOf(follower)},state=online,offset=`);
   for (const { db0 = "" } of [info, await infoOf(dial(follower))]) {
     expect(Number(db0.split("avg_ttl=")[1])).toBeWithin(1_970_000, 2_002_000);
   }

@@ -5,7 +5,7 @@
 import { randomBytes } from "node:crypto";
 import os from "node:os";
 import type { MemoryStatus } from "../../api/memory.ts";
-import type { FollowerStatus, NodeStatus } from "../../api/status.ts";
+import type { NodeStatus } from "../../api/status.ts";
 import { hostnameOf } from "../../base/loopback.ts";
 import { residentBytes } from "../../base/open-files.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
@@ -119,7 +119,7 @@ function sectionsOf({ server, token }: Session): Readonly<Record<string, Fields>
       kvnode_stalls: stalls.count,
       kvnode_longest_stall_usec: 1_000 * stalls.longestMs,
     },
-    Replication: replication(status),
+    Replication: replication(status, server),
     CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
     Commandstats: commandStats(server),
     Errorstats: Object.fromEntries(
@@ -189,23 +189,25 @@ export function policyOf(status: MemoryStatus | undefined): string {
   return status?.eviction === "expiring" ? "volatile-ttl" : "noeviction";
 }
 
-/** Offsets are sequence numbers, not bytes. */
-function replication({ role, followers, watermark }: NodeStatus): Fields {
-  const connected = followers.filter((follower) => follower.connected);
+/**
+ * Redisson sends WAIT for `connected_slaves`, so it counts the followers that WAIT can. Lettuce
+ * connects to those that are listed. Offsets are sequence numbers, not bytes.
+ */
+function replication(status: NodeStatus, { discovery }: Session["server"]): Fields {
+  const counted = status.followers.filter((one) => one.connected && one.synced && !one.learner);
+  const listed = counted.flatMap(({ address, watermark, lagMs }) => {
+    const at = discovery.endpointOf(address);
+    if (at === undefined) return [];
+    const place = `ip=${at.isLocal ? hostnameOf(address) : at.host},port=${at.port}`;
+    return `${place},state=online,offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
+  });
   return {
     role: "master",
-    connected_slaves: connected.length,
-    ...Object.fromEntries(connected.map((follower, at) => [`slave${at}`, describe(follower)])),
-    master_repl_offset: watermark,
-    kvnode_role: role,
+    connected_slaves: counted.length,
+    ...Object.fromEntries(listed.map((line, at) => [`slave${at}`, line])),
+    master_repl_offset: status.watermark,
+    kvnode_role: status.role,
   };
-}
-
-/** The port is the follower's HTTP port: a leader does not know its Redis port. */
-function describe({ address, synced, watermark, lagMs }: FollowerStatus): string {
-  const place = `ip=${hostnameOf(address)},port=${new URL(address).port || 80}`;
-  const state = synced ? "online" : "send_bulk";
-  return `${place},state=${state},offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
 }
 
 function commandStats({ counts }: Session["server"]): Fields {
