@@ -2,10 +2,10 @@
 # sourced because it extends PATH. It uses apt-get and micromamba, if the machine has them.
 
 debian_packages=(
-  chromium curl etcd-client etcd-server faketime haproxy iproute2 nftables openssl php-cli
+  chromium curl etcd-client etcd-server faketime gcc haproxy iproute2 nftables openssl php-cli
   php-predis php-redis php-symfony-event-dispatcher php-symfony-redis-messenger
   php-symfony-service-contracts procps prometheus prometheus-redis-exporter python3-redis
-  redis-server ruby-activesupport ruby-redis ruby-sidekiq systemd zip zsh zstd
+  redis-server ruby-activesupport ruby-redis ruby-sidekiq spin systemd zip zsh zstd
 )
 
 install_debian_packages() {

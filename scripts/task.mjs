@@ -63,6 +63,7 @@ const TASKS = {
   "bench:watchers": (args) => runMeasurement("watchers", args),
   "bench:backup": (args) => runMeasurement("backup", args),
   "bench:backlog": (args) => runMeasurement("backlog", args),
+  model: () => runInForeground(BUN, ["test/model/main.ts"]),
   simulate: (args) => runInForeground(BUN, ["test/simulation/main.ts", ...args]),
   stories: (args) => runInForeground(BUN, ["test/simulation/stories/main.ts", ...args]),
   async fuzz(args) {

@@ -21,6 +21,7 @@ export const LISTED = {
   slow: [
     "bench/",
     "browser/",
+    "model/",
     "package/audit.test.ts",
     // These wait for real timeouts.
     "client/failover.test.ts",
