@@ -8,7 +8,8 @@
  * R voters, excluding the empty node, add up to more than N − 1, so at least one of them votes and
  * passes the record to the candidate. Alternatively, every node must have replied. A node that has
  * not stored the record is then empty itself, has no valid vote, and gets its records from the
- * leader that admits it.
+ * leader that admits it. But it may have led and synced another node before its loss, so the others
+ * must have replied since then. They prove that by storing its record too.
  *
  * No record is needed in two cases:
  * - The leader that bootstrapped the group is still in its first epoch and sees a node for the
@@ -213,9 +214,11 @@ export class Admissions {
   }
 
   #isRecorded({ recordedBy, blank }: Newcomer, writes: number): boolean {
+    const isLostBeforeReplies = (slot: number) =>
+      blank.has(slot) && recordedBy.isSubsetOf(this.#newcomers.get(slot)?.recordedBy ?? new Set());
     const isRecordedIn = ({ slots, writeQuorum }: Electorate) =>
       slots.filter((slot) => recordedBy.has(slot)).length > writeQuorum ||
-      slots.every((slot) => recordedBy.has(slot) || blank.has(slot));
+      slots.every((slot) => recordedBy.has(slot) || isLostBeforeReplies(slot));
     const halves = [{ slots: this.#members, writeQuorum: writes }, this.#outgoing];
     return (
       halves.every((half) => half === undefined || isRecordedIn(half)) ||

@@ -203,6 +203,36 @@ function loseVote(stage: Stage, meet: (admit: () => void) => void): void {
   stage.pass(200);
 }
 
+/**
+ * Nodes 3 to 5 elect 5, and then lose their disks one after the other. Node 1 records the first two
+ * for node 0, and follows 5 before that one is lost too. Node 0 must not admit them on the strength
+ * of that old reply, because the next election would prefer node 1's state.
+ */
+export function votersVanish(stage: Stage): void {
+  const firstTwo = stage.cut([0], [3, 4]);
+  const last = stage.cut([0], [5]);
+  const rival = stage.cut([1], [5]);
+  const voters = stage.cut([1, 2], [3, 4]);
+  stage.cut([2], [5]);
+  stage.promote(5);
+  stage.until("5 leads", () => stage.isFollowed(5, [3, 4]));
+  stage.cut([5], [3, 4]);
+  for (const slot of [3, 4]) stage.wipe(slot);
+  firstTwo();
+  stage.pass(2_500);
+  stage.cut([0], [1]);
+  rival();
+  stage.until("1 follows 5", () => stage.isFollowed(5, [1]));
+  stage.wipe(5);
+  last();
+  stage.until("3 and 4 follow 0", () => stage.isFollowed(0, [2, 3, 4]));
+  stage.until("the write is acknowledged", stage.ask(0, "write", "k0"));
+  for (const slot of [0, 5]) stage.kill(slot);
+  voters();
+  stage.promote(1);
+  stage.until("1 leads", () => stage.isFollowed(1, [2, 3, 4]));
+}
+
 /** Node 2 is cut off twice for longer than the failover timeout. Node 0 must remain leader. */
 export function comesAndGoes(stage: Stage): void {
   const epoch = stage.epochOf(0);

@@ -76,6 +76,11 @@ export const SCHEDULES = {
     needs: { nodes: 6, writeQuorum: 3 },
     play: elections.forgottenVote,
   },
+  "voters-vanish": {
+    finds: undefined,
+    needs: { nodes: 6, writeQuorum: 3 },
+    play: elections.votersVanish,
+  },
   "led-since": {
     finds: "again-c-minus-1",
     needs: { nodes: 5, writeQuorum: 2 },

@@ -43,10 +43,23 @@ describe("admission of an empty node", () => {
   test("also succeeds once every node has answered, empty or not", () => {
     const leader = admissions();
     leader.begin(2, "new");
+    for (const slot of [4, 5]) leader.begin(slot, `new ${slot}`);
+    for (const slot of [4, 5]) {
+      incarnationRecord(leader, { slot, incarnation: `new ${slot}` }, { noted: [1, 3] });
+    }
     incarnationRecord(leader, subject, { noted: [3], blank: [4, 5] });
     expect(leader.take(WRITES)).toEqual([]);
-    incarnationRecord(leader, subject, { blank: [1] });
-    expect(leader.take(WRITES)).toMatchObject([{ because: "noted", unanswered: [] }]);
+    incarnationRecord(leader, subject, { noted: [1] });
+    expect(leader.take(WRITES)).toMatchObject([{ ...subject, because: "noted", unanswered: [] }]);
+  });
+
+  test("does not rely on an answer that is older than another node's loss", () => {
+    const leader = admissions();
+    leader.begin(2, "new");
+    incarnationRecord(leader, subject, { noted: [1, 3] });
+    for (const slot of [4, 5]) leader.begin(slot, `new ${slot}`);
+    incarnationRecord(leader, subject, { blank: [4, 5] });
+    expect(leader.take(WRITES)).toEqual([]);
   });
 
   test("counts a node that answers twice only once", () => {
