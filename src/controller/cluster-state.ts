@@ -58,6 +58,8 @@ export class Worker {
   record: WorkerRecord;
   liveness: Liveness;
   lastHeartbeatMs: number;
+  /** The last time in which reports of progress stood in for its heartbeats. */
+  excused: { readonly sinceMs: number; readonly untilMs: number } | undefined;
   /** The random ID of its process, from the last heartbeat. Undefined before the first one. */
   instance: string | undefined;
   /** The number of the last accepted heartbeat from `instance`, or 0 if it had none. */

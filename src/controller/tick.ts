@@ -1,5 +1,5 @@
 /** The passage of time: how long the controller waits for workers, primaries and absent members. */
-import { type ClusterState, type Partition, sinceMsOf } from "./cluster-state.ts";
+import { type ClusterState, type Partition, sinceMsOf, type Worker } from "./cluster-state.ts";
 import { forgetReports } from "./receive-heartbeat.ts";
 
 /** The timeout doubles with each failed primary, up to 32 heartbeat timeouts. */
@@ -45,9 +45,16 @@ export function tick(state: ClusterState, nowMs: number): void {
 /** A worker sends no heartbeats during a long command, but reports that it is making progress. */
 export function excuseLongWork(state: ClusterState, reportedAtMs: (id: string) => number): void {
   for (const worker of state.workers) {
-    if (worker.liveness === "down") continue;
-    worker.lastHeartbeatMs = Math.max(worker.lastHeartbeatMs, reportedAtMs(worker.record.id));
+    const untilMs = reportedAtMs(worker.record.id);
+    if (worker.liveness === "down" || untilMs <= worker.lastHeartbeatMs) continue;
+    worker.excused = { sinceMs: excusedSinceMs(worker) ?? worker.lastHeartbeatMs, untilMs };
+    worker.lastHeartbeatMs = untilMs;
   }
+}
+
+/** The time of the worker's last heartbeat, if it has only reported progress since. */
+function excusedSinceMs({ excused, lastHeartbeatMs }: Worker): number | undefined {
+  return excused?.untilMs === lastHeartbeatMs ? excused.sinceMs : undefined;
 }
 
 function extendTimeouts(state: ClusterState, missedMs: number): void {
@@ -79,7 +86,10 @@ function expireAvoided(state: ClusterState): void {
 
 /** Whether the assigned primary has failed to lead for so long that another should try. */
 export function isOverdue(state: ClusterState, partition: Partition): boolean {
-  const { nowMs, settings } = state;
+  const { settings } = state;
+  // A primary in a long command may have recovered without being able to say so.
+  const primary = state.byId.get(partition.assignment?.primary ?? "");
+  const nowMs = (primary && excusedSinceMs(primary)) ?? state.nowMs;
   const timeoutMs = settings.heartbeatTimeoutMs * 2 ** Math.min(partition.attempts, DOUBLINGS_MAX);
   if (partition.lead === undefined) {
     return nowMs - partition.waitingSinceMs >= timeoutMs;

@@ -41,7 +41,7 @@ export function busyWorkers(stage: ClusterStage): void {
   const { world } = stage;
   const { generation } = stage.decided;
   const commandMs = 2_000;
-  stage.pass(2_000);
+  // The controller has not heard yet that A reaches its followers.
   stage.keepBusy("A", { commandMs: 12_000, clients: 0 });
   for (const letter of "BC") stage.keepBusy(letter, { commandMs, clients: 2 });
   stage.pass(15_000);
