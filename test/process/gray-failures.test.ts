@@ -3,6 +3,7 @@ import { afterEach, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SLOW_COMMIT_MS } from "../../src/api/disk.ts";
+import { FEATURE_LEVEL_MAX } from "../../src/api/protocol.ts";
 import type { ControllerStatus, StatusAnswer } from "../../src/api/status.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
@@ -179,7 +180,7 @@ describe("a slow disk", () => {
       { REDIS_PORT: String(second) },
       {},
     );
-    await untilLogged(leader, '"featureLevel":2');
+    await untilLogged(leader, `"featureLevel":${FEATURE_LEVEL_MAX}`);
     using atLeader = new Wire(first);
     using atFollower = new Wire(second);
     await atLeader.ask("SET before 1");

@@ -1,5 +1,6 @@
 /** Commands that take several failover timeouts, with TLS, PEER_SECRET and DATA_DIR. */
 import { expect, test } from "bun:test";
+import { FEATURE_LEVEL_MAX } from "../../src/api/protocol.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, type Line, OK } from "../redis/wire.ts";
 import { logged, untilLogged } from "../support/guarded-nodes.ts";
@@ -12,6 +13,7 @@ const SECURE = { ...tls, PEER_SECRET: access.PEER_SECRET, REPLICATION_TIMEOUT: "
 const SCRIPTS = { SCRIPT_TIMEOUT: "4s" };
 const MEMBERS = 100_000;
 const FILL = `for i = 1, ${MEMBERS} do redis.call('zadd', KEYS[1], i, i) end return 1`;
+const SLOW_READ = `ZINTERCARD 10${" large".repeat(10)}`;
 const ENDLESS = ["EVAL", "redis.call('set', KEYS[1], 1) while true do end", "1", "{a}half"];
 
 async function ask(node: GroupNode, line: Line): Promise<string> {
@@ -56,7 +58,7 @@ async function startGroup() {
     FAILOVER_TIMEOUT: "1s",
     DATA_DIR: directory(),
   }));
-  for (const node of group) await untilLogged(node, '"featureLevel":2');
+  for (const node of group) await untilLogged(node, `"featureLevel":${FEATURE_LEVEL_MAX}`);
   return group;
 }
 
@@ -78,6 +80,27 @@ test("a leader is kept while it works, and replaced if it freezes in the middle"
   expect(await ask(follower, "ZCARD large")).toBe(`:${MEMBERS}\r\n`);
 });
 
+test("followers finish at most a few slow reads before they replace a frozen leader", async () => {
+  const [leader, ...followers] = await startGroup();
+  await ask(leader, ["EVAL", FILL, "1", "large"]);
+  let reads = 0;
+  let isOver = false;
+  const readers = [...followers, ...followers].map(async (node) => {
+    using wire = dial(node, { ca: authority.cert });
+    await wire.ask("READONLY");
+    for (; !isOver; reads++) expect(await wire.ask(SLOW_READ)).toBe(`:${MEMBERS}\r\n`);
+  });
+  await waitUntil(() => reads > readers.length, { what: "slow reads" });
+  leader.kill("SIGSTOP");
+  const before = reads;
+  await waitUntil(() => followers.some((node) => logged(node, "leader.leads").length > 0), {
+    what: "a new leader",
+  });
+  isOver = true;
+  expect(reads - before).toBeLessThanOrEqual(5 * followers.length);
+  await Promise.all(readers);
+});
+
 test("a leader that is killed in the middle leaves all or nothing", async () => {
   const [leader, ...followers] = await startGroup();
   const reply = ask(leader, ["EVAL", FILL, "1", "large"]);
@@ -96,7 +119,7 @@ test("a leader that is killed in the middle leaves all or nothing", async () => 
 test("the controller keeps a primary that works", async () => {
   const env = { ...SECURE, HEARTBEAT_TIMEOUT: "2s", CHECK_INTERVAL: "100ms" };
   const { controller, workers } = await nodes.cluster(directory(), env, () => SCRIPTS);
-  for (const node of workers) await untilLogged(node, '"featureLevel":2');
+  for (const node of workers) await untilLogged(node, `"featureLevel":${FEATURE_LEVEL_MAX}`);
   await amongClients(workers, async () => {
     expect(await ask(workers[0], ENDLESS)).toStartWith("-ERR The script took more than 4s");
   });
