@@ -2,6 +2,7 @@
  * Remembers when this node could not serve writes for so long that clients may have given up, and
  * decides whether a write from that time still has a client. See "Abandoned writes" in DESIGN.md.
  */
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Origin } from "../api/origin.ts";
 import { afterInput, type Cancel, type Clock } from "../base/clock.ts";
 import type { Node } from "../replication/node.ts";
@@ -92,6 +93,7 @@ export class Outages {
 
   /** Whether the attempt must wait for `isWanted`. */
   affects(attempt: WriteAttempt, nowMs = this.#clock.nowMs()): boolean {
+    if (INJECTED_BUG === "outlives-client") return false;
     this.#noticeFreeze(nowMs);
     return (
       attempt.origin.isAbandoned ||
@@ -103,6 +105,7 @@ export class Outages {
 
   /** Whether an attempt that has waited for a link since that time must be checked again. */
   holdsBack(attempt: WriteAttempt, sinceMs: number): boolean {
+    if (INJECTED_BUG === "outlives-client") return false;
     const nowMs = this.#clock.nowMs();
     this.#noticeFreeze(nowMs);
     if (this.#resumedAtMs > sinceMs) return true;
@@ -132,7 +135,7 @@ export class Outages {
   /** A request may come before the timer that is overdue. */
   #noticeFreeze(nowMs: number): void {
     if (nowMs - this.#tickedAtMs < OUTAGE_MS) return;
-    const freeze = { endMs: ONGOING, inputUntilMs: ONGOING, epochs: this.#epochs };
+    const freeze = { ...NONE, endMs: ONGOING, epochs: this.#epochs };
     this.#freeze = freeze;
     this.#tickedAtMs = nowMs;
     this.#resumedAtMs = nowMs;
@@ -151,10 +154,13 @@ export class Outages {
     this.#lost ??= isConnected ? undefined : { atMs: nowMs, epochs: this.#epochs };
     if (this.#lost !== undefined && nowMs - this.#lost.atMs >= OUTAGE_MS) {
       const { atMs, epochs } = this.#lost;
-      const endMs = isConnected ? nowMs : ONGOING;
       // What a client sent into a cut arrives at most as long after the cut as the cut has lasted.
       const lateMs = epochs ? Math.min(nowMs - atMs, RETRANSMIT_MS_MAX) + BACKLOG_MS : 0;
-      this.#isolation = { endMs, inputUntilMs: endMs + lateMs, epochs: epochs ?? [] };
+      this.#isolation = {
+        endMs: isConnected ? nowMs : ONGOING,
+        inputUntilMs: Math.max(this.#isolation.inputUntilMs, nowMs + lateMs),
+        epochs: epochs ?? [],
+      };
     }
     if (isConnected) this.#lost = undefined;
     const epochs: (number | undefined)[] = [];
@@ -164,7 +170,8 @@ export class Outages {
 }
 
 function covers(outage: Outage, { origin, partition, epoch }: WriteAttempt): boolean {
-  if (origin.openAtMs > outage.endMs || origin.waitsSinceMs > outage.inputUntilMs) return false;
+  const isLater = origin.openAtMs > outage.endMs || origin.waitsSinceMs > outage.inputUntilMs;
+  if (isLater && outage.endMs !== ONGOING) return false;
   // A leader that keeps its epoch runs what it finds, as Redis does.
   return epoch === undefined || epoch !== outage.epochs[partition];
 }

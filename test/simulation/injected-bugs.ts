@@ -111,6 +111,12 @@ export const FORWARDING_BUGS = {
   "slot-freed-in-doubt": "a slot is reused while its request is still being retried",
 } as const;
 
+/** Bugs that only clients with connections notice. */
+const CONNECTION_BUGS = {
+  "outlives-client": "a node that was frozen, cut off or leaderless runs writes whose client left",
+  "draws-clients": "a node that cannot serve sends Sentinel clients to itself, and keeps them",
+} as const;
+
 /** Bugs in how the group clock counts the time for which the whole group was down. */
 const DOWNTIME_BUGS = {
   "one-report": "the group clock advances after a restart although only one node reports the time",
@@ -147,6 +153,7 @@ export const INJECTED_BUGS = {
   ...ENGINE_BUGS,
   ...COLLECTION_BUGS,
   ...FORWARDING_BUGS,
+  ...CONNECTION_BUGS,
   ...DOWNTIME_BUGS,
   ...ROLLBACK_BUGS,
   ...CLUSTER_BUGS,

@@ -9,6 +9,8 @@
 
 import type { Clients } from "./clients.ts";
 import { CollectionClients } from "./collections/clients.ts";
+import { canDoWithout, connectToGroup } from "./connected/group.ts";
+import { playLastingFaults } from "./connected/lasting-faults.ts";
 import { playOutages } from "./downtime/rounds.ts";
 import { chance, pick } from "./draw.ts";
 import { drawParameters } from "./draw-parameters.ts";
@@ -84,6 +86,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const freshReads = new FreshReads(world);
   const collections = new CollectionClients(world);
   const fullMemory = new FullMemory(world);
+  const connected = connectToGroup(world);
   startMembers(world, clients);
   if (!recovery.untilFormed(FORMING_MS)) {
     world.broken("formed", `the group did not form within ${FORMING_MS} ms`);
@@ -102,6 +105,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   hotKeys.start();
   collections.start();
   world.forwarded.start();
+  connected.start();
   fullMemory.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
@@ -111,6 +115,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   hotKeys.stop();
   collections.stop();
   world.forwarded.stop();
+  connected.stop();
   const stopReviving = faults.heal();
   fullMemory.stop();
   world.runUntil(
@@ -121,6 +126,14 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   concludeChanges(world, { recovery, operators: faults.memberOperators });
   recovery.untilEqual();
   recovery.staysSettled();
+  playLastingFaults(world, {
+    connected,
+    canDoWithout: (member) => canDoWithout(world, member),
+    recover() {
+      recovery.untilWritable();
+      recovery.untilEqual();
+    },
+  });
   playOutages(world, { recovery, faults });
   const values = recovery.readAll();
   fullMemory.conclude();

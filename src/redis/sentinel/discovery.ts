@@ -1,4 +1,5 @@
 /** Decides which node Sentinel clients are sent to, and announces each change; see DESIGN.md. */
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Peers } from "../../api/peers.ts";
 import type { Clock } from "../../base/clock.ts";
 import { ownClockOf } from "../../base/long-work.ts";
@@ -74,6 +75,7 @@ export class Discovery {
   /** Why clients should leave this node, if they should. It continues "This node …". */
   get unavailable(): string | undefined {
     const { standing, isWorker, failoverMs, clock } = this.#options;
+    if (INJECTED_BUG === "draws-clients") return undefined;
     const health = this.#health();
     if (health === "failed") return standing().fault ?? "is stopping";
     if (health === "serving" || this.#waitingSinceMs === undefined) return undefined;

@@ -66,13 +66,7 @@ export class AbandonedWrites {
     this.#track(port, "frozen", false);
     this.#track(port, "leaderless", hasLeader === undefined);
     for (const { leader } of node.groups.values()) {
-      for (const key of leader ? this.#keys : []) {
-        const { value: name = "", epoch } = leader?.replica.get(key) ?? {};
-        if (epoch !== leader?.epoch || this.#applied.has(`${epoch} ${name}`)) continue;
-        this.#applied.add(`${epoch} ${name}`);
-        const isSameLeader = this.#abandoned.get(name)?.leaders.includes(leader);
-        if (!isSameLeader) this.#check(name, port.process.slot, "runs");
-      }
+      if (leader !== undefined) for (const key of this.#keys) this.#checkKey(key, leader, port);
     }
   }
 
@@ -80,6 +74,16 @@ export class AbandonedWrites {
     if (message.type !== "calls" || this.#abandoned.size === 0) return;
     const names = Buffer.from(message.bytes).toString("latin1").match(NAMES) ?? [];
     for (const name of names) this.#check(name, from, "forwards");
+  }
+
+  #checkKey(key: string, leader: GroupLeader, port: Port): void {
+    const { value: name = "", epoch, sequence = 0 } = leader.replica.get(key) ?? {};
+    // An election gives new versions to the uncommitted writes of earlier leaders.
+    const isOwn = epoch === leader.epoch && sequence > leader.leadership.sequence;
+    if (!isOwn || this.#applied.has(`${epoch} ${name}`)) return;
+    this.#applied.add(`${epoch} ${name}`);
+    const isSameLeader = this.#abandoned.get(name)?.leaders.includes(leader);
+    if (!isSameLeader) this.#check(name, port.process.slot, "runs");
   }
 
   #check(name: string, slot: number, verb: string): void {

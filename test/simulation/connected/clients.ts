@@ -7,9 +7,9 @@ import { ConnectedClient } from "./client.ts";
 import { openPort, type Port, type Served } from "./port.ts";
 
 /** The fraction of runs that have these clients. */
-const SHARE = Number(process.env.CONNECTED_SHARE ?? 0);
+const SHARE = 0.3;
 /** While a quorum is connected, every client is served within this time. */
-export const SERVED_WITHIN_MS = 30_000;
+const SERVED_WITHIN_MS = 30_000;
 const LOOK_EVERY_MS = 50;
 
 interface ObservedWorld<M extends NodeMachine> extends SimulatedWorld<M> {
@@ -56,13 +56,14 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
    * Runs until each client has a new write acknowledged. The caller keeps a quorum connected, and
    * has done so since `sinceMs`. `situation` completes the sentence that reports a violation.
    */
-  expectServed(situation: string, { sinceMs = Number.NaN, withinMs = SERVED_WITHIN_MS } = {}) {
+  expectServed(situation: string, limits: { sinceMs?: number; withinMs?: number } = {}): void {
     const world = this.#world;
     const nowMs = world.clock.nowMs();
+    const { sinceMs = nowMs, withinMs = SERVED_WITHIN_MS } = limits;
     const unserved = () => this.#clients.filter(({ servedAtMs }) => servedAtMs < nowMs);
     const overdue = () =>
       unserved().find(
-        ({ servedAtMs }) => world.clock.nowMs() - Math.max(servedAtMs, sinceMs || nowMs) > withinMs,
+        ({ servedAtMs }) => world.clock.nowMs() - Math.max(servedAtMs, sinceMs) > withinMs,
       );
     world.pollUntil(() => unserved().length === 0 || overdue() !== undefined, 2 * withinMs);
     const late = overdue();

@@ -104,7 +104,7 @@ export class Scenarios {
       const member = world.machine(leader);
       // No node may be killed after the faults have healed.
       const lasts = rest.some((other) => world.network.cuts.isCut(leader, other));
-      if (lasts && world.violation === undefined && victims.mayDie(member)) {
+      if (lasts && injector.working && world.violation === undefined && victims.mayDie(member)) {
         injector.die(member, "process");
       }
     });
@@ -124,7 +124,7 @@ export class Scenarios {
       const member = world.machine(leader);
       // No node may be killed after the faults have healed.
       const lasts = world.network.cuts.isCut(leader, laggard);
-      if (lasts && world.violation === undefined && victims.mayDie(member)) {
+      if (lasts && injector.working && world.violation === undefined && victims.mayDie(member)) {
         injector.die(member, "process");
       }
     });

@@ -9,6 +9,7 @@
 
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
+import { playLastingFaults } from "../connected/lasting-faults.ts";
 import { createStream, pick } from "../draw.ts";
 import { drawFirstStart, interruptFirstStart } from "../faults/first-start.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
@@ -77,17 +78,24 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   clients.start();
   collections.start();
   world.forwarded.start();
+  world.connected.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
   collections.stop();
   world.forwarded.stop();
+  world.connected.stop();
   const stopReviving = faults.heal();
   world.runUntil(() => clients.inFlight === 0, world.clientTimeoutMs + 100);
   recovery.untilWritable();
   // The placement is not final until the operators have canceled their drains.
   world.runUntil(() => false, UNDRAIN_AFTER_MS);
   recovery.untilInPlace();
+  playLastingFaults(world, {
+    connected: world.connected,
+    canDoWithout: ({ id }) => canDoWithout(world, id),
+    recover: () => recovery.untilInPlace(),
+  });
   world.forwarded.conclude();
   const unjudged = collections.conclude();
   stopReviving();
@@ -130,6 +138,14 @@ function startMachines(world: ClusterWorld, clients: Clients): void {
   const writers = replicas < 2 * writeQuorum ? clients : undefined;
   const victims = new ClusterVictims(world, random);
   interruptFirstStart({ world, victims, machines, clients: writers }, random);
+}
+
+/** Whether every partition keeps or regains a primary with a quorum. */
+function canDoWithout({ decisions, parameters: { writeQuorum } }: ClusterWorld, id: string) {
+  return decisions.newest.values().every(({ primary, members }) => {
+    const others = members.filter(({ worker }) => worker !== id);
+    return others.length >= writeQuorum && (primary !== id || writeQuorum > 1);
+  });
 }
 
 /** Checks that no worker warns of possible loss. */

@@ -32,5 +32,7 @@ export const QUICKLY_FOUND: readonly InjectedBug[] = [
   "rollback-unnoticed",
   "rollback-by-watermark",
   "lost-unsaved",
+  "outlives-client",
+  "draws-clients",
   "first-start-stuck",
 ];

@@ -33,14 +33,18 @@ function setUp() {
 }
 
 test.each([
-  { cutMs: 800, laterMs: 0, isDropped: false },
-  { cutMs: 5_000, laterMs: 5_000, isDropped: true },
-  { cutMs: 5_000, laterMs: 7_000, isDropped: false },
-])("a client that sends and closes after a cut: %j", async ({ cutMs, laterMs, isDropped }) => {
+  { cutsMs: [800], laterMs: 0, isDropped: false },
+  { cutsMs: [5_000], laterMs: 5_000, isDropped: true },
+  { cutsMs: [5_000], laterMs: 7_000, isDropped: false },
+  { cutsMs: [20_000, 2_000], laterMs: 7_000, isDropped: true },
+])("a client that sends and closes after a cut: %j", async ({ cutsMs, laterMs, isDropped }) => {
   const { clock, state, forwards } = setUp();
-  state.isConnected = false;
-  clock.advanceNow(cutMs);
-  state.isConnected = true;
+  for (const cutMs of cutsMs) {
+    state.isConnected = false;
+    clock.advanceNow(cutMs);
+    state.isConnected = true;
+    clock.advanceNow(200);
+  }
   clock.advanceNow(laterMs);
   state.hasEnded = true;
   expect(await forwards(1)).toBe(!isDropped);
