@@ -150,7 +150,11 @@ export class Outages {
     const nowMs = this.#clock.nowMs();
     this.#noticeFreeze(nowMs);
     this.#tickedAtMs = nowMs;
-    const isConnected = this.#topology.isConnected();
+    const led: (number | undefined)[] = [];
+    for (const [partition, { leader }] of this.#node.groups) led[partition] = leader?.epoch;
+    // A new leader that needs no follower may never hear from one.
+    const isElected = led.some((epoch, at) => epoch !== undefined && epoch !== this.#epochs[at]);
+    const isConnected = isElected || this.#topology.isConnected();
     this.#lost ??= isConnected ? undefined : { atMs: nowMs, epochs: this.#epochs };
     if (this.#lost !== undefined && nowMs - this.#lost.atMs >= OUTAGE_MS) {
       const { atMs, epochs } = this.#lost;
@@ -163,9 +167,7 @@ export class Outages {
       };
     }
     if (isConnected) this.#lost = undefined;
-    const epochs: (number | undefined)[] = [];
-    for (const [partition, { leader }] of this.#node.groups) epochs[partition] = leader?.epoch;
-    this.#epochs = epochs;
+    this.#epochs = led;
   }
 }
 

@@ -52,7 +52,7 @@ export class GroupTopology implements Topology {
 
   isConnected(): boolean {
     const { leader, follower } = this.#group;
-    if (leader?.quorum.writes === 0) return true;
+    if (leader?.followerSlots.length === 0) return true;
     const hasLeader = leader?.reachesQuorum ?? follower.leadership !== undefined;
     return hasLeader && this.#node.silentMs === 0;
   }

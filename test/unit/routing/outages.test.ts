@@ -29,7 +29,7 @@ function setUp() {
     clock.advanceNow(2_000);
     return isWanted;
   }
-  return { clock, state, outages, forwards };
+  return { clock, state, node, outages, forwards };
 }
 
 test.each([
@@ -60,6 +60,17 @@ test("only a deposed leader drops writes for too much input, and then all later 
   state.isPaused = false;
   expect(await forwards(1)).toBe(false);
   expect(state.isClosing).toBe(true);
+});
+
+test("a leader that was elected alone runs the writes of clients that send and close", () => {
+  const { clock, state, node, outages } = setUp();
+  state.isConnected = false;
+  clock.advanceNow(5_000);
+  node.groups.set(0, { leader: { epoch: 2 } });
+  clock.advanceNow(5_000);
+  const origin = { openAtMs: 0, waitsSinceMs: clock.nowMs() } as ConnectionOrigin;
+  expect(outages.affects({ origin, partition: 0, epoch: 2 })).toBe(false);
+  expect(outages.affects({ origin, partition: 0 })).toBe(true);
 });
 
 test("a partition that fails for a second affects its own writes, until one succeeds", () => {
