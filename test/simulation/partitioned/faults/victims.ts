@@ -25,11 +25,13 @@ export class ClusterVictims extends Victims<WorkerMachine> {
       const counting = this.#countingIn(assignment, machine);
       const own = counting.get(machine.id);
       const forgets = own !== undefined && machine.remembers(partition) === own;
-      // A founder that no other member has synced with cannot have acknowledged a write.
+      // A founder that no other member has ever synced with cannot have acknowledged a write.
       const isAlone =
         !assignment.begun &&
         this.#world.parameters.writeQuorum > 1 &&
-        this.#world.machines.every((one) => one === machine || !one.remembers(partition));
+        [...counting].every(([id, copy]) => {
+          return id === machine.id || !this.#world.hasHeld(id, partition, copy);
+        });
       return !forgets || isAlone || this.#allowsOneMore(partition, counting, machine);
     });
   }
