@@ -48,10 +48,12 @@ test.each(HOLDER_NAMES)("the token %s can run only its permitted commands", asyn
   using wire = await dialAs(holder);
   const replies = await wire.pipelined(LINES);
   const forbidden = LINES.filter((line) => {
-    if (/^(slowlog (get|len|reset)|client kill|config set)/.test(line)) return holder !== "admin";
+    if (/^(slowlog (get|len|reset)|client kill|config (re)?set)/.test(line))
+      return holder !== "admin";
     if (!holder.startsWith("app")) return holder === "read" && WRITES.test(line);
     if (/^(getbit|bit\w+|pfcount|getrange|substr|touch|memory usage|p?expiretime) /.test(line))
       return true;
+    if (/^object (?!help)/.test(line)) return true;
     if (/^(flush|script)/.test(line)) return line.startsWith("script flush");
     return WRITES.test(line) || /^(m?get|exists|type|strlen|p?ttl|watch|keys) /.test(line);
   });
