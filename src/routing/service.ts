@@ -108,7 +108,7 @@ export class Service {
     there: (port, to, transaction, sender) =>
       this.#node.featureLevel >= 2
         ? port.execute(to, transaction, sender)
-        : executeWidened(port, to, transaction),
+        : executeWidened(port, to, transaction, this.#node.builds.isLevelPending(this.#node.clock)),
   };
 
   block(wait: Wait): Waiting {

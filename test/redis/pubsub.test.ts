@@ -10,7 +10,7 @@ import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 const { nodes, directory } = redisNodes();
 const PLACES = ["group", "partitioned cluster"] as const;
 const NEED_A_LEVEL =
-  "PUBLISH b 1|PUBSUB NUMPAT|HSET h a 1|SET t 1 EX 9|BLPOP \xff\xff 0.01|" +
+  "PUBLISH b 1|PUBSUB NUMPAT|HSET h a 1|SET t 1 EX 9|SET \xff 1|BLPOP \xff\xff 0.01|" +
   "CONFIG SET notify-keyspace-events Ex|EVAL return(redis.call('SPUBLISH','b',1)) 0";
 /** A node that stalls for longer than this may miss messages. */
 let places: Record<(typeof PLACES)[number], [GroupNode, GroupNode, GroupNode]>;

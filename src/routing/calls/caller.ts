@@ -4,7 +4,7 @@
  */
 import type { ForwardedWait, KeyForward, Sender, Sent } from "../../api/forward-port.ts";
 import { hasBinaryKey } from "../../api/keys.ts";
-import { OLD_PROTOCOL } from "../../api/protocol.ts";
+import { LEVEL_PENDING, OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { FoundEntry, ReadLevel } from "../../api/service.ts";
 import type { Receipt } from "../../api/slot.ts";
 import type {
@@ -50,7 +50,7 @@ export class Caller implements KeyForward {
   }
 
   execute(to: string, transaction: Transaction, sender?: Sender): Promise<Sent<TransactionAnswer>> {
-    if (this.#isUpgrading && hasBinaryKey(keysIn(transaction))) return refusedKey();
+    if (this.#isUpgrading && hasBinaryKey(keysIn(transaction))) return this.#refuseKey();
     return this.#call(to, EXECUTE, transaction, sender);
   }
 
@@ -66,12 +66,12 @@ export class Caller implements KeyForward {
   }
 
   settle(to: string, request: InDoubtRequest): Promise<Sent<Settled>> {
-    if (this.#isUpgrading && hasBinaryKey([request.key])) return refusedKey();
+    if (this.#isUpgrading && hasBinaryKey([request.key])) return this.#refuseKey();
     return this.#call(to, SETTLE, request);
   }
 
   read(to: string, key: string, level: ReadLevel): Promise<Sent<FoundEntry | undefined>> {
-    if (this.#isUpgrading && hasBinaryKey([key])) return refusedKey();
+    if (this.#isUpgrading && hasBinaryKey([key])) return this.#refuseKey();
     return this.#call(to, READ, { key, level });
   }
 
@@ -83,6 +83,13 @@ export class Caller implements KeyForward {
 
   get #isUpgrading(): boolean {
     return this.#options.node.builds.featureLevel < 2;
+  }
+
+  /** An earlier release would close the link, and so fail the calls of other clients. */
+  async #refuseKey(): Promise<Sent<never>> {
+    const { node, clock } = this.#options;
+    const error = node.builds.isLevelPending(clock) ? LEVEL_PENDING : binaryKeysNeedUpgrade();
+    return { kind: "error", error };
   }
 
   #call<Q, A>(to: string, method: Method<Q, A>, request: Q, sender?: Sender): Promise<Sent<A>> {
@@ -124,9 +131,4 @@ export class Caller implements KeyForward {
     this.#links.set(address, link);
     return link;
   }
-}
-
-/** An earlier release would close the link, and so fail the calls of other clients. */
-async function refusedKey(): Promise<Sent<never>> {
-  return { kind: "error", error: binaryKeysNeedUpgrade() };
 }

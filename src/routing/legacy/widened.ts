@@ -2,6 +2,7 @@
 
 import type { ForwardPort, Sent } from "../../api/forward-port.ts";
 import type { Operation } from "../../api/operations.ts";
+import { LEVEL_PENDING } from "../../api/protocol.ts";
 import type { Transaction, TransactionAnswer } from "../../api/transaction.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { narrowed } from "../../engine/operations/inspect.ts";
@@ -12,13 +13,16 @@ export async function executeWidened(
   port: ForwardPort,
   to: string,
   transaction: Transaction,
+  isLevelPending: boolean,
 ): Promise<Sent<TransactionAnswer>> {
   const asked = transaction.operations;
+  const refuse = (feature: string) =>
+    ({ kind: "error", error: isLevelPending ? LEVEL_PENDING : needsUpgrade(feature) }) as const;
   if (asked.some((it) => it.do === "browse")) {
-    return { kind: "error", error: needsUpgrade("The parameters reverse, contains and part") };
+    return refuse("The parameters reverse, contains and part");
   }
   if (asked.some((it) => it.do === "load" && it.members.some((one) => isRecord(it.type, one)))) {
-    return { kind: "error", error: needsUpgrade("Consumer groups") };
+    return refuse("Consumer groups");
   }
   const operations = asked.map((it): Operation => {
     // At this level, a stream's history is only its last ID.
