@@ -91,6 +91,12 @@ export class Builds {
     this.#pendingUntilMs = Math.min(this.#pendingUntilMs, clock.nowMs() + FIRST_START_MS);
   }
 
+  /** Takes the leader's level. It sends 0 only if that will last, as this node may not see why. */
+  learn(level: number): void {
+    this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
+    this.raiseLevel(level);
+  }
+
   get status(): LevelStatus {
     const { featureLevel, featureLevelMax } = this;
     return { upgraded: featureLevel === featureLevelMax, featureLevel, featureLevelMax };

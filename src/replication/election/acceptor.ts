@@ -85,9 +85,7 @@ export class Acceptor {
       case "upgraded":
         // A leader of another group knows nothing about this one's members.
         if (this.#state.follower.leadership?.link === link) {
-          this.#state.options.builds.raiseLevel(
-            message.type === "level" ? message.featureLevel : 1,
-          );
+          this.#state.options.builds.learn(message.type === "level" ? message.featureLevel : 1);
         }
         return;
       default:

@@ -8,7 +8,7 @@ import { levelMaxOf } from "../../links/builds.ts";
 import type { LeaderParts } from "./leadership.ts";
 
 interface Joined {
-  /** The level that the follower has, or has been sent. */
+  /** The level that the follower has, or has been sent. -1 while it may wait to be told 0. */
   level: number;
   readonly levelMax: number;
 }
@@ -26,7 +26,8 @@ export class LevelCheck {
   /** Call it before the follower gets any entries, so that it stores the level first. */
   joined(index: number, level: number): void {
     const hello = this.#parts.links.peers[index]?.peer;
-    this.#joined.set(index, { level, levelMax: hello === undefined ? 0 : levelMaxOf(hello) });
+    const levelMax = hello === undefined ? 0 : levelMaxOf(hello);
+    this.#joined.set(index, { level: level === 0 && levelMax >= 3 ? -1 : level, levelMax });
     this.check();
   }
 
@@ -36,13 +37,14 @@ export class LevelCheck {
 
   /** Raises the level if it is due, and sends it to the followers that are below it. */
   check(): void {
-    const { group, links, leadership, host } = this.#parts;
+    const { group, links, leadership, host, clock } = this.#parts;
     const { builds } = links;
     if (leadership.copies.size === 0 && builds.featureLevel < builds.featureLevelMax) {
       const others = host.roster.members.filter(({ slot }) => slot !== leadership.slot);
       const levels = others.map(({ slot }) => this.#joined.get(links.indexOf(slot))?.levelMax ?? 0);
       builds.raiseLevel(minOf([...levels, builds.featureLevelMax]));
     }
+    if (builds.isLevelPending(clock)) return;
     const { featureLevel } = builds;
     for (const [index, follower] of this.#joined) {
       if (follower.level < featureLevel) {

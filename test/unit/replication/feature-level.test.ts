@@ -88,6 +88,18 @@ test("a group of one gets it at once", async () => {
   expect(group.leader.node.featureLevel >= 1).toBe(true);
 });
 
+test("a follower that never meets the old member learns that it need not wait", async () => {
+  const group = new Mixed();
+  const isPending = () => group.follower(0).node.builds.isLevelPending(group.clock);
+  group.leader.start();
+  group.follower(0).start();
+  await group.clock.advance(10_000);
+  expect(isPending()).toBe(true);
+  group.restart(group.follower(1), "old");
+  await group.clock.advance(5_000);
+  expect([isPending(), group.follower(0).node.featureLevel]).toEqual([false, 0]);
+});
+
 test("a member that has never started holds it back", async () => {
   const group = new Mixed();
   group.leader.start();

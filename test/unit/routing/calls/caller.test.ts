@@ -31,8 +31,10 @@ function callMany(world: CallWorld, length: number, value?: string) {
 describe("a call", () => {
   test("with a binary key is not sent below feature level 2", async () => {
     const { world } = await connected();
-    const sent = await world.outcome(world.caller.execute(TO, put("k".repeat(1_025))));
-    expect(sent).toMatchObject({ error: { code: "upgrade_first" } });
+    const send = () => world.outcome(world.caller.execute(TO, put("k".repeat(1_025))));
+    expect(await send()).toMatchObject({ error: { code: "recovering" } });
+    world.node.builds.learn(1);
+    expect(await send()).toMatchObject({ error: { code: "upgrade_first" } });
     expect(world.received).toEqual([]);
   });
 
