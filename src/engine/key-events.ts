@@ -25,7 +25,7 @@ export interface EventPosition {
   /** 0 in a group. */
   readonly partition: number;
   readonly epoch: number;
-  /** The sequence number that it took over; -1 if notifications were off at that time. */
+  /** The last sequence number of earlier leaders; -1 if notifications were off at its start. */
   readonly start: number;
   /** The events of all its writes up to this one have gone to the sink. */
   readonly sequence: number;
@@ -108,7 +108,9 @@ export class KeyEvents {
     this.#leader = leader;
     this.#sink = sink;
     this.#use(leader.replica.get(EVENT_FLAGS_KEY)?.value ?? sink?.defaultFlags ?? "");
-    this.#start = this.#flags === "" ? -1 : leader.sequence;
+    // An election moves the entries that it finds uncommitted behind the last old sequence number.
+    const moved = leader.replica.firstAbove(leader.commitWatermark, leader.sequence);
+    this.#start = this.#flags === "" ? -1 : (moved ?? leader.sequence + 1) - 1;
     this.#startedAtMs = leader.monotonicMs();
   }
 
