@@ -11,16 +11,15 @@ const LIMITED = { TEST_OPEN_FILES: "256" };
 const CLIENTS = 300;
 const hasPrlimit = has("prlimit");
 
-/** Opens silent connections, and checks that the node answers although most of them stay. */
+/** Opens connections that stall, and returns the metrics that the node serves meanwhile. */
 async function flood(node: GroupNode, ports: readonly number[], stack: DisposableStack) {
-  const floods = await Promise.all(ports.map((port) => openSlowClients(port, CLIENTS, () => "")));
+  // The runtime delays accepting a connection that has sent nothing at all.
+  const start = () => (node.url.startsWith("https") ? "\x16" : "GET /");
+  const floods = await Promise.all(ports.map((port) => openSlowClients(port, CLIENTS, start)));
   for (const one of floods) stack.defer(one.close);
-  for (const path of ["/health", "/metrics"]) {
-    const headers = { connection: "close" };
-    expect((await nodes.ask(node, `GET ${path}`, { headers })).status).toBe(200);
-  }
-  // The runtime would have closed all of them by the time that it frees a descriptor itself.
-  expect(floods.at(-1)?.open()).toBeGreaterThan(0);
+  const options = { keepalive: false, tls: { ca: nodes.credentials.authority.cert } };
+  expect((await fetch(`${node.url}/health`, options)).status).toBe(200);
+  return (await fetch(`${node.url}/metrics`, options)).text();
 }
 
 test.if(hasPrlimit)("surplus Redis clients are refused, and leave room for HTTP", async () => {
@@ -41,7 +40,9 @@ test.if(hasPrlimit).each(["plain", "TLS"])("a flooded %s leader keeps writing", 
   const far = stack.use(dial(follower, tls));
   expect(await wire.ask("PING")).toBe("+PONG\r\n");
   const writes = wire.oneByOne(times(100, (at) => `SET k${at} ${"v".repeat(100_000)}`));
-  await flood(leader, [portOf(leader), Number(leader.env.PORT)], stack);
+  const metrics = await flood(leader, [portOf(leader), Number(leader.env.PORT)], stack);
+  // The node has made room itself, instead of waiting for the runtime's timeout.
+  expect(metrics).toMatch(/^kvnode_http_connections_closed_total \d{2}/m);
   expect(new Set(await writes)).toEqual(new Set([OK]));
   // These need new links from and to the leader.
   expect(await far.ask("SET far 1")).toBe(OK);
