@@ -105,10 +105,12 @@ export class Service {
       // The leader may change during the pause, so the request is routed again.
       return this.#after(paused, this.execute.bind(this, transaction, timing), timing);
     },
-    there: (port, to, transaction, sender) =>
-      this.#node.featureLevel >= 2
-        ? port.execute(to, transaction, sender)
-        : executeWidened(port, to, transaction, this.#node.builds.isLevelPending(this.#node.clock)),
+    there: (port, to, transaction, sender) => {
+      const { featureLevel, builds, clock } = this.#node;
+      if (featureLevel >= 2) return port.execute(to, transaction, sender);
+      const execute = (widened: Transaction) => port.execute(to, widened, sender);
+      return executeWidened(execute, transaction, builds.isLevelPending(clock));
+    },
   };
 
   block(wait: Wait): Waiting {

@@ -1,6 +1,6 @@
 /** A leader below feature level 2 cannot inspect a value, so it is asked for all of it. */
 
-import type { ForwardPort, Sent } from "../../api/forward-port.ts";
+import type { Sent } from "../../api/forward-port.ts";
 import type { Operation } from "../../api/operations.ts";
 import { LEVEL_PENDING } from "../../api/protocol.ts";
 import type { Transaction, TransactionAnswer } from "../../api/transaction.ts";
@@ -10,8 +10,7 @@ import { isRecord } from "../../entries/collections/member-json.ts";
 import { loadedHistory } from "../../entries/collections/stream-history.ts";
 
 export async function executeWidened(
-  port: ForwardPort,
-  to: string,
+  execute: (transaction: Transaction) => Promise<Sent<TransactionAnswer>>,
   transaction: Transaction,
   isLevelPending: boolean,
 ): Promise<Sent<TransactionAnswer>> {
@@ -29,7 +28,7 @@ export async function executeWidened(
     if (it.do === "load" && it.lastId) return { ...it, lastId: loadedHistory(it.lastId).last };
     return it.do === "inspect" ? { do: "get", key: it.key } : it;
   });
-  const sent = await port.execute(to, { ...transaction, operations });
+  const sent = await execute({ ...transaction, operations });
   if (sent.kind !== "answer") return sent;
   const results = sent.answer.results.map((found, at) => narrowed(asked[at] as Operation, found));
   return { ...sent, answer: { ...sent.answer, results } };
