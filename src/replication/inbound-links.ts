@@ -5,6 +5,7 @@
  */
 
 import type { DiskStatus } from "../api/disk.ts";
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "../api/messages.ts";
 import { LongWork } from "../base/long-work.ts";
 import { isSamePlace } from "../base/loopback.ts";
@@ -205,6 +206,7 @@ export class InboundLinks {
 
   #silentMs({ hello, lastHeardMs }: InboundLink): number {
     const aliveAtMs = this.#work.aliveAtMs(hello?.instance, lastHeardMs);
+    if (INJECTED_BUG === "busy-unaware") return this.#work.ownClock.nowMs() - aliveAtMs;
     return this.#work.silentMs(aliveAtMs);
   }
 

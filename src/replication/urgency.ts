@@ -2,6 +2,7 @@
  * Decides when a node must start no slow command, because a failover may depend on it. An election
  * takes about ten round trips, and each could otherwise wait for another command.
  */
+import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Clock } from "../base/clock.ts";
 import { LongWork } from "../base/long-work.ts";
 import { generationOf } from "../entries/epoch.ts";
@@ -39,6 +40,7 @@ export class Urgency {
 
   /** `commandMs` is the time of the last slow command. Other voters may be running one like it. */
   holdsSlowJobs(commandMs: number): boolean {
+    if (INJECTED_BUG === "busy-unaware") return false;
     const { groups, clock, failoverMs } = this.#parts;
     this.check();
     const holdMs = (failoverMs ?? ELECTION_MS) + Math.min(commandMs, COMMAND_MS_MAX);

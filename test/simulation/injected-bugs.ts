@@ -25,6 +25,7 @@ const GROUP_BUGS = {
   "stands-unasked": "a node starts an election although other nodes still have a leader",
   "timer-outlives-term": "a leader counts its time without a quorum from an earlier term",
   "first-start-stuck": "the empty nodes of an interrupted first start count as having lost data",
+  "busy-unaware": "a node's own slow commands hide a silent leader, and go on during an election",
   "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
 } as const;
 

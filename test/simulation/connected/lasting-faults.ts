@@ -2,12 +2,15 @@
  * Random faults end too soon, and overlap too much, to show whether clients find their way around
  * one. So after the recovery, one node fails until every connected client has been served.
  */
-import { createStream, logUniform, pick } from "../draw.ts";
+import { chance, createStream, logUniform, pick } from "../draw.ts";
+import { keepBusy } from "../faults/busy.ts";
 import { routesBetween } from "../world/cuts.ts";
 import type { NodeMachine } from "../world/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { ConnectedClients } from "./clients.ts";
 
+/** The fraction of rounds in which some node is also busy with slow requests. */
+const BUSY = 0.3;
 const ROUNDS = 2;
 
 /** Each starts a fault, and returns the function that ends it. */
@@ -49,11 +52,16 @@ export function playLastingFaults<M extends NodeMachine>(
       const [state, start] = pick(random, Object.entries(FAULTS));
       const sinceMs = world.clock.nowMs();
       world.trace.log(`${victim.id} ${state} until the clients are served`);
+      // A longer command would exceed the shortest timeout of a client.
+      const load = { commandMs: logUniform(random, 120, 250), clients: 2 };
+      const other = pick(random, world.processes);
+      const busy = chance(random, BUSY) ? keepBusy(world, other, load) : undefined;
       const heal = start(world, victim);
       world.runUntil(() => false, logUniform(random, 1_000, 6_000));
       connected.expectServed(`while only ${victim.id} ${state}`, { sinceMs });
       world.trace.log(`${victim.id} recovers`);
       heal();
+      busy?.end();
     }
     connected.stop();
     recover();

@@ -122,7 +122,7 @@ export const SCHEDULES = {
     needs: { ...THREE, failoverMs: 1_000 },
     play: elections.allAtOnce,
   },
-  "busy-followers": { finds: undefined, needs: AUTOMATIC, play: gray.busyFollowers },
+  "busy-followers": { finds: "busy-unaware", needs: AUTOMATIC, play: gray.busyFollowers },
   "laggard-first": { finds: "laggard-leads", needs: FIVE_AUTOMATIC, play: gray.laggardFirst },
   "elected-again": { finds: "timer-outlives-term", needs: AUTOMATIC, play: gray.electedAgain },
   "slow-leader": { finds: undefined, needs: AUTOMATIC, play: gray.slowLeader },

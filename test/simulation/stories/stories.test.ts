@@ -14,7 +14,7 @@ import { SCHEDULES } from "../schedules/schedules.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";
 
 /** These bugs only disturb or delay a group, and lose no write, so they have no story. */
-const DISTURBING = ["stands-unasked", "laggard-leads", "timer-outlives-term"];
+const DISTURBING = ["stands-unasked", "laggard-leads", "timer-outlives-term", "busy-unaware"];
 /** A story's diagram shows neither clocks nor TTLs. */
 const TIMED = ["one-report", "stale-report"];
 /** One story about changing the members stands for these as well. */
