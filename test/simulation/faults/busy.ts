@@ -29,9 +29,11 @@ export interface Load {
 }
 
 /** Returns the action of the random fault. A process has one load at a time. */
-export function busyFault<M extends NodeMachine>(injector: FaultInjector<M>): () => void {
+export function busyFault<M extends NodeMachine>(
+  injector: FaultInjector<M>,
+  loads: Map<Process, { readonly isOver: boolean }>,
+): () => void {
   const { world, random, victims } = injector;
-  const loads = new Map<Process, { readonly isOver: boolean }>();
   return () => {
     const process = victims.anyRunning()?.process;
     if (process === undefined || loads.get(process)?.isOver === false) return;

@@ -1,6 +1,6 @@
 /** Injects the faults of a group or cluster, each at its own rate, and heals them at the end. */
 import { untilNextMs } from "../draw.ts";
-import type { Machine, NodeMachine } from "../world/machine.ts";
+import type { Machine, NodeMachine, Process } from "../world/machine.ts";
 import { busyFault } from "./busy.ts";
 import { halves, off, oneWay, pairs } from "./cut-patterns.ts";
 import { FaultInjector, type InjectorOptions } from "./injector.ts";
@@ -16,6 +16,7 @@ export abstract class Faults<M extends NodeMachine = NodeMachine> {
   protected readonly targeted: TargetedFaults<M>;
   /** One for each fault that has a rate in the run's parameters. */
   protected abstract readonly actions: Readonly<Record<string, () => void>>;
+  readonly #loads = new Map<Process, { readonly isOver: boolean }>();
   #count = 0;
 
   constructor(options: InjectorOptions<M>, targeting: Targeting) {
@@ -26,6 +27,11 @@ export abstract class Faults<M extends NodeMachine = NodeMachine> {
   /** The number of faults injected so far. */
   get count(): number {
     return this.#count;
+  }
+
+  /** Whether a node still has slow commands to run, which healing cannot take back. */
+  get keepsBusy(): boolean {
+    return [...this.#loads].some(([{ gate }, { isOver }]) => gate.alive && !isOver);
   }
 
   start(): void {
@@ -73,7 +79,7 @@ export abstract class Faults<M extends NodeMachine = NodeMachine> {
       diskFull: () => injector.fillDisk(victims.anyRunning()),
       slowDisk: () => injector.slowDisk(victims.anyRunning()),
       pause: () => injector.pause(victims.anyRunning()),
-      busy: busyFault(injector),
+      busy: busyFault(injector, this.#loads),
       clockJump: () => injector.clockJump(victims.anyRunning()),
       breakLinks: () => injector.breakLinks(),
       cutHalves: () => injector.cut(halves(random, slots), "network split in two"),

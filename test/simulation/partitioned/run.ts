@@ -39,6 +39,8 @@ export interface ClusterRunOptions {
 
 /** The time limit for the cluster to form once nothing interrupts it. */
 const FORMING_MS = 30_000;
+/** The time limit for the slow commands that were sent before the faults healed. */
+const BUSY_MS = 10_000;
 /** How often the workers are checked for warnings of possible loss. */
 const LISTEN_EVERY_MS = 100;
 
@@ -88,6 +90,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   const stopReviving = faults.heal();
   world.runUntil(() => clients.inFlight === 0, world.clientTimeoutMs + 100);
   recovery.untilWritable();
+  world.runUntil(() => !faults.keepsBusy, BUSY_MS);
   // The placement is not final until the operators have canceled their drains.
   world.runUntil(() => false, UNDRAIN_AFTER_MS);
   recovery.untilInPlace();
