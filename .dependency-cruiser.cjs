@@ -210,15 +210,17 @@ module.exports = {
         inside("http", "diagnosis", "engine/operations", "security", "api", "entries", "base"),
         // The address of a new member is parsed like those in MEMBERS.
         "^src/config/(address|setting)\\.ts$",
+        // The files of the console that it serves as they are.
+        "^src/console/.+\\.(css|svg)$",
         ...OUTSIDE,
       ],
     }),
     ...only({
       name: "the-page-stands-alone",
-      comment: "src/http/ui runs in a browser and may import only Preact and the listed helpers",
-      from: { path: inside("http/ui") },
+      comment: "src/console runs in a browser and may import only Preact and the listed helpers",
+      from: { path: inside("console") },
       to: [
-        inside("http/ui"),
+        inside("console"),
         "^src/base/(arrays|databases|json-text|words|collection-types|duration|order-statistic)\\.ts$",
         "^src/base/binary-keys\\.ts$",
         "^src/api/quorum-risk\\.ts$",
@@ -231,8 +233,8 @@ module.exports = {
       name: "the-server-runs-no-page-code",
       comment: "the console's styles are served as they are, and its script as a bundle",
       severity: "error",
-      from: { path: "^src/", pathNot: inside("http/ui") },
-      to: { path: "^src/http/ui/.+\\.tsx?$" },
+      from: { path: "^src/", pathNot: inside("console") },
+      to: { path: "^src/console/.+\\.tsx?$" },
     },
     {
       name: "compat-is-imported-only-by-the-app",

@@ -16,7 +16,7 @@ const ARCHITECTURE = [
 const CHECKS = [
   ["types", BUN, TYPES],
   ["types-scripts", BUN, [...TYPES, "-p", "scripts"]],
-  ["types-page", BUN, [...TYPES, "-p", "src/http/ui"]],
+  ["types-page", BUN, [...TYPES, "-p", "src/console"]],
   ["types-client", BUN, [...TYPES, "-p", "src/client"]],
   ["lint", process.execPath, LINT],
   ["architecture", process.execPath, ARCHITECTURE],

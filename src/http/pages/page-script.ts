@@ -4,8 +4,8 @@
 declare const KVNODE_PAGE_SCRIPTS: Readonly<Record<PageScript, string>> | undefined;
 
 const ENTRIES = {
-  page: "ui/main.tsx",
-  stories: "ui/stories/main.tsx",
+  page: "main.tsx",
+  stories: "stories/main.tsx",
 } as const;
 
 export type PageScript = keyof typeof ENTRIES;
@@ -27,7 +27,7 @@ export async function bundlePageScripts(): Promise<Readonly<Record<string, strin
 
 async function bundle(entry: string): Promise<string> {
   const { outputs, logs } = await Bun.build({
-    entrypoints: [`${import.meta.dir}/../${entry}`],
+    entrypoints: [`${import.meta.dir}/../../console/${entry}`],
     target: "browser",
     // Browsers do not load modules from file URLs, and the stories can be opened as a file.
     format: "iife",

@@ -1,11 +1,11 @@
 /** The stories page. Every node serves it at `/stories`, and it can be exported as static files. */
 
+import base from "../../console/styles/base.css" with { type: "text" };
+import forms from "../../console/styles/forms.css" with { type: "text" };
+import frame from "../../console/styles/frame.css" with { type: "text" };
+import look from "../../console/styles/stories.css" with { type: "text" };
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { rawRoute } from "../route.ts";
-import base from "../ui/styles/base.css" with { type: "text" };
-import forms from "../ui/styles/forms.css" with { type: "text" };
-import frame from "../ui/styles/frame.css" with { type: "text" };
-import look from "../ui/styles/stories.css" with { type: "text" };
 import { pageScript } from "./page-script.ts";
 import {
   documentOf,

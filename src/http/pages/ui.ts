@@ -1,24 +1,24 @@
 /** Serves the console at `/` and its assets under `/ui/`. */
 
 import type { Session } from "../../api/session.ts";
+import icon from "../../console/icon.svg" with { type: "text" };
+import activity from "../../console/styles/activity.css" with { type: "text" };
+import base from "../../console/styles/base.css" with { type: "text" };
+import faults from "../../console/styles/faults.css" with { type: "text" };
+import forms from "../../console/styles/forms.css" with { type: "text" };
+import frame from "../../console/styles/frame.css" with { type: "text" };
+import keys from "../../console/styles/keys.css" with { type: "text" };
+import lab from "../../console/styles/lab.css" with { type: "text" };
+import lessons from "../../console/styles/lessons.css" with { type: "text" };
+import map from "../../console/styles/map.css" with { type: "text" };
+import overview from "../../console/styles/overview.css" with { type: "text" };
+import picture from "../../console/styles/picture.css" with { type: "text" };
+import tables from "../../console/styles/tables.css" with { type: "text" };
+import writeTrace from "../../console/styles/write-trace.css" with { type: "text" };
 import { tokenOf } from "../access/caller.ts";
 import { namesTag } from "../request/preconditions.ts";
 import { jsonOf, REVALIDATE } from "../response/answers.ts";
 import { type Route, rawRoute } from "../route.ts";
-import icon from "../ui/icon.svg" with { type: "text" };
-import activity from "../ui/styles/activity.css" with { type: "text" };
-import base from "../ui/styles/base.css" with { type: "text" };
-import faults from "../ui/styles/faults.css" with { type: "text" };
-import forms from "../ui/styles/forms.css" with { type: "text" };
-import frame from "../ui/styles/frame.css" with { type: "text" };
-import keys from "../ui/styles/keys.css" with { type: "text" };
-import lab from "../ui/styles/lab.css" with { type: "text" };
-import lessons from "../ui/styles/lessons.css" with { type: "text" };
-import map from "../ui/styles/map.css" with { type: "text" };
-import overview from "../ui/styles/overview.css" with { type: "text" };
-import picture from "../ui/styles/picture.css" with { type: "text" };
-import tables from "../ui/styles/tables.css" with { type: "text" };
-import writeTrace from "../ui/styles/write-trace.css" with { type: "text" };
 import { pageScript } from "./page-script.ts";
 
 /** Later style sheets override earlier ones. */

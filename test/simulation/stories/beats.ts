@@ -2,7 +2,7 @@
  * The draft of a story. A beat is the smallest event that can be narrated, together with the state
  * of all nodes at that time. shorten.ts merges beats into steps.
  */
-import type { NodeState, Tone } from "../../../src/http/ui/stories/story.ts";
+import type { NodeState, Tone } from "../../../src/console/stories/story.ts";
 import type { Route } from "../world/cuts.ts";
 import type { Answer, Question } from "./events.ts";
 import type { Cast } from "./names.ts";

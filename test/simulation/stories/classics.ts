@@ -3,7 +3,7 @@
  * Data-Intensive Applications*, first edition, chapter 5). Each has its own text and schedule,
  * because the simulator's schedules are written to expose bugs.
  */
-import type { Story } from "../../../src/http/ui/stories/story.ts";
+import type { Story } from "../../../src/console/stories/story.ts";
 import type { StoryStage } from "./story-stage.ts";
 
 export interface Classic extends Pick<Story, "title" | "about" | "takeaway"> {

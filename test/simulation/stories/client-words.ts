@@ -1,5 +1,5 @@
 /** Describes clients' requests and responses in words. */
-import type { Tone } from "../../../src/http/ui/stories/story.ts";
+import type { Tone } from "../../../src/console/stories/story.ts";
 import { ABSENT, type Answer, type Part, type Question } from "./events.ts";
 import { listOf } from "./names.ts";
 

@@ -1,7 +1,7 @@
 /**
  * The last sentence of a story: what a client reads, and which unacknowledged writes were dropped.
  */
-import type { NodeState } from "../../../src/http/ui/stories/story.ts";
+import type { NodeState } from "../../../src/console/stories/story.ts";
 import { found, stateText } from "./client-words.ts";
 import { ABSENT, type Answer, type Question } from "./events.ts";
 import { listOf } from "./names.ts";

@@ -7,7 +7,7 @@ import {
   type NodeState,
   type StoryRun,
   type Tone,
-} from "../../../src/http/ui/stories/story.ts";
+} from "../../../src/console/stories/story.ts";
 import { wordsOfAction } from "./action-words.ts";
 import type { Beat, BeatContent, DraftArrow } from "./beats.ts";
 import { askedLabel, responseWords } from "./client-words.ts";

@@ -1,7 +1,7 @@
 /** The events of a recording. They are plain data, and the same for groups and clusters. */
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { PeerMessage } from "../../../src/api/messages.ts";
-import type { NodeState } from "../../../src/http/ui/stories/story.ts";
+import type { NodeState } from "../../../src/console/stories/story.ts";
 import type { Violation } from "../invariants/violation.ts";
 import type { Route } from "../world/cuts.ts";
 

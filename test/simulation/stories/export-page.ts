@@ -10,6 +10,6 @@ export async function exportPage(folder: string): Promise<void> {
   }
   await Bun.write(
     `${folder}/icon.svg`,
-    Bun.file(`${import.meta.dir}/../../../src/http/ui/icon.svg`),
+    Bun.file(`${import.meta.dir}/../../../src/console/icon.svg`),
   );
 }

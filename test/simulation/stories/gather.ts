@@ -1,6 +1,6 @@
 /** Records all stories: the textbook scenarios, and each schedule with and without its bug. */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
-import type { Classic, Story, StoryRun } from "../../../src/http/ui/stories/story.ts";
+import type { Classic, Story, StoryRun } from "../../../src/console/stories/story.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { outputOf } from "../schedules/play-alone.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
@@ -9,7 +9,7 @@ import { CLUSTER_STORY_TEXTS } from "./cluster-texts.ts";
 import { STORY_TEXTS, type StoryText } from "./texts.ts";
 
 /** The file that the page reads the stories from. */
-export const STORIES_FILE = `${import.meta.dir}/../../../src/http/ui/stories/told.json`;
+export const STORIES_FILE = `${import.meta.dir}/../../../src/console/stories/told.json`;
 
 const SCRIPT = `${import.meta.dir}/narrate.ts`;
 /** How many simulator processes run in parallel. Each takes a while to load. */

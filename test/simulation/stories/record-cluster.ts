@@ -2,7 +2,7 @@
 
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { HeartbeatAnswer } from "../../../src/api/heartbeat.ts";
-import type { NodeState } from "../../../src/http/ui/stories/story.ts";
+import type { NodeState } from "../../../src/console/stories/story.ts";
 import { nameOf } from "../invariants/operation-log.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { ClusterClients } from "../partitioned/clients.ts";

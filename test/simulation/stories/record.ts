@@ -1,6 +1,6 @@
 /** Runs one scripted schedule without any other faults, and records it. */
 
-import type { NodeState } from "../../../src/http/ui/stories/story.ts";
+import type { NodeState } from "../../../src/console/stories/story.ts";
 import { drawParameters } from "../draw-parameters.ts";
 import { LEDGER } from "../forwarded/clients.ts";
 import { GroupClients } from "../group-clients.ts";

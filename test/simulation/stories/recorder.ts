@@ -4,7 +4,7 @@
  */
 
 import type { PeerMessage } from "../../../src/api/messages.ts";
-import type { NodeState } from "../../../src/http/ui/stories/story.ts";
+import type { NodeState } from "../../../src/console/stories/story.ts";
 import type { Route } from "../world/cuts.ts";
 import type { Packet } from "../world/faulty-link.ts";
 import type { FaultyNetwork } from "../world/faulty-network.ts";

@@ -3,7 +3,7 @@
  * scenes form one step, such as a request and its response, a write and its replication, or two
  * faults.
  */
-import type { Step, Tone } from "../../../src/http/ui/stories/story.ts";
+import type { Step, Tone } from "../../../src/console/stories/story.ts";
 import { type Beat, isBeat } from "./beats.ts";
 import { isCarrier } from "./words.ts";
 

@@ -3,7 +3,7 @@
  * same message to several nodes, the acks of one write, or a series of uneventful writes. The same
  * rules apply to every story, and nothing is invented.
  */
-import type { Arrow, StoryRun } from "../../../src/http/ui/stories/story.ts";
+import type { Arrow, StoryRun } from "../../../src/console/stories/story.ts";
 import type { Route } from "../world/cuts.ts";
 import { wordsOfAction, wordsOfWays } from "./action-words.ts";
 import { type Beat, type BeatOf, type Draft, isBeat } from "./beats.ts";

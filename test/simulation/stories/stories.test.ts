@@ -1,13 +1,13 @@
 /** Checks that the published stories match what the simulator records from the current code. */
 
 import { beforeAll, describe, expect, test } from "bun:test";
-import { divergenceOf } from "../../../src/http/ui/stories/position.ts";
+import { divergenceOf } from "../../../src/console/stories/position.ts";
 import {
   type Classic,
   rowsOf,
   type Story,
   type StoryRun,
-} from "../../../src/http/ui/stories/story.ts";
+} from "../../../src/console/stories/story.ts";
 import { FORWARDING_BUGS } from "../injected-bugs.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";

@@ -3,7 +3,7 @@
  * kvnode avoids it. The steps themselves are recorded.
  */
 
-import type { Story } from "../../../src/http/ui/stories/story.ts";
+import type { Story } from "../../../src/console/stories/story.ts";
 import type { ScheduleName } from "../schedules/schedules.ts";
 
 export interface StoryText extends Pick<Story, "title" | "about" | "takeaway" | "slip"> {

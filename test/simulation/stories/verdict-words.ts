@@ -1,5 +1,5 @@
 /** Describes which guarantee was violated, and the key and values that show it. */
-import type { NodeState } from "../../../src/http/ui/stories/story.ts";
+import type { NodeState } from "../../../src/console/stories/story.ts";
 import { RULES, type Rule, type Violation } from "../invariants/violation.ts";
 import { PAIR } from "../transactions/requests.ts";
 import { MIXED } from "../transactions/workload.ts";

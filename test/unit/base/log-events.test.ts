@@ -29,7 +29,7 @@ test("docs/reference/events.md lists every event with its meaning", async () => 
 
 test("every listed event is logged somewhere in the source", async () => {
   const files = [...new Bun.Glob("**/*.ts").scanSync(SRC)].filter((file) => {
-    return file !== "base/log-events.ts" && !file.startsWith("http/ui/");
+    return file !== "base/log-events.ts" && !file.startsWith("console/");
   });
   const texts = await Promise.all(files.map((file) => Bun.file(resolve(SRC, file)).text()));
   const code = texts.join("\n");
