@@ -23,7 +23,7 @@ import { createEngine } from "../engine/engine.ts";
 import { createApp } from "../http/app.ts";
 import { Metrics } from "../http/metrics/metrics.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
-import { RedisListener } from "../redis/listener.ts";
+import { RedisListener } from "../redis/connection/listener.ts";
 import type { Node, NodeParts } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { Callee } from "../routing/calls/callee.ts";

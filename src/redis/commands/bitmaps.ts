@@ -4,7 +4,10 @@ import { checkValueBytes } from "../../api/transaction.ts";
 import { madeProgress } from "../../base/progress.ts";
 import type { View } from "../../engine/view.ts";
 import { isCollection } from "../../entries/value.ts";
-import { toInteger, toKey } from "../arguments.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, integer, nil, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Commands, Session } from "../session/client.ts";
 import {
   type BitRange,
   bitAt,
@@ -14,11 +17,8 @@ import {
   flipBits,
   OPERATORS,
   readBits,
-} from "../bitmap.ts";
-import type { Commands, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { array, integer, nil, type Reply, ReplyError } from "../reply.ts";
+} from "../values/bitmap.ts";
+import { toInteger, toKey } from "./arguments.ts";
 import { readString, reads, writes } from "./shapes.ts";
 
 const BAD_OFFSET = "ERR bit offset is not an integer or out of range";

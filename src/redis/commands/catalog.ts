@@ -1,6 +1,6 @@
 /** All commands, and a line of documentation for each. */
 
-import type { Commands } from "../client.ts";
+import type { Commands } from "../session/client.ts";
 import { BITMAPS } from "./bitmaps.ts";
 import { CLIENTS } from "./clients.ts";
 import { CONFIG } from "./config.ts";

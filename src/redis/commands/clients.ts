@@ -1,10 +1,11 @@
 /** The commands that watch and control connections. */
-import { toInteger } from "../arguments.ts";
-import type { Client, Commands } from "../client.ts";
-import { actEverywhere } from "../client-list.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { integer, OK, type Reply, ReplyError, verbatim } from "../reply.ts";
+
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { integer, OK, type Reply, ReplyError, verbatim } from "../resp/reply.ts";
+import type { Client, Commands } from "../session/client.ts";
+import { actEverywhere } from "../session/client-list.ts";
+import { toInteger } from "./arguments.ts";
 import { atNode } from "./shapes.ts";
 
 const INVALID_ID = "ERR client-id should be greater than 0";

@@ -1,10 +1,8 @@
 /** COMMAND, which describes the commands to client libraries and to redis-cli. */
 
 import { compileGlob } from "../../base/glob.ts";
-import type { Commands, NamedCommand } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { keysOf } from "../plans.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
 import {
   array,
   bulk,
@@ -16,8 +14,10 @@ import {
   type Reply,
   ReplyError,
   set,
-} from "../reply.ts";
+} from "../resp/reply.ts";
+import type { Commands, NamedCommand } from "../session/client.ts";
 import { MANUAL } from "./catalog.ts";
+import { keysOf } from "./plans.ts";
 import { REMOVALS } from "./removals.ts";
 import { runsInScripts } from "./script-commands.ts";
 import { atNode } from "./shapes.ts";

@@ -1,11 +1,11 @@
 /** Commands that increment or decrement a number. */
 import { looksDecimal } from "../../base/long-double.ts";
 import { bytesOf } from "../../entries/value.ts";
-import { NO_INTEGER, toInteger } from "../arguments.ts";
-import type { Commands, Plan } from "../client.ts";
-import { WRONG_TYPE } from "../errors.ts";
-import type { Found } from "../keyspace.ts";
-import { type Reply, ReplyError } from "../reply.ts";
+import { WRONG_TYPE } from "../resp/errors.ts";
+import { type Reply, ReplyError } from "../resp/reply.ts";
+import type { Commands, Plan } from "../session/client.ts";
+import type { Found } from "../session/keyspace.ts";
+import { NO_INTEGER, toInteger } from "./arguments.ts";
 import { planWrite, valueOrNil } from "./shapes.ts";
 
 const LOWEST = String(-(2n ** 63n));

@@ -1,10 +1,10 @@
 /** Commands that read or change a key's TTL. */
 import type { KeyTest } from "../../api/operations.ts";
 import type { View } from "../../engine/view.ts";
-import { type TimeUnit, toInteger, toKey, toTtlMs } from "../arguments.ts";
-import type { Command, Commands, Session } from "../client.ts";
-import type { Args } from "../parser.ts";
-import { integer, type Reply, ReplyError } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { integer, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Commands, Session } from "../session/client.ts";
+import { type TimeUnit, toInteger, toKey, toTtlMs } from "./arguments.ts";
 import { counted, guarded, planRead, planWrite, reads, renewal, whetherDone } from "./shapes.ts";
 
 /** The test that each option applies to the key's current TTL. */

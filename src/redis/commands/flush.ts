@@ -9,10 +9,10 @@ import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import type { View } from "../../engine/view.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
 import { storedPrefix } from "../../entries/internal-keys.ts";
-import type { Client, Commands, Plan, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { OK, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { OK, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Client, Commands, Plan, Session } from "../session/client.ts";
 import { atNode } from "./shapes.ts";
 
 const FLUSH = atNode(-1, flush, { needs: "write", check, planInMulti, evaluate });

@@ -1,11 +1,11 @@
 /** The fast path of GET, which copies values from the local replica into the reply. */
 
 import { KvError } from "../../base/errors.ts";
-import { toKey } from "../arguments.ts";
-import type { Client } from "../client.ts";
-import type { Args, Parser } from "../parser.ts";
-import type { Reply } from "../reply.ts";
-import { copyBulk, storedBulk } from "../stored-reply.ts";
+import type { Args, Parser } from "../resp/parser.ts";
+import type { Reply } from "../resp/reply.ts";
+import type { Client } from "../session/client.ts";
+import { toKey } from "./arguments.ts";
+import { copyBulk, storedBulk } from "./stored-reply.ts";
 
 /** The scheduler is not asked between these. */
 const COMMANDS_MAX = 64;

@@ -3,11 +3,11 @@ import { looksDecimal } from "../../base/long-double.ts";
 import { decimalSum, sum } from "../../engine/operations/counters.ts";
 import { Collection } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
-import { toInteger, toKey, toValue } from "../arguments.ts";
-import type { Commands, Session } from "../client.ts";
-import { syntaxError, wrongArity } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { array, bulks, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError, wrongArity } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, bulks, echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Commands, Session } from "../session/client.ts";
+import { toInteger, toKey, toValue } from "./arguments.ts";
 import { INFINITE, NO_FLOAT, OVERFLOW } from "./counters.ts";
 import {
   allOf,

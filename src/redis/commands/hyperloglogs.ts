@@ -1,12 +1,12 @@
 /** Commands that estimate the number of distinct elements. */
 
 import type { View } from "../../engine/view.ts";
-import { toKey, toValue } from "../arguments.ts";
-import type { Bytes } from "../bitmap.ts";
-import type { Commands, Session } from "../client.ts";
-import { denseRank, isDense, placeOf, Registers, setDenseRank } from "../hyperloglog.ts";
-import type { Args } from "../parser.ts";
-import { integer, OK, type Reply } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { integer, OK, type Reply } from "../resp/reply.ts";
+import type { Commands, Session } from "../session/client.ts";
+import type { Bytes } from "../values/bitmap.ts";
+import { denseRank, isDense, placeOf, Registers, setDenseRank } from "../values/hyperloglog.ts";
+import { toKey, toValue } from "./arguments.ts";
 import { readString, reads, writes } from "./shapes.ts";
 
 const ALL_KEYS = { keys: [1, -1, 1] } as const;

@@ -9,9 +9,9 @@ import type { NodeStatus } from "../../api/status.ts";
 import { hostnameOf } from "../../base/loopback.ts";
 import { residentBytes } from "../../base/open-files.ts";
 import { ALL_DATABASES } from "../../entries/databases.ts";
-import type { Commands, Session } from "../client.ts";
-import type { Args } from "../parser.ts";
-import { array, bulk, OK, type Reply, verbatim } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, bulk, OK, type Reply, verbatim } from "../resp/reply.ts";
+import type { Commands, Session } from "../session/client.ts";
 import { atNode } from "./shapes.ts";
 
 const EVERY_SECTION = ["all", "everything"];

@@ -7,11 +7,11 @@ import { memoryOfMembers } from "../../entries/collections/metadata.ts";
 import { storedKey } from "../../entries/databases.ts";
 import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "../../entries/replica.ts";
 import { isCollection } from "../../entries/value.ts";
-import { toClientKey, toDatabase, toInteger, toKey } from "../arguments.ts";
-import type { Commands, Plan, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Commands, Plan, Session } from "../session/client.ts";
+import { toClientKey, toDatabase, toInteger, toKey } from "./arguments.ts";
 import { TWO_KEYS, writes } from "./shapes.ts";
 
 const SAME = "ERR source and destination objects are the same";

@@ -6,10 +6,10 @@ import type { Collection, MemberPage } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { MEMBERS_READ_MAX, tooMany } from "../../engine/work.ts";
 import { type CollectionMember, SLOTS } from "../../entries/collections/member-entry.ts";
-import { toInteger } from "../arguments.ts";
-import type { Command, Session } from "../client.ts";
-import type { Args } from "../parser.ts";
-import { bulks, echoed, integer, joined, nil, type Reply, ReplyError } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { bulks, echoed, integer, joined, nil, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Session } from "../session/client.ts";
+import { toInteger } from "./arguments.ts";
 import { scanOptionsOf, toCursor } from "./scan.ts";
 import { reads, writes } from "./shapes.ts";
 

@@ -3,9 +3,9 @@ import { Collection } from "../../engine/types/collection.ts";
 import type { Item, View } from "../../engine/view.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import { isCollection } from "../../entries/value.ts";
-import { isInteger, toKey } from "../arguments.ts";
-import type { Command, Commands } from "../client.ts";
-import { bulk, integer, nil, type Reply } from "../reply.ts";
+import { bulk, integer, nil, type Reply } from "../resp/reply.ts";
+import type { Command, Commands } from "../session/client.ts";
+import { isInteger, toKey } from "./arguments.ts";
 import { counted, reads, SECOND_KEY } from "./shapes.ts";
 
 /** With default settings, Redis 7.0 uses its compact encodings up to these sizes. */

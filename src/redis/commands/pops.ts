@@ -5,11 +5,11 @@ import { looksDecimal } from "../../base/long-double.ts";
 import { Collection, type End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
-import { toKey } from "../arguments.ts";
-import type { Command, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { array, echoed, nil, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, echoed, nil, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Session } from "../session/client.ts";
+import { toKey } from "./arguments.ts";
 import { toCount } from "./members.ts";
 import { writes } from "./shapes.ts";
 

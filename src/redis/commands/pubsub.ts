@@ -3,13 +3,13 @@
 import { systemClock } from "../../base/clock.ts";
 import { compileGlob } from "../../base/glob.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import type { Client, Command, Commands, NamedCommand, NodeCommand } from "../client.ts";
-import { errorReply } from "../errors.ts";
-import type { Args } from "../parser.ts";
 import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";
 import { literalOf } from "../pubsub/patterns.ts";
-import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "../reply.ts";
+import { errorReply } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, echoed, integer, joinedInSlices, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Client, Command, Commands, NamedCommand, NodeCommand } from "../session/client.ts";
 import { atNode } from "./shapes.ts";
 
 export const PUBSUB: Commands = {

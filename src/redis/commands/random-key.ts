@@ -11,10 +11,10 @@ import { FIRST_ESCAPE, PAST_ALL_KEYS } from "../../base/binary-keys.ts";
 import { systemClock } from "../../base/clock.ts";
 import { type Random, randomBelow, systemRandom } from "../../base/random.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import type { Client, Commands } from "../client.ts";
-import type { Args } from "../parser.ts";
-import { keyBulk, nil, type Reply } from "../reply.ts";
-import type { Rewind } from "../rewind.ts";
+import type { Args } from "../resp/parser.ts";
+import { keyBulk, nil, type Reply } from "../resp/reply.ts";
+import type { Client, Commands } from "../session/client.ts";
+import type { Rewind } from "../session/rewind.ts";
 import { atNode } from "./shapes.ts";
 
 /** How many extra keys a page may have, to make up for those that are left out. */

@@ -3,10 +3,8 @@
 import { systemClock } from "../../base/clock.ts";
 import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
-import { toInteger } from "../arguments.ts";
-import { type Client, type Commands, LEFTOVER_MS } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
 import {
   bulk,
   integer,
@@ -15,8 +13,10 @@ import {
   keyBulk,
   type Reply,
   ReplyError,
-} from "../reply.ts";
-import type { Rewind } from "../rewind.ts";
+} from "../resp/reply.ts";
+import { type Client, type Commands, LEFTOVER_MS } from "../session/client.ts";
+import type { Rewind } from "../session/rewind.ts";
+import { toInteger } from "./arguments.ts";
 import { atNode, typeNameOf } from "./shapes.ts";
 
 /** A page takes well under one time slice. */

@@ -1,11 +1,12 @@
 /** Scores in the arguments and replies of the commands on sorted sets. */
-import { formatDouble, parseDoubleInRange } from "../../base/double-text.ts";
+
 import { SortedSet } from "../../engine/types/sorted-sets.ts";
 import type { View } from "../../engine/view.ts";
 import { fromScored, type Scored } from "../../entries/collections/sortable.ts";
-import { toKey } from "../arguments.ts";
-import type { Session } from "../client.ts";
-import { fromBytes, integer, nil, type Reply, ReplyError } from "../reply.ts";
+import { fromBytes, integer, nil, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Session } from "../session/client.ts";
+import { formatDouble, parseDoubleInRange } from "../values/double-text.ts";
+import { toKey } from "./arguments.ts";
 import { NO_FLOAT } from "./counters.ts";
 import { listOf } from "./members.ts";
 

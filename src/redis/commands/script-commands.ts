@@ -7,12 +7,9 @@ import type { View } from "../../engine/view.ts";
 import { clientKey, storedKey } from "../../entries/databases.ts";
 import { storedPrefix } from "../../entries/internal-keys.ts";
 import { beyondPrefix } from "../../security/scope.ts";
-import { toDatabase } from "../arguments.ts";
-import type { NamedCommand, Session } from "../client.ts";
-import { Cursors } from "../cursors.ts";
-import type { Args } from "../parser.ts";
 import { prefixOf } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";
+import type { Args } from "../resp/parser.ts";
 import {
   array,
   bulk,
@@ -23,7 +20,10 @@ import {
   OK,
   type Reply,
   ReplyError,
-} from "../reply.ts";
+} from "../resp/reply.ts";
+import type { NamedCommand, Session } from "../session/client.ts";
+import { Cursors } from "../session/cursors.ts";
+import { toDatabase } from "./arguments.ts";
 import { info, time } from "./info.ts";
 import { descend } from "./random-key.ts";
 import { scanOptionsOf, toCursor } from "./scan.ts";

@@ -1,15 +1,15 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
 import type { CalledScript } from "../../api/operations.ts";
 import { beyondPrefix } from "../../security/scope.ts";
-import { toInteger, toKey } from "../arguments.ts";
-import type { Client, Commands, Plan, Session } from "../client.ts";
-import type { Found } from "../keyspace.ts";
 import type { Script } from "../lua/run.ts";
 import { hasFlag } from "../lua/shebang.ts";
-import type { Args } from "../parser.ts";
 import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";
-import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, bulk, fromBytes, integer, OK, type Reply, ReplyError } from "../resp/reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
+import type { Client, Commands, Plan, Session } from "../session/client.ts";
+import type { Found } from "../session/keyspace.ts";
+import { toInteger, toKey } from "./arguments.ts";
 import { atNode } from "./shapes.ts";
 
 const SHA_LENGTH = 40;

@@ -1,9 +1,9 @@
 /** The commands with which clients in Sentinel mode find a node; see ../sentinel/DESIGN.md. */
 import { createHash } from "node:crypto";
-import type { Client, Commands } from "../client.ts";
-import type { Args } from "../parser.ts";
-import { array, bulk, integer, map, nil, type Reply, ReplyError } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, bulk, integer, map, nil, type Reply, ReplyError } from "../resp/reply.ts";
 import { type Endpoint, textOf } from "../sentinel/endpoint.ts";
+import type { Client, Commands } from "../session/client.ts";
 import { atNode } from "./shapes.ts";
 
 export const SENTINEL: Commands = {

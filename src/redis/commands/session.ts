@@ -1,10 +1,7 @@
 /** Connection commands, including those that client libraries send when they connect. */
 
-import { toDatabase, toInteger } from "../arguments.ts";
-import type { Client, Commands } from "../client.ts";
-import { lineOf } from "../client-list.ts";
-import { syntaxError, wrongArity } from "../errors.ts";
-import type { Args } from "../parser.ts";
+import { syntaxError, wrongArity } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
 import {
   array,
   bulk,
@@ -16,7 +13,10 @@ import {
   type Reply,
   ReplyError,
   verbatim,
-} from "../reply.ts";
+} from "../resp/reply.ts";
+import type { Client, Commands } from "../session/client.ts";
+import { lineOf } from "../session/client-list.ts";
+import { toDatabase, toInteger } from "./arguments.ts";
 import { REDIS_VERSION } from "./info.ts";
 import { atNode } from "./shapes.ts";
 

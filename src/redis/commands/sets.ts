@@ -1,11 +1,11 @@
 /** Commands on sets. */
 import { difference, intersection, MemberSet, union } from "../../engine/types/sets.ts";
 import type { View } from "../../engine/view.ts";
-import { toInteger, toKey, toValue } from "../arguments.ts";
-import type { Command, Commands, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { array, bulks, integer, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, bulks, integer, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Commands, Session } from "../session/client.ts";
+import { toInteger, toKey, toValue } from "./arguments.ts";
 import {
   allOf,
   bulkOrNil,

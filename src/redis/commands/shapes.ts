@@ -3,7 +3,9 @@
 import type { Inspect, KeyTest, Operation } from "../../api/operations.ts";
 import type { View } from "../../engine/view.ts";
 import { bytesOf, isCollection, type Value } from "../../entries/value.ts";
-import { toKey } from "../arguments.ts";
+import { WRONG_TYPE } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { echoed, integer, nil, type Reply, ReplyError } from "../resp/reply.ts";
 import type {
   Command,
   NodeCommand,
@@ -11,11 +13,9 @@ import type {
   PlannedCommand,
   Session,
   ViewCommand,
-} from "../client.ts";
-import { WRONG_TYPE } from "../errors.ts";
-import type { Found } from "../keyspace.ts";
-import type { Args } from "../parser.ts";
-import { echoed, integer, nil, type Reply, ReplyError } from "../reply.ts";
+} from "../session/client.ts";
+import type { Found } from "../session/keyspace.ts";
+import { toKey } from "./arguments.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
 export const SECOND_KEY = { keys: [2, 2, 1] } as const;

@@ -1,9 +1,9 @@
 /** SLOWLOG. It shows the requests of both protocols, with their keys as the only arguments. */
 import type { SlowRequest } from "../../api/answers.ts";
-import { toInteger } from "../arguments.ts";
-import type { Client, Commands } from "../client.ts";
-import type { Args } from "../parser.ts";
-import { array, bulk, integer, keyBulk, OK, type Reply, ReplyError } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, bulk, integer, keyBulk, OK, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Client, Commands } from "../session/client.ts";
+import { toInteger } from "./arguments.ts";
 import { atNode } from "./shapes.ts";
 
 const DEFAULT_COUNT = 10;

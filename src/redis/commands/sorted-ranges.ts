@@ -2,15 +2,16 @@
  * Commands on a range of a sorted set. Every range becomes two ranks first, so counting it or
  * skipping to an offset reads no members.
  */
-import { parseDouble } from "../../base/double-text.ts";
+
 import type { SortedSet } from "../../engine/types/sorted-sets.ts";
 import type { View } from "../../engine/view.ts";
 import type { Scored } from "../../entries/collections/sortable.ts";
-import { toInteger, toKey } from "../arguments.ts";
-import type { Command, Commands, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { integer, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { integer, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Commands, Session } from "../session/client.ts";
+import { parseDouble } from "../values/double-text.ts";
+import { toInteger, toKey } from "./arguments.ts";
 import { lookedUp, ranksOf } from "./members.ts";
 import { membersOf, openSorted, store } from "./scores.ts";
 import { reads, TWO_KEYS, writes } from "./shapes.ts";

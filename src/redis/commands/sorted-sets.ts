@@ -1,13 +1,14 @@
 /** Commands on the members of sorted sets. See also sorted-ranges.ts and sorted-unions.ts. */
-import { formatDouble } from "../../base/double-text.ts";
+
 import type { End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { fromSortable, type Scored, toScored } from "../../entries/collections/sortable.ts";
-import { toInteger, toValue } from "../arguments.ts";
-import type { Command, Commands, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { array, echoed, integer, nil, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, echoed, integer, nil, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Commands, Session } from "../session/client.ts";
+import { formatDouble } from "../values/double-text.ts";
+import { toInteger, toValue } from "./arguments.ts";
 import { bulkOrNil, deleting, randomMembers, reading, scanning, toCount } from "./members.ts";
 import { blockingOnKeys, multiPop, type Popped } from "./pops.ts";
 import { membersOf, openSorted, pairsOf, scoreOrNil, toScore } from "./scores.ts";

@@ -10,11 +10,11 @@ import {
 } from "../../engine/types/sorted-sets.ts";
 import type { View } from "../../engine/view.ts";
 import type { Scored } from "../../entries/collections/sortable.ts";
-import { toInteger, toKey } from "../arguments.ts";
-import type { Command, Commands, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { integer, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { integer, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Commands, Session } from "../session/client.ts";
+import { toInteger, toKey } from "./arguments.ts";
 import { toCount } from "./members.ts";
 import { membersOf, store, toScore } from "./scores.ts";
 import { reads, writes } from "./shapes.ts";

@@ -3,9 +3,7 @@ import { ConsumerGroup, groupsOf } from "../../engine/types/consumer-group.ts";
 import type { Stream } from "../../engine/types/streams.ts";
 import { RECORDS } from "../../entries/collections/group-records.ts";
 import { MIN_ID, type StreamEntry } from "../../entries/collections/stream-entry.ts";
-import { toInteger } from "../arguments.ts";
-import type { Command, Commands, ViewCommand } from "../client.ts";
-import type { Args } from "../parser.ts";
+import type { Args } from "../resp/parser.ts";
 import {
   array,
   echoed,
@@ -16,7 +14,9 @@ import {
   type Protocol,
   type Reply,
   ReplyError,
-} from "../reply.ts";
+} from "../resp/reply.ts";
+import type { Command, Commands, ViewCommand } from "../session/client.ts";
+import { toInteger } from "./arguments.ts";
 import { reads, SECOND_KEY } from "./shapes.ts";
 import { badSubcommand, existing, toName } from "./stream-groups.ts";
 import { msSince } from "./stream-pending.ts";

@@ -9,11 +9,11 @@ import {
   type StreamEntry,
   type StreamId,
 } from "../../entries/collections/stream-entry.ts";
-import { toInteger } from "../arguments.ts";
-import type { Commands, Session } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { array, echoed, integer, nil, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, echoed, integer, nil, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Commands, Session } from "../session/client.ts";
+import { toInteger } from "./arguments.ts";
 import { reads, writes } from "./shapes.ts";
 import { noKeyOrGroup, toName } from "./stream-groups.ts";
 import { entriesOf, toEnd, toStart } from "./stream-reads.ts";

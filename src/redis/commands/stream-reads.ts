@@ -9,10 +9,8 @@ import {
   type StreamEntry,
   type StreamId,
 } from "../../entries/collections/stream-entry.ts";
-import { toBlockMs, toInteger, toKey } from "../arguments.ts";
-import type { Command, Commands, Session, ViewCommand } from "../client.ts";
-import { syntaxError } from "../errors.ts";
-import type { Args } from "../parser.ts";
+import { syntaxError } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
 import {
   echoed,
   fromBytes,
@@ -22,7 +20,9 @@ import {
   type Protocol,
   type Reply,
   ReplyError,
-} from "../reply.ts";
+} from "../resp/reply.ts";
+import type { Command, Commands, Session, ViewCommand } from "../session/client.ts";
+import { toBlockMs, toInteger, toKey } from "./arguments.ts";
 import { lookedUp, reading } from "./members.ts";
 import { reads } from "./shapes.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";

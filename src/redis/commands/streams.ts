@@ -10,11 +10,11 @@ import {
   parseId,
   type StreamId,
 } from "../../entries/collections/stream-entry.ts";
-import { toInteger, toKey, toValue } from "../arguments.ts";
-import type { Commands, Session } from "../client.ts";
-import { syntaxError, wrongArity } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
+import { syntaxError, wrongArity } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Commands, Session } from "../session/client.ts";
+import { toInteger, toKey, toValue } from "./arguments.ts";
 import { writes } from "./shapes.ts";
 
 /**

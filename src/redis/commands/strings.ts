@@ -4,6 +4,11 @@ import type { Operation, Put } from "../../api/operations.ts";
 import { checkValueBytes } from "../../api/transaction.ts";
 import type { View } from "../../engine/view.ts";
 import { isCollection } from "../../entries/value.ts";
+import { exceedsLimit, syntaxError, WRONG_TYPE, wrongArity } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Commands, Plan, Session } from "../session/client.ts";
+import type { Found } from "../session/keyspace.ts";
 import {
   invalidExpiry,
   TIME_UNITS,
@@ -12,12 +17,7 @@ import {
   toKey,
   toTtlMs,
   toValue,
-} from "../arguments.ts";
-import type { Command, Commands, Plan, Session } from "../client.ts";
-import { exceedsLimit, syntaxError, WRONG_TYPE, wrongArity } from "../errors.ts";
-import type { Found } from "../keyspace.ts";
-import type { Args } from "../parser.ts";
-import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../reply.ts";
+} from "./arguments.ts";
 import { getStored } from "./get-stored.ts";
 import {
   counted,

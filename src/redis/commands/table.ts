@@ -1,9 +1,9 @@
 /** Looks commands up by name, and adds those that describe the others: COMMAND and HELP. */
 
-import type { Command, Commands, NamedCommand } from "../client.ts";
-import { wrongArity } from "../errors.ts";
-import type { Args } from "../parser.ts";
-import { array, type Reply, ReplyError } from "../reply.ts";
+import { wrongArity } from "../resp/errors.ts";
+import type { Args } from "../resp/parser.ts";
+import { array, type Reply, ReplyError } from "../resp/reply.ts";
+import type { Command, Commands, NamedCommand } from "../session/client.ts";
 import { CATALOG } from "./catalog.ts";
 import { commandsAbout } from "./command.ts";
 import { atNode } from "./shapes.ts";

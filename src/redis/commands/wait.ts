@@ -1,9 +1,9 @@
 /** WAIT. A write's reply already implies its quorum, so WAIT blocks only for more replicas. */
 import { KvError } from "../../base/errors.ts";
-import { toBlockMs, toInteger } from "../arguments.ts";
-import type { Client, Commands } from "../client.ts";
-import type { Args } from "../parser.ts";
-import { integer, type Reply } from "../reply.ts";
+import type { Args } from "../resp/parser.ts";
+import { integer, type Reply } from "../resp/reply.ts";
+import type { Client, Commands } from "../session/client.ts";
+import { toBlockMs, toInteger } from "./arguments.ts";
 import { atNode } from "./shapes.ts";
 
 /** The longest pause between polls. The pause doubles each time. */

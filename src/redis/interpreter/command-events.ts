@@ -3,7 +3,7 @@ import type { EventType, RequestEvents } from "../../engine/key-events.ts";
 import type { View } from "../../engine/view.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
 import type { Write } from "../../entries/entry.ts";
-import type { Args } from "../parser.ts";
+import type { Args } from "../resp/parser.ts";
 
 interface Ran {
   readonly args: Args;

@@ -10,7 +10,7 @@ import type { Logger } from "../../base/log.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
-import { type Protocol, ReplyError } from "../reply.ts";
+import { type Protocol, ReplyError } from "../resp/reply.ts";
 import { Census } from "./census.ts";
 import { Deliveries } from "./deliveries.ts";
 import { type ChannelKind, Envelope, type Kind } from "./envelope.ts";

@@ -1,5 +1,5 @@
 /** Encodes a message once for each protocol in which subscribers receive it. */
-import type { Protocol } from "../reply.ts";
+import type { Protocol } from "../resp/reply.ts";
 import { Frame, type Mailbox } from "./mailbox.ts";
 
 /** Shard channels are a second set of names, which no pattern matches. */

@@ -2,8 +2,8 @@
  * The output of a connection that has subscribed: messages and replies, in one order. Unlike an
  * Outbox it keeps no copies, so a message uses memory once, however many subscribers wait for it.
  */
-import type { Output } from "../outbox.ts";
-import type { Reply } from "../reply.ts";
+import type { Output } from "../resp/outbox.ts";
+import type { Reply } from "../resp/reply.ts";
 
 /** Smaller frames are copied together, up to this size, for one write. */
 const scratch = Buffer.alloc(64 * 1024);

@@ -2,7 +2,7 @@
 
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
-import { echoed, joined, nil, type Protocol, type Reply, ReplyError } from "../reply.ts";
+import { echoed, joined, nil, type Protocol, type Reply, ReplyError } from "../resp/reply.ts";
 import { type Channels, prefixOf, type Recipient } from "./channels.ts";
 import { type Kind, LETTERS } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";

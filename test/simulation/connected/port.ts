@@ -5,7 +5,7 @@ import { SlowLog } from "../../../src/api/slow-log.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import type { GroupNodeSettings } from "../../../src/config/settings.ts";
-import { RedisListener } from "../../../src/redis/listener.ts";
+import { RedisListener } from "../../../src/redis/connection/listener.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import type { Directory } from "../../../src/routing/peers/directory.ts";
 import { Mesh } from "../../../src/routing/peers/mesh.ts";

@@ -7,10 +7,10 @@ import { refusal } from "../../../src/base/errors.ts";
 import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "../../../src/engine/request-record.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Replica } from "../../../src/entries/replica.ts";
-import type { Session, ViewCommand } from "../../../src/redis/client.ts";
+import { callOf } from "../../../src/redis/commands/plans.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
-import { callOf } from "../../../src/redis/plans.ts";
+import type { Session, ViewCommand } from "../../../src/redis/session/client.ts";
 import { bulk, encode, times } from "../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

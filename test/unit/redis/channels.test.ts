@@ -2,12 +2,12 @@ import { expect, test } from "bun:test";
 import type { Peers } from "../../../src/api/peers.ts";
 import { compileGlob } from "../../../src/base/glob.ts";
 import { silentLogger } from "../../../src/base/log.ts";
-import { Outbox } from "../../../src/redis/outbox.ts";
 import { Channels } from "../../../src/redis/pubsub/channels.ts";
 import type { Kind } from "../../../src/redis/pubsub/envelope.ts";
 import { Mailbox } from "../../../src/redis/pubsub/mailbox.ts";
 import { Patterns } from "../../../src/redis/pubsub/patterns.ts";
 import { SUBSCRIPTIONS_MAX, Subscriber } from "../../../src/redis/pubsub/subscriber.ts";
+import { Outbox } from "../../../src/redis/resp/outbox.ts";
 import { encode, times } from "../../redis/wire.ts";
 
 const MIB = 1024 * 1024;

@@ -2,10 +2,10 @@
 import { describe, expect, test } from "bun:test";
 import { silentLogger as logger } from "../../../src/base/log.ts";
 import { parseRedisAddress } from "../../../src/config/address.ts";
-import type { Client, NodeCommand } from "../../../src/redis/client.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
-import { errorReply } from "../../../src/redis/errors.ts";
+import { errorReply } from "../../../src/redis/resp/errors.ts";
 import { type Endpoint, endpointOf } from "../../../src/redis/sentinel/endpoint.ts";
+import type { Client, NodeCommand } from "../../../src/redis/session/client.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import { type Directory, groupDirectory } from "../../../src/routing/peers/directory.ts";
 import { Mesh } from "../../../src/routing/peers/mesh.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { Outbox } from "../../../src/redis/outbox.ts";
+import { Outbox } from "../../../src/redis/resp/outbox.ts";
 import { cases } from "../../support/tier.ts";
 
 const reply = fc.oneof(

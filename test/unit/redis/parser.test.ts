@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { Parser, ProtocolError } from "../../../src/redis/parser.ts";
+import { Parser, ProtocolError } from "../../../src/redis/resp/parser.ts";
 import { encode } from "../../redis/wire.ts";
 
 const LARGE = "x".repeat(20_000);

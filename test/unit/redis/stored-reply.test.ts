@@ -4,8 +4,8 @@ import fc from "fast-check";
 import { toEntry, type Write } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { bytesOf } from "../../../src/entries/value.ts";
-import { echoed } from "../../../src/redis/reply.ts";
-import { storedBulk } from "../../../src/redis/stored-reply.ts";
+import { storedBulk } from "../../../src/redis/commands/stored-reply.ts";
+import { echoed } from "../../../src/redis/resp/reply.ts";
 import { arbitraryBody } from "../../support/arbitrary-writes.ts";
 
 const replica = new Replica();

@@ -1,6 +1,6 @@
 /** Which writes a node drops after an outage. The simulator checks that it drops enough. */
 import { expect, test } from "bun:test";
-import { ConnectionOrigin } from "../../../src/redis/origin.ts";
+import { ConnectionOrigin } from "../../../src/redis/session/origin.ts";
 import { Outages } from "../../../src/routing/outages.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -1,0 +1,36 @@
+/** Decides whether a connection's command may run, and whether it needs to. */
+
+import { beyondPrefix, checkRole, checkScope } from "../../security/scope.ts";
+import { toKey } from "../commands/arguments.ts";
+import { keysOf } from "../commands/plans.ts";
+import { checkWhileSubscribed } from "../commands/pubsub.ts";
+import type { Args } from "../resp/parser.ts";
+import { type Client, type Command, type NamedCommand, notAdmitted } from "../session/client.ts";
+
+/** Throws if the client may not run or queue the command now. */
+export function admit(command: NamedCommand, args: Args, client: Client): void {
+  checkToken(command, args, client);
+  if (client.onlyListens) checkWhileSubscribed(command);
+  if (command.kind === "node") command.check?.(args, client);
+}
+
+function checkToken(command: Command, args: Args, client: Client): void {
+  if (command.needs === "nothing") return;
+  if (!client.admitted) throw notAdmitted();
+  const { token } = client;
+  if (token === undefined) return;
+  checkRole(token, command.needs);
+  if (command.needs === "admin" && token.prefix !== "") throw beyondPrefix(token);
+  // The store checks keys too. Checking here fails only this command, before any of it runs.
+  if (token.prefix !== "")
+    for (const key of keysOf(command, args)) checkScope(token, toKey(key, client));
+}
+
+/** Whether it is a read whose reply nobody can receive. */
+export function isPointless(command: Command, client: Client): boolean {
+  return (
+    client.closed &&
+    command.needs === "read" &&
+    (command.kind === "plan" || command.kind === "view")
+  );
+}

@@ -1,0 +1,83 @@
+/**
+ * Looks ahead in a connection's input for commands that can run as one Pipeline. It changes nothing
+ * about the connection, so any command can be put back and dispatched in the usual way.
+ */
+
+import { partOfTransaction } from "../commands/multi.ts";
+import { type Part, planOf } from "../commands/plans.ts";
+import { commandOf } from "../commands/table.ts";
+import type { Args, Parser } from "../resp/parser.ts";
+import type { Client, NamedCommand, NodeCommand, Plan, Queue } from "../session/client.ts";
+import { admit, isPointless } from "./admit.ts";
+import { Pipeline } from "./pipeline.ts";
+
+/**
+ * Merges a command with those that follow. `plan` is undefined for MULTI. Returns undefined, and
+ * takes no input, unless that saves a round.
+ */
+export function merge(
+  plan: Plan | undefined,
+  args: Args,
+  client: Client,
+  following: Parser,
+): Pipeline | undefined {
+  // CLIENT REPLY SKIP drops one reply, which must not include others.
+  if (following.peek() === undefined || client.muted === 1) return undefined;
+  // Together they would wait for a feature level, which plain writes do not need.
+  if (client.server.peers.isLevelPending) return undefined;
+  const pipeline = new Pipeline(args, client, following);
+  try {
+    let part = plan ?? takeTransaction(pipeline, client, following);
+    while (part !== undefined && pipeline.add(part)) part = takePart(pipeline, client, following);
+  } catch {
+    // The command fails again when its turn comes, and gets its error reply then.
+  }
+  return pipeline.close() ? pipeline : undefined;
+}
+
+function takePart(pipeline: Pipeline, client: Client, following: Parser): Part | undefined {
+  const args = pipeline.take();
+  if (args === undefined) return undefined;
+  const command = commandOf(args);
+  admit(command, args, client);
+  if (command.kind === "node") {
+    if (command.typed === "MULTI") return takeTransaction(pipeline, client, following);
+    return command.publishes && !isSubscribed(client) ? partOfMessage(command, args) : undefined;
+  }
+  const blocks = command.kind === "view" && command.blocking?.timeoutMs(args) !== undefined;
+  return blocks || isPointless(command, client) ? undefined : planOf(command, args, client);
+}
+
+/** Takes the commands after a MULTI, up to its EXEC. */
+function takeTransaction(pipeline: Pipeline, client: Client, following: Parser): Part | undefined {
+  // A watched key would become a precondition of the other commands too.
+  if (client.watched.size > 0 || isSubscribed(client)) return undefined;
+  const commands: Queue["commands"] = [];
+  for (let args = pipeline.take(); args !== undefined; args = pipeline.take()) {
+    const command = commandOf(args);
+    admit(command, args, client);
+    if (command.typed === "EXEC") {
+      const isAlone = pipeline.operations.length === 0 && following.peek() === undefined;
+      return isAlone ? undefined : partOfTransaction(commands, client);
+    }
+    if (command.kind === "node" && !command.publishes) break;
+    commands.push({ command, args });
+  }
+  return undefined;
+}
+
+/** A subscriber's own messages would overtake the replies to its earlier commands. */
+function isSubscribed({ subscriber }: Client): boolean {
+  return subscriber !== undefined && subscriber.count > 0;
+}
+
+function partOfMessage(command: NamedCommand & NodeCommand, args: Args): Part {
+  return {
+    operations: [],
+    reply(_, client) {
+      // While the writes were pending, the node may have been cut off, or the token revoked.
+      admit(command, args, client);
+      return command.run(args, client);
+    },
+  };
+}

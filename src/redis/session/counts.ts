@@ -1,0 +1,76 @@
+/** What INFO and the metrics report about the Redis port. */
+import type { Reply } from "../resp/reply.ts";
+
+/** A script can invent any number of error codes. Further ones count as ERR. */
+const CODES_MAX = 128;
+/** As in Redis, an error whose first word is longer has the code ERR. */
+const CODE_LENGTH_MAX = 31;
+const MINUS = "-".charCodeAt(0);
+/** Redis refuses a command for these reasons before it runs. */
+const REJECTIONS: ReadonlySet<string> = new Set(["OOM", "NOREPLICAS", "TRYAGAIN", "CROSSSLOT"]);
+
+/** Totals since the start, unless noted. */
+export class Counts {
+  connections = 0;
+  refused = 0;
+  commands = 0;
+  /** Key lookups by read commands that found a value (`hits`) or none (`misses`). */
+  hits = 0;
+  misses = 0;
+  receivedBytes = 0;
+  sentBytes = 0;
+  /** The number of clients currently blocked, in WAIT or on keys. */
+  blocked = 0;
+  /** The bytes currently buffered, which `pendingBytes` limits. */
+  heldBytes = 0;
+  /** The further bytes of commands that wait for earlier ones of their connection. */
+  backlogBytes = 0;
+  /** CONFIG RESETSTAT clears this and `errors`. */
+  readonly byCommand = new Map<string, Record<"calls" | "ms" | "rejected" | "failed", number>>();
+  /** Error replies by their code. */
+  readonly errors = new Map<string, number>();
+  /** INFO's totals at the last CONFIG RESETSTAT. The metrics share them, so they keep growing. */
+  atReset: Readonly<Record<string, number>> = {};
+  /** The rate of commands between the last two calls of `sample`. */
+  rate = { perSecond: 0, commands: 0, atMs: 0 };
+
+  addCalls(name: string, calls: number, ms: number): void {
+    const total = this.#totalOf(name);
+    total.calls += calls;
+    total.ms += ms;
+  }
+
+  /** Counts the reply if it is an error. `started` says whether the command counts as a call. */
+  addReply(reply: Reply, name?: string, started = true): void {
+    const code = errorCodeOf(reply);
+    if (code === undefined) return;
+    const counted = this.errors.has(code) || this.errors.size < CODES_MAX ? code : "ERR";
+    this.errors.set(counted, (this.errors.get(counted) ?? 0) + 1);
+    if (name === undefined) return;
+    const total = this.#totalOf(name);
+    total[started && !REJECTIONS.has(code) ? "failed" : "rejected"] += 1;
+    if (started && REJECTIONS.has(code)) total.calls -= 1;
+  }
+
+  sample(atMs: number): void {
+    const { commands, rate } = this;
+    const perMs = Math.max(0, commands - rate.commands) / (atMs - rate.atMs);
+    this.rate = { perSecond: Math.round(1_000 * perMs), commands, atMs };
+  }
+
+  #totalOf(name: string) {
+    let total = this.byCommand.get(name);
+    if (total === undefined) {
+      total = { calls: 0, ms: 0, rejected: 0, failed: 0 };
+      this.byCommand.set(name, total);
+    }
+    return total;
+  }
+}
+
+/** Undefined unless the reply is an error. The code is safe to use in the name of an INFO field. */
+export function errorCodeOf(reply: Reply): string | undefined {
+  if ((typeof reply === "string" ? reply.charCodeAt(0) : reply[0]) !== MINUS) return undefined;
+  const start = Buffer.from(reply.slice(1, CODE_LENGTH_MAX + 2)).toString("latin1");
+  return /^([^ \r]+) /.exec(start)?.[1]?.replace(/[^!-~]|[#:]/g, "_") ?? "ERR";
+}

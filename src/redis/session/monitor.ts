@@ -1,0 +1,45 @@
+/** Reports the commands that have run to INFO commandstats and to the connections in MONITOR. */
+
+import { Frame } from "../pubsub/mailbox.ts";
+import type { Args } from "../resp/parser.ts";
+import type { Client, NamedCommand } from "./client.ts";
+
+/** A line is cut at about this size, because escaping megabytes would block the node. */
+const SHOWN_BYTES = 16 * 1024;
+/** The index of the first argument that may be a password. */
+const SECRET_FROM: Readonly<Record<string, number>> = { AUTH: 1, HELLO: 2 };
+const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
+  const letter = '\\"nrtab'['\\"\n\r\t\x07\b'.indexOf(String.fromCharCode(byte))];
+  return `\\${letter ?? `x${byte.toString(16).padStart(2, "0")}`}`;
+});
+
+export function report(command: NamedCommand, args: Args, client: Client, ms = 0): void {
+  const { counts, monitors } = client.server;
+  counts.addCalls(command.typed, 1, ms);
+  // Redis leaves out administrative commands too. CONFIG SET may carry a password.
+  if (monitors.size > 0 && command.needs !== "admin") show(command, args, client);
+}
+
+function show(command: NamedCommand, args: Args, { server, database, address }: Client): void {
+  const origin = `${(Date.now() / 1_000).toFixed(6)} [${database} ${address}]`;
+  const frame = new Frame(Buffer.from(`+${origin}${quoted(command, args)}\r\n`), true);
+  for (const monitor of server.monitors) {
+    const { mailbox } = monitor.toSubscriber();
+    // Its token may have been revoked or replaced since.
+    if (!monitor.isAdmin) mailbox.disconnect();
+    else if (!monitor.quits) mailbox.push(frame);
+  }
+  server.channels.deliveries.limit();
+}
+
+function quoted({ typed }: NamedCommand, args: Args): string {
+  let line = "";
+  for (const [at, arg] of args.entries()) {
+    const room = SHOWN_BYTES - line.length;
+    if (room <= 0) return `${line} "... (${args.length - at} more arguments)"`;
+    const more = arg.length > room ? `... (${arg.length - room} more bytes)` : "";
+    const shown = at >= (SECRET_FROM[typed] ?? Infinity) ? "(redacted)" : arg.slice(0, room) + more;
+    line += ` "${shown.replace(/[^ -~]|["\\]/g, (byte) => ESCAPES[byte.charCodeAt(0)] ?? "")}"`;
+  }
+  return line;
+}

@@ -1,0 +1,158 @@
+/**
+ * HyperLogLogs in Redis's format, which the opening comment of its src/hyperloglog.c specifies.
+ * A header has "HYLL", the encoding, three unused bytes and a cached count. The registers follow:
+ *
+ * | encoding | registers |
+ * |---|---|
+ * | 0, dense | six bits each, lowest bit first |
+ * | 1, sparse | runs of n + 1: `00nnnnnn` or `01nnnnnn nnnnnnnn` of zeros, `1vvvvvnn` of v + 1 |
+ */
+import { madeProgress } from "../../base/progress.ts";
+import type { Work } from "../../engine/work.ts";
+import { ReplyError } from "../resp/reply.ts";
+import { type Bytes, byteAt } from "./bitmap.ts";
+
+const INDEX_BITS = 14;
+const RANK_BITS = 64 - INDEX_BITS;
+const REGISTERS = 2 ** INDEX_BITS;
+const HEADER = { encodingAt: 4, staleAt: 15, bytes: 16 };
+/** The highest bit of the cached count. */
+const STALE = 0x80;
+const DENSE_BYTES = HEADER.bytes + (6 * REGISTERS) / 8;
+/** The size is Redis's default for `hll-sparse-max-bytes`. */
+const SPARSE_MAX = { bytes: 3_000, rank: 32 };
+const HASH_SEED = 0xadc83b19n;
+const CORRUPTED = "INVALIDOBJ Corrupted HLL object detected";
+
+/** An element's register, and the position of the lowest 1 in the rest of its MurmurHash64A. */
+export function placeOf(element: string): [index: number, rank: number] {
+  madeProgress();
+  const hash = Bun.hash.murmur64v2(Buffer.from(element, "latin1"), HASH_SEED);
+  let rank = 1;
+  for (
+    let rest = Number(hash >> BigInt(INDEX_BITS));
+    rest % 2 === 0 && rank <= RANK_BITS;
+    rest /= 2
+  )
+    rank++;
+  return [Number(BigInt.asUintN(INDEX_BITS, hash)), rank];
+}
+
+/** Throws unless the header is that of a HyperLogLog. */
+export function isDense(bytes: Bytes): boolean {
+  const start = bytes.slice(0, HEADER.encodingAt + 1).toString();
+  if (start === "HYLL\0" && bytes.length === DENSE_BYTES) return true;
+  if (start === "HYLL\x01" && bytes.length >= HEADER.bytes) return false;
+  throw new ReplyError("WRONGTYPE Key is not a valid HyperLogLog string value.");
+}
+
+export function denseRank(bytes: Bytes, index: number): number {
+  const at = HEADER.bytes + ((6 * index) >> 3);
+  return ((byteAt(bytes, at) | (byteAt(bytes, at + 1) << 8)) >> ((6 * index) & 7)) & 63;
+}
+
+export function setDenseRank(bytes: Buffer, index: number, rank: number): void {
+  const at = HEADER.bytes + ((6 * index) >> 3);
+  const flipped = (denseRank(bytes, index) ^ rank) << ((6 * index) & 7);
+  bytes[at] = byteAt(bytes, at) ^ flipped;
+  if (flipped > 0xff) bytes[at + 1] = byteAt(bytes, at + 1) ^ (flipped >> 8);
+  bytes[HEADER.staleAt] = STALE;
+}
+
+/** Commands run one at a time, and allocating these would take longer than most of them. */
+const RANKS = new Uint8Array(REGISTERS);
+const ENCODED = Buffer.alloc(DENSE_BYTES);
+
+/** Decoded registers. Only the latest instance may be used. */
+export class Registers {
+  isChanged = false;
+  #isDense = false;
+  readonly #ranks = RANKS.fill(0);
+  readonly #work: Work;
+
+  constructor(work: Work) {
+    this.#work = work;
+  }
+
+  raise(index: number, rank: number): void {
+    if (rank <= (this.#ranks[index] as number)) return;
+    this.#ranks[index] = rank;
+    this.#isDense ||= rank > SPARSE_MAX.rank;
+    this.isChanged = true;
+  }
+
+  merge(bytes: Bytes | undefined): void {
+    this.#work.scanned(DENSE_BYTES);
+    if (bytes === undefined) return;
+    let index = 0;
+    if (isDense(bytes)) {
+      this.#isDense = true;
+      for (; index < REGISTERS; index++) this.raise(index, denseRank(bytes, index));
+      return;
+    }
+    let at = HEADER.bytes;
+    while (at < bytes.length && index < REGISTERS) {
+      const code = byteAt(bytes, at++);
+      if (code < 0x40) index += code + 1;
+      else if (code < 0x80) index += ((code & 63) << 8) + byteAt(bytes, at++) + 1;
+      else for (let left = code & 3; left >= 0; left--) this.raise(index++, ((code >> 2) & 31) + 1);
+    }
+    if (at !== bytes.length || index !== REGISTERS) throw new ReplyError(CORRUPTED);
+  }
+
+  /** Returns a byte string without a cached count. */
+  encode(): string {
+    const ranks = this.#ranks;
+    ENCODED.write("HYLL\x01");
+    ENCODED[HEADER.staleAt] = STALE;
+    let at = HEADER.bytes;
+    for (let index = 0; index < REGISTERS && !this.#isDense; ) {
+      const start = index++;
+      const rank = ranks[start] as number;
+      const end = rank === 0 ? REGISTERS : Math.min(REGISTERS, start + 4);
+      while (index < end && ranks[index] === rank) index++;
+      const repeats = index - start - 1;
+      if (repeats >= 64) ENCODED[at++] = 0x40 | (repeats >> 8);
+      ENCODED[at++] = rank === 0 ? repeats : 0x80 | ((rank - 1) << 2) | repeats;
+      this.#isDense = at > SPARSE_MAX.bytes;
+    }
+    if (!this.#isDense) return ENCODED.toString("latin1", 0, at);
+    ENCODED[HEADER.encodingAt] = 0;
+    for (let index = 0; index < REGISTERS; index++)
+      setDenseRank(ENCODED, index, ranks[index] as number);
+    return ENCODED.toString("latin1");
+  }
+
+  /**
+   * Algorithm 6 of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"
+   * (arXiv:1702.01284), which Redis also uses.
+   */
+  estimate(): bigint {
+    const counts = new Uint32Array(64);
+    for (let index = 0; index < REGISTERS; index++)
+      (counts[this.#ranks[index] as number] as number)++;
+    const share = (rank: number) => (counts[rank] as number) / REGISTERS;
+    let sum = tau(1 - share(RANK_BITS + 1));
+    for (let rank = RANK_BITS; rank > 0; rank--) sum = (sum + share(rank)) / 2;
+    const count = ((Math.LOG2E / 2) * REGISTERS) / (sum + sigma(share(0)));
+    if (count >= 2 ** 63) throw new ReplyError(CORRUPTED);
+    return BigInt(Math.round(count));
+  }
+}
+
+/** Later terms of the two series are below the precision of a double. */
+const TERMS = 32;
+
+/** x + Σ x^(2^k) · 2^(k−1), which corrects for empty registers. */
+function sigma(x: number): number {
+  let sum = x;
+  for (let k = 1, power = x * x; k <= TERMS; k++, power *= power) sum += power * 2 ** (k - 1);
+  return sum;
+}
+
+/** (1 − x − Σ (1 − x^(2^−k))² · 2^−k) / 3, which corrects for saturated registers. */
+function tau(x: number): number {
+  let sum = 1 - x;
+  for (let k = 1; k <= TERMS; k++) sum -= (1 - x ** (2 ** -k)) ** 2 / 2 ** k;
+  return sum / 3;
+}
