@@ -36,8 +36,7 @@ function library(name, path) {
 /** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
 const PURE_BASE =
   "^src/base/(databases|arrays|codec|collection-types|deadline-heap|invariant|errors|hash|utf8|" +
-  "binary-keys|packed-keys|largest-item|block-list|bytes|" +
-  "progress|value-bytes)\\.ts$";
+  "binary-keys|packed-keys|block-list|bytes|progress|value-bytes)\\.ts$";
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
 const PURE_REPLICATION =
@@ -52,15 +51,17 @@ const PURE_REPLICATION =
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
 
-const CORE = ["api", "entries", "base"];
+const CORE = ["api", "entries", "scheduling", "memory", "base"];
 
 /** The other folders that each of these may import. `outside` adds packages and runtime modules. */
 const LAYERS = {
   base: { to: [], outside: true },
-  config: { to: ["base"], outside: true },
+  scheduling: { to: ["base"] },
+  net: { to: ["scheduling", "base"], outside: true },
+  memory: { to: ["net", "scheduling", "base"], outside: true },
   links: { to: CORE },
   watching: { to: CORE },
-  storage: { to: CORE, outside: true },
+  storage: { to: ["net", ...CORE], outside: true },
   controller: { to: CORE },
   replication: { to: ["links", "watching", ...CORE] },
   routing: { to: ["replication", "engine", "links", ...CORE] },
@@ -136,6 +137,12 @@ module.exports = {
       }),
     ),
     ...only({
+      name: "config-only-parses",
+      comment: "src/config may import only base, and the rules that settings share with requests",
+      from: { path: inside("config") },
+      to: [inside("config", "base"), "^src/api/(default-quorum|event-flags)\\.ts$", ...OUTSIDE],
+    }),
+    ...only({
       name: "entries-are-pure",
       comment: "src/entries holds a replica's in-memory data and may import only PURE_BASE",
       from: { path: inside("entries") },
@@ -150,7 +157,6 @@ module.exports = {
         PURE_BASE,
         // The slow log formats its times, and the schema of an event lists its types.
         "^src/base/(words|log-events)\\.ts$",
-        "^src/base/default-quorum\\.ts$",
         "^node_modules/@sinclair/typebox/",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
@@ -162,7 +168,7 @@ module.exports = {
       to: [
         inside("engine", "api", "entries"),
         PURE_BASE,
-        "^src/base/(event-flags|json-text|long-double|same-json)\\.ts$",
+        "^src/base/(json-text|long-double|same-json)\\.ts$",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
     }),
@@ -170,22 +176,22 @@ module.exports = {
       name: "rules-of-replication-are-pure",
       comment: "the files of PURE_REPLICATION do no I/O: they import each other, entries and api",
       from: { path: PURE_REPLICATION },
-      to: [PURE_REPLICATION, inside("entries", "api"), PURE_BASE],
+      to: [PURE_REPLICATION, inside("entries", "api"), PURE_BASE, "^src/memory/largest-item"],
     }),
     ...only({
       name: "transport-implements-ports",
-      comment: "src/transport may import only api, entries, base and types from links",
+      comment: "src/transport may import only CORE, net and types from links",
       from: { path: inside("transport") },
-      to: [inside("transport", "api", "entries", "base"), ...OUTSIDE],
+      to: [inside("transport", "net", ...CORE), ...OUTSIDE],
       toTypes: [inside("links")],
     }),
     ...only({
       name: "security-is-protocol-independent",
       comment:
-        "src/security serves both HTTP and Redis, and may import only api, base and key names",
+        "src/security serves both HTTP and Redis, and may import only api, net, base and key names",
       from: { path: inside("security") },
       to: [
-        inside("security", "api", "base"),
+        inside("security", "api", "net", "base"),
         // A token's prefix applies to a key's name in every database.
         "^src/entries/(databases|internal-keys)\\.ts$",
         ...OUTSIDE,
@@ -196,7 +202,7 @@ module.exports = {
       comment: "src/redis must use the services of src/api, not their implementations",
       from: { path: inside("redis") },
       to: [
-        inside("redis", "engine/operations", "engine/types", "security", "api", "entries", "base"),
+        inside("redis", "engine/operations", "engine/types", "security", "net", ...CORE),
         // Scripts and the commands on collections are functions over the view.
         "^src/engine/(view|work|key-events|legacy/old-features)\\.ts$",
         ...OUTSIDE,
@@ -207,7 +213,7 @@ module.exports = {
       comment: "src/http must use the services of src/api, not their implementations",
       from: { path: inside("http") },
       to: [
-        inside("http", "diagnosis", "engine/operations", "security", "api", "entries", "base"),
+        inside("http", "diagnosis", "engine/operations", "security", "net", ...CORE),
         // The address of a new member is parsed like those in MEMBERS.
         "^src/config/(address|setting)\\.ts$",
         // The files of the console that it serves as they are.
@@ -248,7 +254,7 @@ module.exports = {
       comment: "src/cli and src/lab reach nodes over HTTP and must not import server code",
       from: { path: inside("cli", "lab") },
       to: [
-        inside("cli", "lab", "diagnosis", "client", "base", "config"),
+        inside("cli", "lab", "diagnosis", "client", "net", "base", "config"),
         // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.

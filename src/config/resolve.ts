@@ -1,7 +1,7 @@
 /** Computes the settings that depend on others, and runs the checks that involve several. */
 
 import { join, resolve } from "node:path";
-import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "../base/default-quorum.ts";
+import { DEFAULT_WRITE_QUORUM, defaultWriteQuorum } from "../api/default-quorum.ts";
 import { formatDuration } from "../base/duration.ts";
 import { isLoopback, isSamePlace } from "../base/loopback.ts";
 import { defaultAddress } from "./address.ts";

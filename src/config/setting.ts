@@ -1,8 +1,8 @@
 /** Parsers for single values, shared by the settings table and the command options. */
 
+import { EVENT_FLAGS, parseEventFlags } from "../api/event-flags.ts";
 import { formatBytes, readBytes } from "../base/bytes.ts";
 import { durationMs, formatDuration, readDuration } from "../base/duration.ts";
-import { EVENT_FLAGS, parseEventFlags } from "../base/event-flags.ts";
 
 /** An invalid setting. The one-line message names the variable, its value and what was expected. */
 export class SettingError extends Error {

@@ -1,7 +1,8 @@
 /** Collects keyspace events, and holds them until their commit; see redis/pubsub/DESIGN.md. */
+
+import { expandEventFlags } from "../api/event-flags.ts";
 import type { Operation } from "../api/operations.ts";
 import type { Proposer } from "../api/proposer.ts";
-import { expandEventFlags } from "../base/event-flags.ts";
 import type { Write } from "../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
 import type { ByKey } from "./by-key.ts";

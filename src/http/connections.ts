@@ -15,16 +15,16 @@
 
 import type { Server } from "bun";
 import { type KvError, refusal } from "../base/errors.ts";
-import type { Listeners } from "../base/listeners.ts";
 import type { Logger } from "../base/log.ts";
 import { hostAndPort, withoutMapping } from "../base/loopback.ts";
+import type { Listeners } from "../net/listeners.ts";
 import {
   CLIENT_FILES,
   countOpenFiles,
   FILES_MAX,
   FIRST_RESERVED,
   holdSpareFiles,
-} from "../base/open-files.ts";
+} from "../net/open-files.ts";
 import { ReservedFiles } from "./reserved-files.ts";
 import { errorAnswer } from "./response/answers.ts";
 

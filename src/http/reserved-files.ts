@@ -3,7 +3,7 @@
  * accepts every connection and has no API to close these, so this file calls Linux's C library.
  */
 import { dlopen } from "bun:ffi";
-import { FILES_MAX, FIRST_RESERVED } from "../base/open-files.ts";
+import { FILES_MAX, FIRST_RESERVED } from "../net/open-files.ts";
 
 const SHUT_RDWR = 2;
 /** More requests than this between two sweeps push out the oldest ports. */

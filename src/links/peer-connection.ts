@@ -10,10 +10,10 @@ import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../ap
 import { LOADING, REFUSED } from "../api/protocol.ts";
 import { minOf } from "../base/arrays.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
-import { LargestItem } from "../base/largest-item.ts";
 import type { Logger } from "../base/log.ts";
-import { LongWork } from "../base/long-work.ts";
 import type { Random } from "../base/random.ts";
+import { LargestItem } from "../memory/largest-item.ts";
+import { LongWork } from "../scheduling/long-work.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
 import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";

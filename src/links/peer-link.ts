@@ -6,7 +6,7 @@
 import type { DiskStatus } from "../api/disk.ts";
 import type { AnswerMessage, DialerMessage, HelloMessage } from "../api/messages.ts";
 import type { Cancel } from "../base/clock.ts";
-import { LongWork } from "../base/long-work.ts";
+import { LongWork } from "../scheduling/long-work.ts";
 import type { LinkPool, PooledConnection, Subscriber } from "./link-pool.ts";
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS, SILENCE_MAX_MS } from "./peer-connection.ts";
 

@@ -3,7 +3,7 @@
  * store from a node that no longer receives writes, so the node has to end the watch.
  */
 import { KvError } from "../base/errors.ts";
-import { LongWork, ownClockOf } from "../base/long-work.ts";
+import { LongWork, ownClockOf } from "../scheduling/long-work.ts";
 import type { GroupView } from "./election/hosts.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 

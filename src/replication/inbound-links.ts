@@ -7,12 +7,12 @@
 import type { DiskStatus } from "../api/disk.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { type HelloMessage, isAnswer, type PeerMessage } from "../api/messages.ts";
-import { LongWork } from "../base/long-work.ts";
 import { isSamePlace } from "../base/loopback.ts";
 import { type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
 import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../links/network.ts";
 import type { ConnectionParts } from "../links/peer-connection.ts";
+import { LongWork } from "../scheduling/long-work.ts";
 import type { Group } from "./group.ts";
 
 /** The messages that follow the handshake. */

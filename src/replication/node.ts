@@ -20,14 +20,14 @@ import {
 import { type Cancel, type Clock, poll } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
-import { LongWork, ownClockOf } from "../base/long-work.ts";
 import { randomId } from "../base/random.ts";
-import { Scheduler } from "../base/scheduler.ts";
 import { Builds, instanceOf } from "../links/builds.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { LinkRefusals } from "../links/refusals.ts";
+import { LongWork, ownClockOf } from "../scheduling/long-work.ts";
+import { Scheduler } from "../scheduling/scheduler.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
 import { Group } from "./group.ts";

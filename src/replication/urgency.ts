@@ -4,9 +4,9 @@
  */
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Clock } from "../base/clock.ts";
-import { LongWork } from "../base/long-work.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { Link } from "../links/network.ts";
+import { LongWork } from "../scheduling/long-work.ts";
 import type { Group } from "./group.ts";
 
 /** A healthy peer is heard every 500 ms. */

@@ -2,10 +2,10 @@
 import { commonPrefixOf, type ListedEntry, prefixEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import { PAST_ALL_KEYS } from "../base/binary-keys.ts";
-import { type SliceClock, TimeSlice } from "../base/time-slice.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
+import { type SliceClock, TimeSlice } from "../scheduling/time-slice.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
 
 /** A page ends early once its entries have this many UTF-16 units. It could have billions. */

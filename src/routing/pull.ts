@@ -11,14 +11,14 @@ import type { ForwardPort, Sent } from "../api/forward-port.ts";
 import { partitionIn } from "../api/placement.ts";
 import { type Clock, delay } from "../base/clock.ts";
 import { KvError, refusal } from "../base/errors.ts";
-import { sharedClockOf } from "../base/long-work.ts";
 import { withoutHttps } from "../base/loopback.ts";
-import { TimeSlice } from "../base/time-slice.ts";
 import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { toJson } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
+import { sharedClockOf } from "../scheduling/long-work.ts";
+import { TimeSlice } from "../scheduling/time-slice.ts";
 
 const POLL_INTERVAL_MS = 20;
 

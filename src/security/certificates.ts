@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import type { Logger } from "../base/log.ts";
-import { TRUST_INTERMEDIATES } from "../base/tls-failure.ts";
+import { TRUST_INTERMEDIATES } from "../net/tls-failure.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 
 const HOUR_MS = 3_600_000;

@@ -4,11 +4,11 @@ import { randomUUID } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import { PEER_PATH } from "../api/forward-port.ts";
-import { type Connect, DialError, type Dialer, overTls, whyClosed } from "../base/dial.ts";
-import { HttpConnection, headerIn, requestTo, signRequests } from "../base/http-connection.ts";
 import type { Logger } from "../base/log.ts";
 import { hostnameOf } from "../base/loopback.ts";
-import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../base/tls-failure.ts";
+import { type Connect, DialError, type Dialer, overTls, whyClosed } from "../net/dial.ts";
+import { HttpConnection, headerIn, requestTo, signRequests } from "../net/http-connection.ts";
+import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../net/tls-failure.ts";
 import type { TlsMaterial } from "./certificates.ts";
 import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
 

@@ -2,9 +2,9 @@
 
 import type { KvService } from "../api/service.ts";
 import type { Logger } from "../base/log.ts";
-import { CLIENT_FILES } from "../base/open-files.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { EVENT_FLAGS_KEY } from "../engine/key-events.ts";
+import { CLIENT_FILES } from "../net/open-files.ts";
 import { createInterpreter } from "../redis/interpreter/interpreter.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
 import { Notifier } from "../redis/pubsub/notifier.ts";

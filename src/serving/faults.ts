@@ -1,6 +1,6 @@
 /** Injects faults into a process's connections to other nodes; see api/link-rules.ts. */
 import type { OnLinkRules } from "../api/link-rules.ts";
-import { takeDetour } from "../base/dial.ts";
+import { takeDetour } from "../net/dial.ts";
 import { createDetour } from "../transport/detour.ts";
 import { LinkFaults } from "../transport/link-faults.ts";
 

@@ -6,11 +6,11 @@
 import { type Storage, StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
-import { residentBytes } from "../base/open-files.ts";
-import { SLICE_MS } from "../base/time-slice.ts";
-import { UnusedMemory } from "../base/unused-memory.ts";
-import type { YoungGarbage } from "../base/young-garbage.ts";
+import { UnusedMemory } from "../memory/unused-memory.ts";
+import type { YoungGarbage } from "../memory/young-garbage.ts";
+import { residentBytes } from "../net/open-files.ts";
 import type { Node } from "../replication/node.ts";
+import { SLICE_MS } from "../scheduling/time-slice.ts";
 
 const CHECK_EVERY_MS = 1_000;
 /** Data that changes by more than this share between two checks has not settled. */

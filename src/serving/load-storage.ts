@@ -2,9 +2,9 @@
 import type { Storage, StoredGroup } from "../api/storage.ts";
 import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
-import { TimeSlice } from "../base/time-slice.ts";
-import type { YoungGarbage } from "../base/young-garbage.ts";
+import type { YoungGarbage } from "../memory/young-garbage.ts";
 import { loadInSteps } from "../replication/holding.ts";
+import { TimeSlice } from "../scheduling/time-slice.ts";
 import { storedBytes } from "../storage/data-directory.ts";
 import { createMemoryStorage } from "../storage/memory.ts";
 import { openSqliteStorage, openSqliteStorageInSteps } from "../storage/sqlite.ts";

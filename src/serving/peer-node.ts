@@ -6,23 +6,22 @@ import { FORWARD_MARGIN_MS } from "../api/forward-port.ts";
 import type { KvService } from "../api/service.ts";
 import { SlowLog } from "../api/slow-log.ts";
 import { sharpenSleeps, systemClock } from "../base/clock.ts";
-import { residentBytes } from "../base/open-files.ts";
 import { useMemoryCheck } from "../base/progress.ts";
 import { systemRandom } from "../base/random.ts";
-import { ResidentLimit } from "../base/resident-limit.ts";
-import { Scheduler } from "../base/scheduler.ts";
-import {
-  BUSY_MS_GARBAGE_BYTES,
-  MESSAGE_GARBAGE_BYTES,
-  REQUEST_GARBAGE_BYTES,
-  YoungGarbage,
-} from "../base/young-garbage.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { createEngine } from "../engine/engine.ts";
 import { createApp } from "../http/app.ts";
 import { Metrics } from "../http/metrics/metrics.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
+import { ResidentLimit } from "../memory/resident-limit.ts";
+import {
+  BUSY_MS_GARBAGE_BYTES,
+  MESSAGE_GARBAGE_BYTES,
+  REQUEST_GARBAGE_BYTES,
+  YoungGarbage,
+} from "../memory/young-garbage.ts";
+import { residentBytes } from "../net/open-files.ts";
 import { RedisListener } from "../redis/connection/listener.ts";
 import type { Node, NodeParts } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
@@ -30,6 +29,7 @@ import { Callee } from "../routing/calls/callee.ts";
 import { PacedCalls } from "../routing/calls/paced-calls.ts";
 import type { Directory } from "../routing/peers/directory.ts";
 import { Mesh } from "../routing/peers/mesh.ts";
+import { Scheduler } from "../scheduling/scheduler.ts";
 import { filesIn } from "../storage/draft-file.ts";
 import type { LinkFaults } from "../transport/link-faults.ts";
 import {

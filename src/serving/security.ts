@@ -1,11 +1,11 @@
 /** Sets up a process's TLS, tokens and peer secret from its settings. */
 import { systemClock as clock } from "../base/clock.ts";
-import { useDialer } from "../base/dial.ts";
 import type { Logger } from "../base/log.ts";
-import { sharedClockOf } from "../base/long-work.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import { securityWarnings } from "../config/security.ts";
 import type { CommonSettings } from "../config/settings.ts";
+import { useDialer } from "../net/dial.ts";
+import { sharedClockOf } from "../scheduling/long-work.ts";
 import type { Access } from "../security/access.ts";
 import { AuthFailures } from "../security/auth-failures.ts";
 import { Certificates } from "../security/certificates.ts";

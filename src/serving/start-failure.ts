@@ -4,8 +4,8 @@
  */
 import { StorageError } from "../api/storage.ts";
 import { CommandError, EXIT } from "../base/exit-code.ts";
-import { PortError } from "../base/listeners.ts";
 import { ClusterSettingError } from "../controller/identity.ts";
+import { PortError } from "../net/listeners.ts";
 import { CertificateDateError, CertificateError } from "../security/certificates.ts";
 import { OtherClusterError } from "../worker/other-cluster.ts";
 

@@ -5,7 +5,7 @@
  */
 import { ptr } from "bun:ffi";
 import { closeSync, constants, fdatasyncSync, ftruncateSync, writeSync } from "node:fs";
-import { openFile } from "../base/open-files.ts";
+import { openFile } from "../net/open-files.ts";
 import { own } from "./drive.ts";
 
 /** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */

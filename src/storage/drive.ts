@@ -6,8 +6,8 @@
 
 import { dlopen } from "bun:ffi";
 import { closeSync, fsyncSync, writeSync } from "node:fs";
-import { openFile } from "../base/open-files.ts";
 import { madeProgress, STEP_BYTES } from "../base/progress.ts";
+import { openFile } from "../net/open-files.ts";
 
 /** Whether fsync alone is not enough on this system. */
 export const FLUSHES_DRIVE = process.platform === "darwin";

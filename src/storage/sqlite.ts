@@ -11,8 +11,8 @@ import {
   StorageError,
   type StoredGroup,
 } from "../api/storage.ts";
-import { runAtOnce } from "../base/time-slice.ts";
 import type { Entry } from "../entries/entry.ts";
+import { runAtOnce } from "../scheduling/time-slice.ts";
 import { passesCheck } from "./check-thread.ts";
 import { Compaction, type CompactionLimits } from "./compaction.ts";
 import { openDataDirectory, replaceDatabase } from "./data-directory.ts";

@@ -4,7 +4,7 @@
  * waits as it would on a real network.
  */
 import { createServer, type Socket as TcpSocket } from "node:net";
-import { connectTo, type Detour } from "../base/dial.ts";
+import { connectTo, type Detour } from "../net/dial.ts";
 import type { LinkFaults } from "./link-faults.ts";
 import type { Socket } from "./socket.ts";
 

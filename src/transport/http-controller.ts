@@ -2,12 +2,12 @@
 
 import type { Heartbeat, HeartbeatAnswer, ListedController } from "../api/heartbeat.ts";
 import { systemClock } from "../base/clock.ts";
-import { DialError, whyClosed } from "../base/dial.ts";
 import { errorIn } from "../base/errors.ts";
-import { requestTo } from "../base/http-connection.ts";
-import { HttpPool } from "../base/http-pool.ts";
 import { tryParse } from "../base/json-text.ts";
-import { ownClockOf } from "../base/long-work.ts";
+import { DialError, whyClosed } from "../net/dial.ts";
+import { requestTo } from "../net/http-connection.ts";
+import { HttpPool } from "../net/http-pool.ts";
+import { ownClockOf } from "../scheduling/long-work.ts";
 
 export interface HttpControllerOptions {
   /** The controller's URL, without a trailing slash. */

@@ -1,9 +1,9 @@
 /** Reads another node's `GET /dump` as it arrives, because it may hold millions of keys. */
 import type { Sent } from "../api/forward-port.ts";
 import { keyIn } from "../base/binary-keys.ts";
-import { streamFrom } from "../base/http-stream.ts";
 import { endOfCompleteMembers, memberTexts } from "../base/json-text.ts";
 import type { Entry } from "../entries/entry.ts";
+import { streamFrom } from "../net/http-stream.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { within } from "./http-watch.ts";
 

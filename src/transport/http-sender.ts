@@ -2,8 +2,8 @@
 
 import { forwardedBy, type Sent } from "../api/forward-port.ts";
 import { errorIn, refusal } from "../base/errors.ts";
-import { type HttpRequest, requestTo } from "../base/http-connection.ts";
-import { HttpPool } from "../base/http-pool.ts";
+import { type HttpRequest, requestTo } from "../net/http-connection.ts";
+import { HttpPool } from "../net/http-pool.ts";
 
 export interface HttpSenderOptions {
   readonly nodeId: string;

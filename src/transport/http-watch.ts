@@ -2,11 +2,11 @@
 
 import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "../api/watch.ts";
 import { systemClock } from "../base/clock.ts";
-import { streamFrom } from "../base/http-stream.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
-import { sharedClockOf } from "../base/long-work.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ReadEntry } from "../entries/reading.ts";
+import { streamFrom } from "../net/http-stream.ts";
+import { sharedClockOf } from "../scheduling/long-work.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { readEntry } from "./read-entry.ts";
 

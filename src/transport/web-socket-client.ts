@@ -9,7 +9,7 @@ import { hash, randomBytes } from "node:crypto";
 import type { Socket as TcpSocket } from "node:net";
 import { PEER_PATH } from "../api/forward-port.ts";
 import { LOADING } from "../api/protocol.ts";
-import { headerIn, requestTo, writeRequest } from "../base/http-connection.ts";
+import { headerIn, requestTo, writeRequest } from "../net/http-connection.ts";
 import { LARGE_FRAME_BYTES, PieceWriter } from "./piece-writer.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 

@@ -16,7 +16,6 @@
  */
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { WatchOptions } from "../api/watch.ts";
-import type { Scheduler } from "../base/scheduler.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -25,6 +24,7 @@ import type { ReadEntry } from "../entries/reading.ts";
 import { Recent } from "../entries/recent.ts";
 import type { Replica } from "../entries/replica.ts";
 import { isCollection } from "../entries/value.ts";
+import type { Scheduler } from "../scheduling/scheduler.ts";
 import { GroupWatch, type Page, type Scanner, type Feed as WatchedFeed } from "./group-watch.ts";
 import { formatToken } from "./token.ts";
 import { Watches } from "./watches.ts";

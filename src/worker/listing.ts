@@ -11,7 +11,6 @@ import type { ListPage } from "../api/service.ts";
 import type { PartitionGeneration } from "../api/status.ts";
 import { type Clock, delay } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
-import { sharedClockOf } from "../base/long-work.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
 import type { ReadEntry } from "../entries/reading.ts";
@@ -19,6 +18,7 @@ import type { ListOptions } from "../entries/replica.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage, type Walk } from "../routing/list-page.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";
+import { sharedClockOf } from "../scheduling/long-work.ts";
 import { firstFew } from "./refusals.ts";
 
 /** The pause before the workers are queried again. */

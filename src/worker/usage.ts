@@ -2,9 +2,9 @@
 
 import type { UsagePage, UsageStep } from "../api/prefixes.ts";
 import { delay } from "../base/clock.ts";
-import { sharedClockOf } from "../base/long-work.ts";
 import type { Node } from "../replication/node.ts";
 import { usagePage } from "../routing/prefixes/usage-page.ts";
+import { sharedClockOf } from "../scheduling/long-work.ts";
 import { type ListingOptions, noPrimariesError, PAUSE_MS } from "./listing.ts";
 
 export interface UsageReader extends Omit<ListingOptions, "here" | "partitions"> {

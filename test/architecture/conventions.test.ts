@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
+import { RUNTIME_ENVIRONMENT } from "../../src/lab/cluster/runtime-environment.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 const COLUMNS = 100;

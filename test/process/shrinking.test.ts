@@ -2,7 +2,7 @@
 import { afterEach, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { RUNTIME_ENVIRONMENT } from "../../src/base/runtime-environment.ts";
+import { RUNTIME_ENVIRONMENT } from "../../src/lab/cluster/runtime-environment.ts";
 import { storedBytes } from "../../src/storage/data-directory.ts";
 import { freePorts } from "../support/free-port.ts";
 import {

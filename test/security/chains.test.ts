@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connectTo } from "../../src/base/dial.ts";
 import { silentLogger as logger } from "../../src/base/log.ts";
 import { ClientTransport } from "../../src/cli/nodes/transport.ts";
+import { connectTo } from "../../src/net/dial.ts";
 import { Certificates } from "../../src/security/certificates.ts";
 import { SecureDialler } from "../../src/security/secure-dialler.ts";
 import { Credentials } from "../support/credentials.ts";

@@ -4,7 +4,7 @@
  * frequent faults find more bugs than a little of everything.
  */
 
-import { defaultWriteQuorum } from "../../src/base/default-quorum.ts";
+import { defaultWriteQuorum } from "../../src/api/default-quorum.ts";
 import type { Random } from "../../src/base/random.ts";
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { between, chance, createStream, logUniform, pick } from "./draw.ts";

@@ -1,5 +1,5 @@
 /** A clock for tests of time slices: work spends its time, and the test runs its turns. */
-import type { SliceClock } from "../../src/base/time-slice.ts";
+import type { SliceClock } from "../../src/scheduling/time-slice.ts";
 
 export class TurnClock implements SliceClock {
   #nowMs = 0;

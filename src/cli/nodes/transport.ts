@@ -1,7 +1,8 @@
 /** Sends this process's HTTP requests with its token and TLS settings. */
-import { speaksTls } from "../../base/dial.ts";
-import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../base/tls-failure.ts";
+
 import type { FetchOptions } from "../../client/exchange.ts";
+import { speaksTls } from "../../net/dial.ts";
+import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../net/tls-failure.ts";
 import { NeverSentError, UntrustedError } from "./errors.ts";
 
 export interface Transport {

@@ -4,7 +4,7 @@
  */
 import type { MemberChange, MemberList } from "../../api/members.ts";
 import { errorIn, KvError, refusal } from "../../base/errors.ts";
-import { onBehalfOf } from "../../base/http-relay.ts";
+import { onBehalfOf } from "../../net/http-relay.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOf } from "../request/path.ts";
 import { jsonOf } from "../response/answers.ts";

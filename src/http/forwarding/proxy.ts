@@ -1,10 +1,10 @@
 /** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
 import { FORMAT_HEADER } from "../../api/backup.ts";
 import { systemClock } from "../../base/clock.ts";
-import { DialBackoff, tlsFor } from "../../base/dial.ts";
 import { KvError, refusal } from "../../base/errors.ts";
-import { relay } from "../../base/http-relay.ts";
-import { sharedClockOf } from "../../base/long-work.ts";
+import { DialBackoff, tlsFor } from "../../net/dial.ts";
+import { relay } from "../../net/http-relay.ts";
+import { sharedClockOf } from "../../scheduling/long-work.ts";
 import { holding, NO_STORE } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;

@@ -3,10 +3,10 @@
 import { FORWARDED_HEADER, forwardedBy } from "../../api/forward-port.ts";
 import { inDatabase } from "../../base/databases.ts";
 import { KvError, refusal } from "../../base/errors.ts";
-import { requestTo } from "../../base/http-connection.ts";
-import { HttpPool } from "../../base/http-pool.ts";
 import { memberTexts } from "../../base/json-text.ts";
 import { valueIn } from "../../entries/value.ts";
+import { requestTo } from "../../net/http-connection.ts";
+import { HttpPool } from "../../net/http-pool.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOfKey } from "../request/path.ts";
 import { databaseIn, queryOf } from "../request/query.ts";

@@ -3,7 +3,7 @@
 import type { StallStatus } from "../../api/status.ts";
 import type { EventCounts } from "../../base/log.ts";
 import { type EventSource, eventsOf } from "../../base/log-events.ts";
-import { heapBytes, residentBytes } from "../../base/open-files.ts";
+import { heapBytes, residentBytes } from "../../net/open-files.ts";
 import type { RequestCounts } from "./requests.ts";
 import type { MetricTable } from "./table.ts";
 

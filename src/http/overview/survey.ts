@@ -6,11 +6,11 @@ import type {
   StatusAnswer,
   WorkerStatus,
 } from "../../api/status.ts";
-import { onBehalfOf } from "../../base/http-relay.ts";
 import { clusterOverview } from "../../diagnosis/cluster-overview.ts";
 import { groupOf, type Member } from "../../diagnosis/group.ts";
 import { groupOverview } from "../../diagnosis/group-overview.ts";
 import { type Report, surveyGroup, surveyWorkers } from "../../diagnosis/survey.ts";
+import { onBehalfOf } from "../../net/http-relay.ts";
 import { createProxy, nodeAt } from "../forwarding/proxy.ts";
 
 /** A slower node counts as silent, so that it does not hold up the picture of the others. */

@@ -5,7 +5,7 @@
 import { replyBytesOf } from "../../api/transaction.ts";
 import { type Clock, systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
-import { ownClockOf } from "../../base/long-work.ts";
+import { ownClockOf } from "../../scheduling/long-work.ts";
 import { errorAnswer, heldBytesOf, READS, STREAMED } from "./answers.ts";
 
 export const ROOM_WAIT_MS_MAX = 5_000;

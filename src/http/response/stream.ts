@@ -1,6 +1,6 @@
 /** Streams large JSON objects in chunks, so that the whole store is never one string in memory. */
 import { systemClock } from "../../base/clock.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { holding, NO_STORE, STREAMED, textAnswer } from "./answers.ts";
 
 const CHUNK_TEXT = 64 * 1024;

@@ -3,8 +3,8 @@
 import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { PEER_PATH, PROGRESS_HEADER } from "../../api/forward-port.ts";
 import { systemClock } from "../../base/clock.ts";
-import { Listeners, PortError } from "../../base/listeners.ts";
-import { LongWork } from "../../base/long-work.ts";
+import { Listeners, PortError } from "../../net/listeners.ts";
+import { LongWork } from "../../scheduling/long-work.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";

@@ -2,7 +2,7 @@
 
 import type { ReplicaEvent, WatchEvent } from "../../api/watch.ts";
 import { systemClock } from "../../base/clock.ts";
-import { Scheduler } from "../../base/scheduler.ts";
+import { Scheduler } from "../../scheduling/scheduler.ts";
 import { SMALL_RESPONSE_BYTES } from "../response/answers.ts";
 import type { ResponseMemory } from "../response/response-memory.ts";
 

@@ -1,11 +1,11 @@
 /** One node of a local cluster as a child process. */
 
 import type { LinkRule } from "../../api/link-rules.ts";
-import { RUNTIME_ENVIRONMENT } from "../../base/runtime-environment.ts";
 import { linesOf } from "../../cli/input.ts";
 import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "../../cli/parent.ts";
 import { selfCommand } from "../../cli/process.ts";
 import type { NodePlan } from "./node-plan.ts";
+import { RUNTIME_ENVIRONMENT } from "./runtime-environment.ts";
 
 /** A running node. Its log lines are passed to `takeLine` until it exits. */
 export class ChildNode {

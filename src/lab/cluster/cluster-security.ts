@@ -2,15 +2,16 @@
  * TLS, tokens and the peer secret of a local cluster. The command has access to all of the nodes'
  * files, so it connects to them as a peer and needs no token.
  */
-import { connectTo, DialError, type Dialer } from "../../base/dial.ts";
+
 import { UsageError } from "../../base/exit-code.ts";
-import { HttpConnection, requestTo } from "../../base/http-connection.ts";
 import { silentLogger as logger } from "../../base/log.ts";
 import { withoutHttps } from "../../base/loopback.ts";
 import { UntrustedError } from "../../cli/nodes/errors.ts";
 import { useTransport } from "../../cli/nodes/transport.ts";
 import type { FetchOptions } from "../../client/exchange.ts";
 import type { SecuritySettings } from "../../config/settings.ts";
+import { connectTo, DialError, type Dialer } from "../../net/dial.ts";
+import { HttpConnection, requestTo } from "../../net/http-connection.ts";
 import { CertificateError, Certificates } from "../../security/certificates.ts";
 import { SecureDialler } from "../../security/secure-dialler.ts";
 

@@ -8,10 +8,10 @@
  */
 
 import type { Server } from "bun";
-import type { Dialer } from "../../base/dial.ts";
 import { KvError, refusal } from "../../base/errors.ts";
-import { relay } from "../../base/http-relay.ts";
-import { Listeners } from "../../base/listeners.ts";
+import type { Dialer } from "../../net/dial.ts";
+import { relay } from "../../net/http-relay.ts";
+import { Listeners } from "../../net/listeners.ts";
 import type { ServerTls } from "../../security/certificates.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { ClusterSecurity } from "./cluster-security.ts";

@@ -1,8 +1,9 @@
 /** CONFIG. Only `notify-keyspace-events` can be set, and every partition stores its own copy. */
+
+import { EVENT_FLAGS, parseEventFlags } from "../../api/event-flags.ts";
 import type { RedisCall } from "../../api/operations.ts";
 import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
 import { transactionOf } from "../../api/transaction.ts";
-import { EVENT_FLAGS, parseEventFlags } from "../../base/event-flags.ts";
 import { compileGlob } from "../../base/glob.ts";
 import { EVENT_FLAGS_KEY } from "../../engine/key-events.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";

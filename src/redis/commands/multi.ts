@@ -3,7 +3,7 @@
 import type { Condition } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
 import { madeProgress } from "../../base/progress.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { errorReply, exceedsLimit } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../resp/parser.ts";
 import { joined, joinedInSlices, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";

@@ -3,7 +3,7 @@
 import type { Operation, RedisCall } from "../../api/operations.ts";
 import { systemClock } from "../../base/clock.ts";
 import { madeProgress } from "../../base/progress.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { errorReply } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../resp/parser.ts";
 import { fromBytes, joinedInSlices, type Reply } from "../resp/reply.ts";

@@ -2,7 +2,7 @@
 
 import { systemClock } from "../../base/clock.ts";
 import { compileGlob } from "../../base/glob.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";
 import { literalOf } from "../pubsub/patterns.ts";

@@ -10,7 +10,7 @@ import { pushAll } from "../../base/arrays.ts";
 import { FIRST_ESCAPE, PAST_ALL_KEYS } from "../../base/binary-keys.ts";
 import { systemClock } from "../../base/clock.ts";
 import { type Random, randomBelow, systemRandom } from "../../base/random.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import type { Args } from "../resp/parser.ts";
 import { keyBulk, nil, type Reply } from "../resp/reply.ts";
 import type { Client, Commands } from "../session/client.ts";

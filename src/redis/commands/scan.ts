@@ -2,7 +2,7 @@
 
 import { systemClock } from "../../base/clock.ts";
 import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import {

@@ -6,8 +6,8 @@
 import type { Socket } from "bun";
 import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
-import { Scheduler } from "../../base/scheduler.ts";
 import type { TextBytes } from "../../base/utf8.ts";
+import { Scheduler } from "../../scheduling/scheduler.ts";
 import type { Part } from "../commands/plans.ts";
 import { CommandTimer } from "../dispatch/command-timer.ts";
 import { dispatch } from "../dispatch/dispatch.ts";

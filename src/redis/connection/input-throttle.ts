@@ -4,7 +4,7 @@
  */
 import type { Socket } from "bun";
 import { systemClock } from "../../base/clock.ts";
-import { ownClockOf } from "../../base/long-work.ts";
+import { ownClockOf } from "../../scheduling/long-work.ts";
 import type { Parser } from "../resp/parser.ts";
 import type { Client } from "../session/client.ts";
 import { backlogBudgetOf, type Receiver } from "../session/input-memory.ts";

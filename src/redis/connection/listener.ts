@@ -3,8 +3,8 @@
 import type { Socket, SocketHandler, TCPSocketListener } from "bun";
 import type { Excerpt, RedisClient } from "../../api/activity.ts";
 import type { RedisCounts } from "../../api/service.ts";
-import { Listeners, PortError } from "../../base/listeners.ts";
-import { FIRST_RESERVED } from "../../base/open-files.ts";
+import { Listeners, PortError } from "../../net/listeners.ts";
+import { FIRST_RESERVED } from "../../net/open-files.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import type { Client, Server } from "../session/client.ts";
 import { serveClientList } from "../session/client-list.ts";

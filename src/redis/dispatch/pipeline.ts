@@ -6,7 +6,7 @@
 import type { Operation } from "../../api/operations.ts";
 import { isTouchesTooMuch } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { bytesOf, type Part, sharesOf } from "../commands/plans.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply } from "../resp/errors.ts";

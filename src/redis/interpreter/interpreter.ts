@@ -3,9 +3,9 @@
 import type { CalledScript, RedisCall } from "../../api/operations.ts";
 import { kindOf, runsScript } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
-import { ANYONE } from "../../base/scheduler.ts";
-import { SLICE_MS } from "../../base/time-slice.ts";
 import type { Interpreted, Interpreter, View } from "../../engine/view.ts";
+import { ANYONE } from "../../scheduling/scheduler.ts";
+import { SLICE_MS } from "../../scheduling/time-slice.ts";
 import { REMOVALS } from "../commands/removals.ts";
 import { commandOf } from "../commands/table.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";

@@ -2,7 +2,7 @@
 
 import type { Peers } from "../../api/peers.ts";
 import { systemClock } from "../../base/clock.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import type { ChannelKind, Kind } from "./envelope.ts";
 
 /** The subscribers of each name at this node. */

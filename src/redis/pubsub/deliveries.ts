@@ -2,7 +2,7 @@
 import { formatBytes } from "../../base/bytes.ts";
 import { systemClock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import type { Ledger, Mailbox } from "./mailbox.ts";
 
 /** The limit on one subscriber's unsent messages, as in Redis. */

@@ -2,8 +2,6 @@
 import type { Peers } from "../../api/peers.ts";
 import { bytesOfKey } from "../../base/binary-keys.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
-import { LongWork } from "../../base/long-work.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
 import {
   EVENT_STATES,
   type EventPosition,
@@ -13,6 +11,8 @@ import {
   REQUEST_EVENTS_MAX,
 } from "../../engine/key-events.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
+import { LongWork } from "../../scheduling/long-work.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 import type { Channels } from "./channels.ts";
 import { Gaps, type GapsParts, type Report } from "./gaps.ts";
 

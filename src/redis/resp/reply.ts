@@ -3,8 +3,8 @@
 import { bytesOfKey } from "../../base/binary-keys.ts";
 import { systemClock } from "../../base/clock.ts";
 import { madeProgress } from "../../base/progress.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
 import { isAscii, toByteString } from "../../base/utf8.ts";
+import { TimeSlice } from "../../scheduling/time-slice.ts";
 
 /** An encoded reply. A string is sent as UTF-8, so most replies need no buffer. */
 export type Reply = string | Buffer;

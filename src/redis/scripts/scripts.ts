@@ -7,7 +7,7 @@ import type { Clock } from "../../base/clock.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { Scheduler } from "../../base/scheduler.ts";
+import { Scheduler } from "../../scheduling/scheduler.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { ScriptCache } from "./cache.ts";

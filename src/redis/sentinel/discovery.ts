@@ -2,7 +2,7 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Peers } from "../../api/peers.ts";
 import type { Clock } from "../../base/clock.ts";
-import { ownClockOf } from "../../base/long-work.ts";
+import { ownClockOf } from "../../scheduling/long-work.ts";
 import { type Channels, SWITCH_MASTER } from "../pubsub/channels.ts";
 import { chooserOf, type Endpoint, textOf } from "./endpoint.ts";
 import { type Description, type Health, Surveys } from "./surveys.ts";

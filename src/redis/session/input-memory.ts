@@ -4,7 +4,7 @@
  */
 
 import { systemClock } from "../../base/clock.ts";
-import { sharedClockOf } from "../../base/long-work.ts";
+import { sharedClockOf } from "../../scheduling/long-work.ts";
 
 /** Reservations end when none is released for this long, so a stalled client blocks nobody. */
 const STUCK_MS = 2_000;

@@ -19,13 +19,13 @@ import {
 } from "../../api/transaction.ts";
 import { minOf } from "../../base/arrays.ts";
 import { KvError, refusal, withOutcome } from "../../base/errors.ts";
-import type { Account } from "../../base/scheduler.ts";
 import { narrowed } from "../../engine/operations/inspect.ts";
 import { mayWrite, runOperations } from "../../engine/operations/table.ts";
 import { View } from "../../engine/view.ts";
 import type { BodyBytes } from "../../entries/body.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { formatVersion } from "../../entries/version.ts";
+import type { Account } from "../../scheduling/scheduler.ts";
 import { isUnavailable } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES } from "../resp/parser.ts";
 import { amended } from "../scripts/amended.ts";

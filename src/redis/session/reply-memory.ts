@@ -7,8 +7,8 @@
 import { replyBytesOf, TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { systemClock } from "../../base/clock.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
-import { ownClockOf } from "../../base/long-work.ts";
-import { type Account, claimOf, type Wait } from "../../base/scheduler.ts";
+import { ownClockOf } from "../../scheduling/long-work.ts";
+import { type Account, claimOf, type Wait } from "../../scheduling/scheduler.ts";
 import type { RedisParts } from "./parts.ts";
 
 const EQUAL_SHARE_BYTES_MIN = 128 * 1024;

@@ -21,10 +21,10 @@ import type {
 import { withKeptData } from "../../api/replica-state.ts";
 import type { Cancel } from "../../base/clock.ts";
 import type { KvError } from "../../base/errors.ts";
-import { LongWork, ownClockOf } from "../../base/long-work.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
+import { LongWork, ownClockOf } from "../../scheduling/long-work.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import { isSuspect } from "../rollback/rollback-check.ts";
 import { grantVote } from "../votes.ts";

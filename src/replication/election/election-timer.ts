@@ -4,8 +4,8 @@
  * election does not depend on it.
  */
 import type { Cancel, Clock } from "../../base/clock.ts";
-import { ownClockOf, type TimeoutClock } from "../../base/long-work.ts";
 import type { Random } from "../../base/random.ts";
+import { ownClockOf, type TimeoutClock } from "../../scheduling/long-work.ts";
 
 /**
  * Maximum random delay before a campaign, as a fraction of FAILOVER_TIMEOUT. Followers lose their

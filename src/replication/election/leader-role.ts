@@ -3,11 +3,11 @@
 import type { Assignment } from "../../api/assignment.ts";
 import type { GroupIdentity } from "../../api/group-record.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import { LongWork } from "../../base/long-work.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import { hasNeverVoted } from "../../entries/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
+import { LongWork } from "../../scheduling/long-work.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
 import { see } from "../votes.ts";

@@ -5,9 +5,9 @@
  * The node can neither vote nor report its state in the meantime, so such requests wait.
  */
 import { StorageError } from "../../api/storage.ts";
-import { inOwnTurn, TimeSlice } from "../../base/time-slice.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Link } from "../../links/network.ts";
+import { inOwnTurn, TimeSlice } from "../../scheduling/time-slice.ts";
 import type { FollowerHost } from "./host.ts";
 
 const RETRY_AFTER_MS = 2_000;

@@ -4,7 +4,7 @@
  */
 import type { DiskStatus } from "../../api/disk.ts";
 import type { Clock } from "../../base/clock.ts";
-import { ownClockOf, sharedClockOf } from "../../base/long-work.ts";
+import { ownClockOf, sharedClockOf } from "../../scheduling/long-work.ts";
 
 /** How long a leader waits for its pending writes to commit. */
 export const HANDOVER_MS = 750;

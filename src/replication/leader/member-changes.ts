@@ -1,8 +1,8 @@
 /** Accepts requests to change the members at a leader, and takes the steps of steps.ts. */
 
+import { defaultWriteQuorum } from "../../api/default-quorum.ts";
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { LEVEL_PENDING } from "../../api/protocol.ts";
-import { defaultWriteQuorum } from "../../base/default-quorum.ts";
 import {
   changingMember,
   type GroupMember,

@@ -11,7 +11,7 @@
  * The cost is one small object per write and one lookup per acknowledgement. All pending writes are
  * scanned only when a follower is lost or returns empty.
  */
-import { LargestItem } from "../../base/largest-item.ts";
+import { LargestItem } from "../../memory/largest-item.ts";
 import { SequenceWindow } from "./sequence-window.ts";
 
 /**

@@ -4,9 +4,9 @@
  * overtakes a batch that wrote the same key, because a client could then read half of that batch.
  */
 import { maxOf, pushAll } from "../../base/arrays.ts";
-import { DelayLine } from "../../base/delay-line.ts";
-import { LargestItem } from "../../base/largest-item.ts";
 import type { Entry } from "../../entries/entry.ts";
+import { LargestItem } from "../../memory/largest-item.ts";
+import { DelayLine } from "./delay-line.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, writesOf } from "./message-batches.ts";
 import type { WriteTracer } from "./write-tracer.ts";

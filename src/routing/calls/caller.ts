@@ -16,11 +16,11 @@ import type {
 import { keysIn } from "../../api/transaction.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Clock } from "../../base/clock.ts";
-import { sharedClockOf } from "../../base/long-work.ts";
 import { binaryKeysNeedUpgrade } from "../../engine/legacy/old-features.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
+import { sharedClockOf } from "../../scheduling/long-work.ts";
 import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
 import { type Call, OutgoingCalls } from "./outgoing-calls.ts";
 

@@ -6,8 +6,8 @@ import type { ForwardedWait, SentWait } from "../../api/forward-port.ts";
 import type { Wait } from "../../api/wait.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import type { ByteWriter } from "../../base/codec.ts";
-import { LongWork } from "../../base/long-work.ts";
 import type { Link } from "../../links/network.ts";
+import { LongWork } from "../../scheduling/long-work.ts";
 import { PINGS_MISSED_MAX, WAITS_MAX, type WaitReply, writeCancel, writeWait } from "./records.ts";
 
 export interface OutgoingWaitsOptions {

@@ -5,8 +5,8 @@
 import { kindOf, runsScript, type Transaction } from "../../api/transaction.ts";
 import type { Clock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
-import { sharedClockOf } from "../../base/long-work.ts";
-import { Scheduler } from "../../base/scheduler.ts";
+import { sharedClockOf } from "../../scheduling/long-work.ts";
+import { Scheduler } from "../../scheduling/scheduler.ts";
 
 export class PacedCalls {
   readonly #clock: Clock;

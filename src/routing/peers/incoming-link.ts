@@ -3,8 +3,8 @@
 import type { PeerMessage } from "../../api/messages.ts";
 import type { Cancel, Clock } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
-import { inOwnTurn, TimeSlice } from "../../base/time-slice.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
+import { inOwnTurn, TimeSlice } from "../../scheduling/time-slice.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { SILENCE_MS } from "../calls/incoming-calls.ts";
 import { BACKLOG_BYTES_MAX, Backlog } from "./backlog.ts";

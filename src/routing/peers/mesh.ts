@@ -5,10 +5,10 @@ import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../ap
 import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
-import { LongWork, ownClockOf, sharedClockOf } from "../../base/long-work.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
+import { LongWork, ownClockOf, sharedClockOf } from "../../scheduling/long-work.ts";
 import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts } from "./destination.ts";
 import type { Directory } from "./directory.ts";

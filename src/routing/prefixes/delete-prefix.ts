@@ -1,8 +1,8 @@
 /** Deletes all keys with a prefix, by asking each partition's leader for a batch at a time. */
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../../api/prefixes.ts";
 import { KvError, refusal } from "../../base/errors.ts";
-import { type SliceClock, TimeSlice } from "../../base/time-slice.ts";
 import { count } from "../../base/words.ts";
+import { type SliceClock, TimeSlice } from "../../scheduling/time-slice.ts";
 
 /** How many partitions have a batch in progress at a time. */
 const PARTITIONS_AT_ONCE = 8;

@@ -5,10 +5,10 @@
  * earliest end of a run, so that one key marks the position in all of them.
  */
 import { commonPrefixOf, type UsagePage, type UsageStep } from "../../api/prefixes.ts";
-import { type SliceClock, TimeSlice } from "../../base/time-slice.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { Sum } from "../../entries/store/key-run.ts";
 import type { Group } from "../../replication/group.ts";
+import { type SliceClock, TimeSlice } from "../../scheduling/time-slice.ts";
 
 /** A page ends once it has this many prefixes, which bounds the memory of a scan. */
 export const PAGE_PREFIXES_MAX = 2_000;

@@ -7,8 +7,8 @@
  */
 import type { PrefixUsage, Usage } from "../../api/answers.ts";
 import type { UsageOptions, UsagePage, UsageStep } from "../../api/prefixes.ts";
-import { type SliceClock, TimeSlice } from "../../base/time-slice.ts";
 import { compareKeys } from "../../entries/key-order.ts";
+import { type SliceClock, TimeSlice } from "../../scheduling/time-slice.ts";
 import { PAGE_PREFIXES_MAX } from "./usage-page.ts";
 
 export interface UsageSource {

@@ -1,9 +1,9 @@
 /** The program of the thread that reports progress to other nodes while the main thread works. */
 import { PEER_PATH, PROGRESS_HEADER } from "../../api/forward-port.ts";
-import { dialDirectly, useDialer } from "../../base/dial.ts";
-import { HttpConnection, requestTo } from "../../base/http-connection.ts";
 import { silentLogger } from "../../base/log.ts";
-import { REPORT_EVERY_MS } from "../../base/long-work.ts";
+import { dialDirectly, useDialer } from "../../net/dial.ts";
+import { HttpConnection, requestTo } from "../../net/http-connection.ts";
+import { REPORT_EVERY_MS } from "../../scheduling/long-work.ts";
 import { type DialCredentials, SecureDialler } from "../../security/secure-dialler.ts";
 import { ProgressCheck } from "./progress-check.ts";
 

@@ -1,5 +1,5 @@
 /** Notices from within a turn of the event loop that it has become long work. */
-import { LongWork, type TimeoutClock } from "../../base/long-work.ts";
+import { LongWork, type TimeoutClock } from "../../scheduling/long-work.ts";
 
 /** A turn is long once it has worked for this time. */
 const LONG_MS = 100;

@@ -4,7 +4,7 @@ import type { Socket } from "bun";
 import type { Writes } from "../../api/service.ts";
 import { transactionOf } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
-import { requestTo } from "../../base/http-connection.ts";
+import { requestTo } from "../../net/http-connection.ts";
 
 const KEYS = 6_000;
 /** One in this many requests is a read. */

@@ -7,10 +7,10 @@ import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { StorageError } from "../../api/storage.ts";
-import { connectTo } from "../../base/dial.ts";
-import { HttpConnection, requestTo } from "../../base/http-connection.ts";
 import { hostnameOf } from "../../base/loopback.ts";
-import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../base/tls-failure.ts";
+import { connectTo } from "../../net/dial.ts";
+import { HttpConnection, requestTo } from "../../net/http-connection.ts";
+import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "../../net/tls-failure.ts";
 
 /** Longer than an election in etcd, and short enough to try two endpoints within one lease. */
 const TIMEOUT_MS = 2_000;

@@ -1,6 +1,6 @@
 /** The partitions that a cluster watch has not caught up on, and whether it is making progress. */
 import type { Cancel, Clock } from "../../base/clock.ts";
-import { sharedClockOf } from "../../base/long-work.ts";
+import { sharedClockOf } from "../../scheduling/long-work.ts";
 
 export class Lagging {
   readonly #clock: Clock;

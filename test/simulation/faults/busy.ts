@@ -2,12 +2,13 @@
  * Keeps a node busy with slow requests. They pass through its real Scheduler, and its real
  * TurnWatch slows its clocks. Only the work itself and the thread that reports it are simulated.
  */
-import { LongWork, REPORT_EVERY_MS } from "../../../src/base/long-work.ts";
-import { Account, Scheduler } from "../../../src/base/scheduler.ts";
-import { runInSlices, TimeSlice } from "../../../src/base/time-slice.ts";
+
 import type { Link } from "../../../src/links/network.ts";
 import { SILENCE_MAX_MS } from "../../../src/links/peer-connection.ts";
 import type { Node } from "../../../src/replication/node.ts";
+import { LongWork, REPORT_EVERY_MS } from "../../../src/scheduling/long-work.ts";
+import { Account, Scheduler } from "../../../src/scheduling/scheduler.ts";
+import { runInSlices, TimeSlice } from "../../../src/scheduling/time-slice.ts";
 import { TurnWatch } from "../../../src/serving/progress/turn-watch.ts";
 import { between, chance, logUniform, pick } from "../draw.ts";
 import type { Host, LinkEnd } from "../world/faulty-link.ts";

@@ -5,7 +5,7 @@
  * counts until the others have heard of its removal.
  */
 
-import { defaultWriteQuorum } from "../../../src/base/default-quorum.ts";
+import { defaultWriteQuorum } from "../../../src/api/default-quorum.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";

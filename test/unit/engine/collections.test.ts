@@ -1,13 +1,13 @@
 /** Collections over the real engine and replica, against obvious models. */
 import { expect, test } from "bun:test";
 import { refusal } from "../../../src/base/errors.ts";
-import { runAtOnce } from "../../../src/base/time-slice.ts";
 import { Collection } from "../../../src/engine/types/collection.ts";
 import { List } from "../../../src/engine/types/lists.ts";
 import { MemberSet } from "../../../src/engine/types/sets.ts";
 import type { View } from "../../../src/engine/view.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
 import { Recent } from "../../../src/entries/recent.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { SEED } from "../../support/seed.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { UnpackedLeader } from "./view-leader.ts";

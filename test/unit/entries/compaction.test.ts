@@ -1,12 +1,12 @@
 /** Compaction releases the memory of deleted keys, and no reader can tell that it ran. */
 import { expect, test } from "bun:test";
 import { randomBelow } from "../../../src/base/random.ts";
-import { runAtOnce } from "../../../src/base/time-slice.ts";
 import { ChunkedArray } from "../../../src/entries/chunked-array.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { EntryStore } from "../../../src/entries/store/entry-store.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 

@@ -3,11 +3,11 @@
 import { expect, test } from "bun:test";
 import { COLLECTION_TYPES } from "../../../src/base/collection-types.ts";
 import { randomBelow } from "../../../src/base/random.ts";
-import { runAtOnce } from "../../../src/base/time-slice.ts";
 import { memberKey, prefixOf } from "../../../src/entries/collections/member-entry.ts";
 import { collectionId } from "../../../src/entries/collections/metadata.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
 import { Replica } from "../../../src/entries/replica.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { SEED } from "../../support/seed.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 

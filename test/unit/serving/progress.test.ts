@@ -1,7 +1,7 @@
 /** Long commands: when a node counts as working, and what that does to timeouts. */
 import { expect, test } from "bun:test";
 import { Writable } from "node:stream";
-import { EXCUSED_MS_MAX, LongWork } from "../../../src/base/long-work.ts";
+import { EXCUSED_MS_MAX, LongWork } from "../../../src/scheduling/long-work.ts";
 import { ProgressCheck } from "../../../src/serving/progress/progress-check.ts";
 import { TurnWatch } from "../../../src/serving/progress/turn-watch.ts";
 import { PIECE_BYTES, PieceWriter } from "../../../src/transport/piece-writer.ts";

@@ -5,8 +5,8 @@ import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } fro
 import { join } from "node:path";
 import fc from "fast-check";
 import { levelChange, StorageError } from "../../../src/api/storage.ts";
-import { runAtOnce } from "../../../src/base/time-slice.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { storedBytes } from "../../../src/storage/data-directory.ts";
 import { type DiskStorage, openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { canMount, mountSmallDisk } from "../../support/small-disk.ts";

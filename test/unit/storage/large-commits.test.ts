@@ -1,6 +1,6 @@
 /** Commits that are larger than a span of the log. */
 import { afterEach, beforeEach, expect, type Mock, spyOn, test } from "bun:test";
-import { runAtOnce } from "../../../src/base/time-slice.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { EntryTable } from "../../../src/storage/entry-table.ts";
 import type { DiskStorage } from "../../../src/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";

@@ -2,7 +2,7 @@
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { CompactionResult, GroupChange } from "../../../src/api/storage.ts";
-import { runAtOnce } from "../../../src/base/time-slice.ts";
+import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { type DiskStorage, openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { type Kept, keptBy, StorageModel } from "./storage-model.ts";
 

@@ -1,12 +1,12 @@
 /** The watch behind a backup: members, and deletes whose tombstones are dropped during its scan. */
 import { expect, test } from "bun:test";
-import { Scheduler } from "../../../src/base/scheduler.ts";
 import { walkForBackup } from "../../../src/entries/backup-walk.ts";
 import { memberKey, prefixOf } from "../../../src/entries/collections/member-entry.ts";
 import { collectionId, formatMetadata } from "../../../src/entries/collections/metadata.ts";
 import { toEntry, type Write } from "../../../src/entries/entry.ts";
 import { EVERY_DATABASE } from "../../../src/entries/internal-keys.ts";
 import { Replica } from "../../../src/entries/replica.ts";
+import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 

@@ -1,7 +1,7 @@
 /** A watcher that resumes after being connected to a node that was ahead of this one. */
 import { expect, test } from "bun:test";
-import { Scheduler } from "../../../src/base/scheduler.ts";
 import { Replica } from "../../../src/entries/replica.ts";
+import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 

@@ -1,10 +1,10 @@
 /** A new watcher receives a snapshot of several pages completely, and only once. */
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "../../../src/api/watch.ts";
-import { Scheduler } from "../../../src/base/scheduler.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { firstSequence } from "../../../src/entries/epoch.ts";
 import { Replica } from "../../../src/entries/replica.ts";
+import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 

@@ -1,10 +1,10 @@
 /** A scan pauses when its time is up, and the replica may change before it continues. */
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "../../../src/api/watch.ts";
-import { Scheduler } from "../../../src/base/scheduler.ts";
-import { SLICE_MS } from "../../../src/base/time-slice.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
+import { Scheduler } from "../../../src/scheduling/scheduler.ts";
+import { SLICE_MS } from "../../../src/scheduling/time-slice.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 

@@ -9,9 +9,9 @@ import type {
   WorkerView,
 } from "../../../api/status.ts";
 import { refusal } from "../../../base/errors.ts";
-import { onBehalfOf } from "../../../base/http-relay.ts";
 import { parseObject } from "../../../client/exchange.ts";
 import { leaderAmong } from "../../../diagnosis/group.ts";
+import { onBehalfOf } from "../../../net/http-relay.ts";
 import type { ChildNode } from "../child-node.ts";
 import { lookAtGroup, type SeenProcess } from "../group-leader.ts";
 

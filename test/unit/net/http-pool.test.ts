@@ -1,8 +1,8 @@
 /** Requests are never sent twice. Each one is answered, certainly unsent, or lost. */
 import { afterEach, describe, expect, test } from "bun:test";
 import type { Socket, TCPSocketListener } from "bun";
-import { DIALS_MAX } from "../../../src/base/dial.ts";
-import { HttpPool } from "../../../src/base/http-pool.ts";
+import { DIALS_MAX } from "../../../src/net/dial.ts";
+import { HttpPool } from "../../../src/net/http-pool.ts";
 import { openBlackHole } from "../../support/black-hole.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 

@@ -1,5 +1,5 @@
 /** Classifies failed TLS handshakes, and explains each class with what to do about it. */
-import { hostnameOf } from "./loopback.ts";
+import { hostnameOf } from "../base/loopback.ts";
 
 /**
  * Makes every certificate in a CA file a trust anchor, as in Go and curl. By default the runtime

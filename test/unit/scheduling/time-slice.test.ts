@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { Account, Scheduler } from "../../../src/base/scheduler.ts";
-import { runInSlices, SLICE_MS, TimeSlice } from "../../../src/base/time-slice.ts";
+import { Account, Scheduler } from "../../../src/scheduling/scheduler.ts";
+import { runInSlices, SLICE_MS, TimeSlice } from "../../../src/scheduling/time-slice.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
 function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {

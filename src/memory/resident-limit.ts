@@ -7,7 +7,7 @@
  *
  * A collection blocks the event loop for some tens of milliseconds, so it is the last resort.
  */
-import { residentBytes } from "./open-files.ts";
+import { residentBytes } from "../net/open-files.ts";
 
 /** Memory is collected at this multiple of the limit, which leaves room for a burst below 1.25. */
 const CEILING = 1.1;

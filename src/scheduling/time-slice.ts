@@ -3,7 +3,7 @@
  * between. A count of items is no substitute, because an item may cost a microsecond or ten
  * milliseconds.
  */
-import type { Clock } from "./clock.ts";
+import type { Clock } from "../base/clock.ts";
 
 export type SliceClock = Pick<Clock, "nowMs" | "endOfTurn">;
 

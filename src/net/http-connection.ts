@@ -7,8 +7,8 @@
  * `unsent` or `lost`.
  */
 import type { Socket } from "node:net";
-import { systemClock } from "./clock.ts";
-import { sharedClockOf, type TimeoutClock } from "./long-work.ts";
+import { systemClock } from "../base/clock.ts";
+import { sharedClockOf, type TimeoutClock } from "../scheduling/long-work.ts";
 
 export type Exchange =
   | {

@@ -6,7 +6,7 @@
  * After a slow job, those that may be slow too wait for a short *pause*, and for as long as the
  * node *holds* them back for a failover.
  */
-import type { Clock } from "./clock.ts";
+import type { Clock } from "../base/clock.ts";
 import { SLICE_MS } from "./time-slice.ts";
 
 type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;

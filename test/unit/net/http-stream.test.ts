@@ -1,7 +1,7 @@
 /** Streamed responses from real servers. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { createServer, type Server } from "node:net";
-import { streamFrom } from "../../../src/base/http-stream.ts";
+import { streamFrom } from "../../../src/net/http-stream.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 const servers: { stop(): unknown }[] = [];

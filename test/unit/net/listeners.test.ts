@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Listeners } from "../../../src/base/listeners.ts";
+import { Listeners } from "../../../src/net/listeners.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 test.skipIf(process.platform !== "linux")(

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { ResidentLimit } from "../../../src/base/resident-limit.ts";
+import { ResidentLimit } from "../../../src/memory/resident-limit.ts";
 
 /** A process with a limit of 100 bytes, whose collections leave `liveBytes`. */
 function processWith(liveBytes: number) {

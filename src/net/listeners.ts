@@ -3,7 +3,7 @@
  * a listener resets the connections that are being established. So a new listener shares the port
  * and gets all new connections, and the old one stops once its connections have drained.
  */
-import { hostAndPort } from "./loopback.ts";
+import { hostAndPort } from "../base/loopback.ts";
 import { sharePort, steerPort } from "./shared-port.ts";
 
 interface Listener {

@@ -5,8 +5,8 @@
  * separate requests do. Items that become due together are delivered together, earliest first. An
  * empty line costs nothing.
  */
-import type { Cancel, Clock } from "./clock.ts";
-import { DeadlineHeap } from "./deadline-heap.ts";
+import type { Cancel, Clock } from "../../base/clock.ts";
+import { DeadlineHeap } from "../../base/deadline-heap.ts";
 
 export class DelayLine<T> {
   readonly #clock: Clock;

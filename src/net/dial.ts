@@ -9,10 +9,10 @@
 
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { systemClock } from "./clock.ts";
-import { sharedClockOf, type TimeoutClock } from "./long-work.ts";
-import { hostnameOf } from "./loopback.ts";
-import { type Random, systemRandom } from "./random.ts";
+import { systemClock } from "../base/clock.ts";
+import { hostnameOf } from "../base/loopback.ts";
+import { type Random, systemRandom } from "../base/random.ts";
+import { sharedClockOf, type TimeoutClock } from "../scheduling/long-work.ts";
 import { tlsFailureOf } from "./tls-failure.ts";
 
 /** The most concurrent connection attempts to a reachable address. */

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { UnusedMemory } from "../../../src/base/unused-memory.ts";
+import { UnusedMemory } from "../../../src/memory/unused-memory.ts";
 
 const MIB = 1024 ** 2;
 

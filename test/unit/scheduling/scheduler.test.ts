@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Scheduler } from "../../../src/base/scheduler.ts";
+import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 
 /** A scheduler that has just run a job of 400 ms, and whose timers fire when the test says so. */
 function afterSlowJob() {

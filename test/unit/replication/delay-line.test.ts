@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { systemClock } from "../../../src/base/clock.ts";
-import { DelayLine } from "../../../src/base/delay-line.ts";
+import { DelayLine } from "../../../src/replication/leader/delay-line.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -1,9 +1,9 @@
 /** A pool of keep-alive connections to other nodes' HTTP ports. */
 
-import { systemClock } from "./clock.ts";
+import { systemClock } from "../base/clock.ts";
+import { sharedClockOf, type TimeoutClock } from "../scheduling/long-work.ts";
 import { DialBackoff, type DialError } from "./dial.ts";
 import { type Exchange, HttpConnection } from "./http-connection.ts";
-import { sharedClockOf, type TimeoutClock } from "./long-work.ts";
 
 /** The most concurrent requests to one node. Further requests are queued. */
 const CONNECTIONS_MAX = 128;

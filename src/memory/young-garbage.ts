@@ -11,7 +11,7 @@
  * to 200 bytes per key. With 10,000 keys, p99 falls by a tenth and the rest is unchanged.
  */
 import { edenGC } from "bun:jsc";
-import type { Clock } from "./clock.ts";
+import type { Clock } from "../base/clock.ts";
 import type { ResidentLimit } from "./resident-limit.ts";
 
 /** At half this value, collections took more time in total. At double, p99 was higher. */

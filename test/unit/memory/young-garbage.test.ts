@@ -1,6 +1,6 @@
 /** Garbage is collected at the end of a turn, after enough bytes, and at a limited rate. */
 import { describe, expect, test } from "bun:test";
-import { YoungGarbage } from "../../../src/base/young-garbage.ts";
+import { YoungGarbage } from "../../../src/memory/young-garbage.ts";
 
 const BYTES = 6_000_000;
 
