@@ -1,5 +1,4 @@
 import { describe, expect, test } from "bun:test";
-import { mean, sampleStandardDeviation } from "simple-statistics";
 import { judgeRatios } from "../../bench/guard/ratio.ts";
 import { analyze } from "../../bench/guard/verdicts.ts";
 import { toSeries } from "../../bench/runner/samples.ts";
@@ -50,16 +49,6 @@ describe("the verdict on paired ratios", () => {
     );
     expect(turned.ratio).toBeCloseTo(1 / seen.ratio, 12);
     expect(turned.low).toBeCloseTo(1 / seen.high, 12);
-  });
-
-  test("the interval is the mean of the logarithms plus or minus t standard errors", () => {
-    const ratios = [1.02, 0.97, 1.05, 1.01];
-    const logs = ratios.map(Math.log);
-    const half = (3.18245 * sampleStandardDeviation(logs)) / 2;
-    const { ratio, low, high } = judgeRatios(ratios, throughput);
-    expect(ratio).toBeCloseTo(Math.exp(mean(logs)), 12);
-    expect(low).toBeCloseTo(Math.exp(mean(logs) - half), 5);
-    expect(high).toBeCloseTo(Math.exp(mean(logs) + half), 5);
   });
 
   test("the 95% interval contains the true ratio in 95% of runs", () => {

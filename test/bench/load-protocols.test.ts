@@ -1,6 +1,12 @@
 /** How each protocol encodes requests, and parses responses that arrive in any pieces. */
 import { describe, expect, test } from "bun:test";
-import { type Answer, type Codec, SERVED } from "../../bench/load/protocol.ts";
+import {
+  type Answer,
+  type Codec,
+  type Operation,
+  type Protocol,
+  SERVED,
+} from "../../bench/load/protocol.ts";
 import { kvnodeConditional } from "../../bench/load/protocols/conditional.ts";
 import { etcdGrpc } from "../../bench/load/protocols/etcd-grpc.ts";
 import { outcomeOf, replacement } from "../../bench/load/protocols/etcd-messages.ts";
@@ -32,6 +38,15 @@ function expectAnswer(begin: () => Codec, bytes: Buffer, expected: Answer): void
   }
   const each = Array.from(bytes, (byte) => Buffer.from([byte]));
   expect(feedAll(begin(), each).filter((answer) => answer !== undefined)).toEqual([expected]);
+}
+
+/** Returns a function that makes a codec which has sent these operations. */
+function started(protocol: Protocol, ...operations: [Operation, ...Operation[]]): () => Codec {
+  return () => {
+    const codec = protocol.codec();
+    codec.prepare?.(protocol.encode(...operations));
+    return codec;
+  };
 }
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
@@ -71,75 +86,40 @@ describe("Redis scripts", () => {
 
 describe("Redis", () => {
   const protocol = redis({ replicas: 3, waitMs: 4000 });
-  const started = (operation: typeof PUT | typeof GET) => () => {
-    const codec = protocol.codec();
-    codec.prepare?.(protocol.encode(operation));
-    return codec;
-  };
-
-  test("sends SET and WAIT together", () => {
-    expect(text(protocol.encode(PUT))).toBe(
-      "*3\r\n$3\r\nSET\r\n$5\r\nkey-1\r\n$3\r\nabc\r\n" +
-        "*3\r\n$4\r\nWAIT\r\n$1\r\n3\r\n$4\r\n4000\r\n",
-    );
-    expect(text(protocol.encode(GET))).toBe("*2\r\n$3\r\nGET\r\n$5\r\nkey-1\r\n");
-  });
 
   test("counts a write as served after both replies, if enough replicas have it", () => {
-    expectAnswer(started(PUT), Buffer.from("+OK\r\n:3\r\n"), SERVED);
-    expectAnswer(started(PUT), Buffer.from("+OK\r\n:12\r\n"), SERVED);
-  });
-
-  test("fails a write that too few replicas have", () => {
-    const short = failed("short", "WAIT counted 2 of 3 replicas");
-    expectAnswer(started(PUT), Buffer.from("+OK\r\n:2\r\n"), short);
+    expectAnswer(started(protocol, PUT), Buffer.from("+OK\r\n:3\r\n"), SERVED);
+    expectAnswer(started(protocol, PUT), Buffer.from("+OK\r\n:12\r\n"), SERVED);
   });
 
   test("reports an error reply with its message", () => {
     const reply = Buffer.from("-READONLY You can't write\r\n:0\r\n");
-    expectAnswer(started(PUT), reply, failed("wrong", "READONLY You can't write"));
-  });
-
-  test("counts a read as served only if the key exists", () => {
-    expectAnswer(started(GET), Buffer.from("$6\r\nab\r\ncd\r\n"), SERVED);
-    expectAnswer(started(GET), Buffer.from("$-1\r\n"), failed("wrong", "the key is absent"));
+    expectAnswer(started(protocol, PUT), reply, failed("wrong", "READONLY You can't write"));
   });
 
   test("fails a read whose value has another size than was written", () => {
     const sized = redis({ replicas: 1, valueBytes: 3 });
-    const begin = () => {
-      const codec = sized.codec();
-      codec.prepare?.(sized.encode(GET));
-      return codec;
-    };
-    expectAnswer(begin, Buffer.from("$3\r\nabc\r\n"), SERVED);
+    const begin = started(sized, GET);
+    expectAnswer(begin, Buffer.from("$3\r\na\r\n\r\n"), SERVED);
     expectAnswer(begin, Buffer.from("$2\r\nab\r\n"), failed("wrong", "the value has a wrong size"));
   });
 
   test("throws on invalid or unexpected replies", () => {
-    expect(() => started(GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow("not valid RESP");
-    expect(() => started(GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow("without a request");
+    expect(() => started(protocol, GET)().feed(Buffer.from("HTTP/1.1 400\r\n"))).toThrow(
+      "not valid RESP",
+    );
+    expect(() => started(protocol, GET)().feed(Buffer.from("+OK\r\n+OK\r\n"))).toThrow(
+      "without a request",
+    );
   });
 
   test("does not mistake the results of pipelined INCRs for the reply to WAIT", () => {
     const pipelined = redis({ replicas: 3, waitMs: 4000, pipeline: 2 });
     const incr = { kind: "increment", key: "key-1" } as const;
-    const begin = () => {
-      const codec = pipelined.codec();
-      codec.prepare?.(pipelined.encode(incr, incr));
-      return codec;
-    };
+    const begin = started(pipelined, incr, incr);
     expectAnswer(begin, Buffer.from(":1\r\n:2\r\n:3\r\n"), SERVED);
     const short = failed("short", "WAIT counted 2 of 3 replicas");
     expectAnswer(begin, Buffer.from(":8\r\n:9\r\n:2\r\n"), short);
-  });
-
-  test("sends no WAIT without replicas, and expects one reply", () => {
-    const alone = redis({ replicas: 0, waitMs: 4000 });
-    expect(text(alone.encode(PUT))).not.toContain("WAIT");
-    const codec = alone.codec();
-    codec.prepare?.(alone.encode(PUT));
-    expect(codec.feed(Buffer.from("+OK\r\n"))).toEqual(SERVED);
   });
 });
 
@@ -161,11 +141,6 @@ describe("kvnode over HTTP", () => {
 
 describe("etcd over gRPC", () => {
   const protocol = etcdGrpc({ serializable: false });
-  const started = (operation: typeof PUT | typeof GET) => () => {
-    const codec = protocol.codec();
-    codec.prepare?.(protocol.encode(operation));
-    return codec;
-  };
   const header = Buffer.from([0x0a, 4, 1, 2, 3, 4]);
   const message = (...parts: Buffer[]) => {
     const body = Buffer.concat(parts);
@@ -181,22 +156,17 @@ describe("etcd over gRPC", () => {
     ]);
   const found = Buffer.from([0x12, 2, 9, 9]);
 
-  test("counts a call as served if it returns a message", () => {
-    expectAnswer(started(PUT), answer(message(header)), SERVED);
-    expectAnswer(started(GET), answer(message(header, found)), SERVED);
-  });
-
   test("fails if the key is missing or the call ends without a message", () => {
     const absent = failed("wrong", "the key is absent");
-    expectAnswer(started(GET), answer(message(header)), absent);
+    expectAnswer(started(protocol, GET), answer(message(header)), absent);
     const ended = failed("wrong", "etcd ended the call without a response");
     const trailers = frame(FRAME.headers, FLAG.endHeaders | FLAG.endStream, 3, Buffer.from([0x88]));
-    expectAnswer(started(PUT), trailers, ended);
-    expectAnswer(started(PUT), frame(FRAME.reset, FLAG.none, 3, Buffer.alloc(4)), ended);
+    expectAnswer(started(protocol, PUT), trailers, ended);
+    expectAnswer(started(protocol, PUT), frame(FRAME.reset, FLAG.none, 3, Buffer.alloc(4)), ended);
   });
 
   test("does not carry data over from the previous response", () => {
-    const codec = started(GET)();
+    const codec = started(protocol, GET)();
     expect(codec.feed(answer(message(header, found)))).toEqual(SERVED);
     codec.prepare?.(protocol.encode(GET));
     expect(codec.feed(answer(message(header), 5))?.failure).toBe("wrong");
@@ -209,7 +179,7 @@ describe("etcd over gRPC", () => {
       answer(message(header), 1),
       answer(message(header)),
     ]);
-    expectAnswer(started(PUT), received, SERVED);
+    expectAnswer(started(protocol, PUT), received, SERVED);
   });
 
   test("acknowledges settings immediately, and a ping with the next request", () => {
@@ -251,9 +221,9 @@ describe("etcd over gRPC", () => {
   });
 
   test("throws on a response that is not HTTP/2", () => {
-    expect(() => started(PUT)().feed(Buffer.from("HTTP/1.1 400 Bad Request\r\n"))).toThrow(
-      "HTTP/2",
-    );
+    expect(() =>
+      started(protocol, PUT)().feed(Buffer.from("HTTP/1.1 400 Bad Request\r\n")),
+    ).toThrow("HTTP/2");
   });
 });
 

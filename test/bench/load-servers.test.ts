@@ -2,14 +2,15 @@
  * Runs the driver against Redis and etcd, if installed, and checks that served writes are stored.
  */
 import { afterAll, describe, expect, test } from "bun:test";
-import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { LoadProcess } from "../../bench/load/load-process.ts";
 import type { LoadSpec, ProtocolSpec } from "../../bench/load/load-spec.ts";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { runLoad } from "../../bench/load/run-load.ts";
 import { keyOf, valueFor } from "../../bench/load/workload.ts";
-import { freePort, freePorts } from "../support/free-port.ts";
+import { call } from "../support/call.ts";
+import { type EtcdServer, startEtcd } from "../support/etcd.ts";
+import { freePort } from "../support/free-port.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -28,8 +29,6 @@ function start(words: readonly string[]): void {
 }
 
 const KEYS = 50;
-/** On a busy machine the servers take seconds to start. */
-const TIMEOUT_MS = 30_000;
 
 function load(protocol: ProtocolSpec, port: number, more: Partial<LoadSpec["workload"]>): LoadSpec {
   return {
@@ -80,18 +79,14 @@ describe.if(has("redis-server"))("Redis", () => {
     return received;
   }
 
-  test(
-    "serves the requests and stores the written values",
-    async () => {
-      const port = await startRedis();
-      await expectKnownCounts({ name: "redis", replicas: 0 }, port);
-      const value = valueFor(3, 70_000);
-      expect([value, valueFor(3, 100)].map((each) => each.length)).toContain(
-        Number(/^\$(\d+)/.exec(await sendCommand(port, `GET ${keyOf(3)}`))?.[1]),
-      );
-    },
-    TIMEOUT_MS,
-  );
+  test("serves the requests and stores the written values", async () => {
+    const port = await startRedis();
+    await expectKnownCounts({ name: "redis", replicas: 0 }, port);
+    const value = valueFor(3, 70_000);
+    expect([value, valueFor(3, 100)].map((each) => each.length)).toContain(
+      Number(/^\$(\d+)/.exec(await sendCommand(port, `GET ${keyOf(3)}`))?.[1]),
+    );
+  });
 
   test("counts each delivered message, and stops when the server refuses to publish", async () => {
     const port = await startRedis();
@@ -105,72 +100,41 @@ describe.if(has("redis-server"))("Redis", () => {
     expect(refused.errorText).toContain("NOPERM");
   });
 
-  test(
-    "a write whose WAIT reports too few replicas does not count as served",
-    async () => {
-      const port = await startRedis("--repl-diskless-sync-delay", "0");
-      await startRedis("--replicaof", hostname, `${port}`);
-      await waitUntil(async () => (await sendCommand(port, "WAIT 1 100")).trim() === ":1", {
-        what: "the replica to follow",
-      });
-      const one = await runLoad(load({ name: "redis", replicas: 1 }, port, {}));
-      expect(one).toMatchObject({ served: 200, failures: NO_FAILURES });
-      const two = await runLoad({
-        ...load({ name: "redis", replicas: 2, waitMs: 20 }, port, {}),
-        requests: 8,
-      });
-      expect(two).toMatchObject({ served: 0, failures: { ...NO_FAILURES, short: 8 } });
-      expect(two.errorText).toBe("WAIT counted 1 of 2 replicas");
-      expect(two.writes.count).toBe(0);
-    },
-    TIMEOUT_MS,
-  );
+  test("a write whose WAIT reports too few replicas does not count as served", async () => {
+    const port = await startRedis("--repl-diskless-sync-delay", "0");
+    await startRedis("--replicaof", hostname, `${port}`);
+    await waitUntil(async () => (await sendCommand(port, "WAIT 1 100")).trim() === ":1", {
+      what: "the replica to follow",
+    });
+    const one = await runLoad(load({ name: "redis", replicas: 1 }, port, {}));
+    expect(one).toMatchObject({ served: 200, failures: NO_FAILURES });
+    const two = await runLoad({
+      ...load({ name: "redis", replicas: 2, waitMs: 20 }, port, {}),
+      requests: 8,
+    });
+    expect(two).toMatchObject({ served: 0, failures: { ...NO_FAILURES, short: 8 } });
+    expect(two.errorText).toBe("WAIT counted 1 of 2 replicas");
+    expect(two.writes.count).toBe(0);
+  });
 });
 
 describe.if(has("etcd"))("etcd", () => {
-  async function startEtcd(): Promise<number> {
-    const [port = 0, peers = 0] = freePorts(2);
-    const own = `http://${hostname}:${port}`;
-    const peer = `http://${hostname}:${peers}`;
-    start([
-      ...["etcd", "--name", "one", "--data-dir", join(directory(), "etcd")],
-      ...["--listen-client-urls", own, "--advertise-client-urls", own],
-      ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ...["--initial-cluster", `one=${peer}`, "--unsafe-no-fsync"],
-    ]);
-    await waitUntil(async () => (await fetch(`${own}/health`)).ok, { what: "etcd to be healthy" });
-    return port;
-  }
-
-  test(
-    "serves the requests over gRPC and stores the written values",
-    async () => {
-      const port = await startEtcd();
-      for (const serializable of [false, true]) {
-        await expectKnownCounts({ name: "etcd-grpc", serializable }, port);
-        await clear(port);
-      }
-      await expectKnownCounts({ name: "etcd-grpc" }, port);
-      const { kvs } = await post(port, "range", { key: btoa(keyOf(3)) });
-      const value = atob(kvs?.[0]?.value ?? "");
-      expect([valueFor(3, 70_000), valueFor(3, 100)]).toContain(value);
-    },
-    TIMEOUT_MS,
-  );
-
-  async function post(
-    port: number,
-    call: string,
-    body: object,
-  ): Promise<{ kvs?: readonly { value: string }[] }> {
-    const url = `http://${hostname}:${port}/v3/kv/${call}`;
-    const answer = await fetch(url, { method: "POST", body: JSON.stringify(body) });
-    return (await answer.json()) as { kvs?: readonly { value: string }[] };
-  }
+  test("serves the requests over gRPC and stores the written values", async () => {
+    await using etcd = await startEtcd(directory());
+    const port = Number(new URL(etcd.url).port);
+    for (const serializable of [false, true]) {
+      await expectKnownCounts({ name: "etcd-grpc", serializable }, port);
+      await clear(etcd);
+    }
+    await expectKnownCounts({ name: "etcd-grpc" }, port);
+    const { body } = await call("POST", `${etcd.url}/v3/kv/range`, { key: btoa(keyOf(3)) });
+    const value = atob(body.kvs[0].value);
+    expect([valueFor(3, 70_000), valueFor(3, 100)]).toContain(value);
+  });
 
   /** Removes every key. */
-  const clear = (port: number) =>
-    post(port, "deleterange", { key: btoa("\0"), range_end: btoa("\0") });
+  const clear = ({ url }: EtcdServer) =>
+    call("POST", `${url}/v3/kv/deleterange`, { key: btoa("\0"), range_end: btoa("\0") });
 });
 
 /** A Redis stand-in that replies immediately to every GET, and to every SET with its WAIT. */

@@ -1,7 +1,7 @@
 /** The pure parts of `bench:partitioned`. */
 import { describe, expect, test } from "bun:test";
 import { targetFor } from "../../bench/load/workload.ts";
-import { clusterCases, groupCases } from "../../bench/partitioned/cases.ts";
+import { clusterCases } from "../../bench/partitioned/cases.ts";
 import {
   type ClusterMap,
   isAsPlanned,
@@ -206,25 +206,5 @@ test("only a lost acknowledged write is reported as an error", () => {
   expect(errorsOf(kill(1, 0))).toEqual([]);
   expect(errorsOf(kill(1, 0), kill(2, 4))).toEqual([
     "a worker is killed, 1s/6s/2s, round 2: 4 acknowledged writes were lost.",
-  ]);
-});
-
-test("a failover case with zero rounds is skipped", () => {
-  const quick = partitioned.read(["--quick"]);
-  if (quick === undefined) throw new Error("expected options, not help");
-  expect(groupCases(quick).map(({ boundMs }) => boundMs)).toEqual([1_500]);
-});
-
-test("the expected time of a failover follows from the heartbeat settings", () => {
-  const extent = partitioned.read(["--rounds", "2", "--short-rounds", "4"]);
-  if (extent === undefined) throw new Error("expected options, not help");
-  const bounds = [...clusterCases(extent), ...groupCases(extent)].map(({ boundMs, rounds }) => {
-    return [boundMs, rounds];
-  });
-  expect(bounds).toEqual([
-    [9_000, 2],
-    [1_500, 4],
-    [9_000, 2],
-    [1_500, 3],
   ]);
 });

@@ -1,48 +1,25 @@
 /** Runs `npm run bench` as a user does: a real process that starts real nodes. */
 
-import { afterAll, afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, onTestFinished, test } from "bun:test";
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { freePort } from "../support/free-port.ts";
-import { startGroup } from "../support/kvnode-process.ts";
+import { isGone, startGroup, startKvnode } from "../support/kvnode-process.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const ROOT = resolve(import.meta.dir, "../..");
-const SLOW_MS = 60_000;
 const PNG_SIGNATURE = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a];
 
-const scratch = await mkdtemp(join(tmpdir(), "kvnode-bench-"));
-let directories = 0;
-
-afterAll(() => rm(scratch, { recursive: true, force: true }));
-
-// A benchmark that a failed test left running would slow down all later tests.
-const started: Bun.Subprocess[] = [];
-afterEach(() => {
-  for (const child of started.splice(0)) child.kill("SIGTERM");
-});
+const makeDirectory = temporaryDirectories();
 
 function startBench(args: readonly string[]) {
-  const out = join(scratch, String(directories++));
-  const child = Bun.spawn(
-    [process.execPath, "bench/main.ts", "quorum", "--seed", "1", "--out", out, ...args],
-    { cwd: ROOT, stdout: "pipe", stderr: "pipe" },
-  );
-  started.push(child);
-  let stderr = "";
-  const stdout = new Response(child.stdout).text();
-  const heard = (async () => {
-    const decoder = new TextDecoder();
-    for await (const chunk of child.stderr) stderr += decoder.decode(chunk, { stream: true });
-  })();
-  const finished = (async () => {
-    const code = await child.exited;
-    await heard;
-    return { code, stdout: await stdout, stderr };
-  })();
-  return { out, child, finished, stderr: () => stderr };
+  const out = join(makeDirectory(), "out");
+  const command = [process.execPath, "bench/main.ts", "quorum", "--seed", "1", "--out", out];
+  const bench = startKvnode(args, { command });
+  // A benchmark that a failed test left running would slow down all later tests.
+  onTestFinished(() => bench.kill("SIGTERM"));
+  return { ...bench, out };
 }
 
 /** The process IDs of the nodes, which the benchmark prints when it starts. */
@@ -53,15 +30,6 @@ function nodeIds(stderr: string): number[] {
 
 function unwrapped(text: string): string {
   return text.replaceAll("\n", " ");
-}
-
-function isAlive(processId: number): boolean {
-  try {
-    process.kill(processId, 0);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 async function rowsOf(directory: string, name: string): Promise<string[][]> {
@@ -85,204 +53,154 @@ async function expectPlots(directory: string, names: readonly string[]): Promise
 const ALL_PLOTS = ["latency", "percentiles", "distribution", "throughput", "staleness"];
 
 describe("the quorum benchmark", () => {
-  test(
-    "writes tables and plots, finds all nodes equal, and stops its cluster",
-    async () => {
-      const bench = startBench(["--writes", "200", "--repeats", "1", "--quorums", "1,5"]);
-      const { code, stdout, stderr } = await bench.finished;
-      expect(stderr).not.toMatch(/^\s+at /m);
-      expect(stdout).toStartWith("Mean write latency by write quorum\n");
-      expect(unwrapped(stdout)).toContain("All 6 nodes are equal");
-      expect(code).toBe(0);
+  test("writes tables and plots, finds all nodes equal, and stops its cluster", async () => {
+    const bench = startBench(["--writes", "200", "--repeats", "1", "--quorums", "1,5"]);
+    const { code, stdout, stderr } = await bench.finished;
+    expect(stderr).not.toMatch(/^\s+at /m);
+    expect(stdout).toStartWith("Mean write latency by write quorum\n");
+    expect(unwrapped(stdout)).toContain("All 6 nodes are equal");
+    expect(code).toBe(0);
 
-      const [head, ...runs] = await rowsOf(bench.out, "quorum.csv");
-      const column = (name: string) => head?.indexOf(name) ?? -1;
-      expect(runs.map((run) => run[column("quorum")]).sort()).toEqual(["1", "5"]);
-      for (const run of runs) {
-        expect(run[column("success")]).toBe("200");
-        expect(run[column("failures")]).toBe("0");
-        expect(run[column("nodes_equal")]).toBe("true");
-        const acknowledgements = Number(run[column("acknowledgements_mean")]);
-        expect(acknowledgements).toBeGreaterThanOrEqual(Number(run[column("quorum")]));
-        // No write can be acknowledged sooner than the shortest simulated delay.
-        expect(Number(run[column("p50_ms")])).toBeGreaterThan(0.1);
-      }
-      const latencies = await rowsOf(bench.out, "latencies.csv");
-      expect(latencies[0]).toEqual(["quorum", "repeat", "latency_ms"]);
-      expect(latencies.length).toBe(1 + 2 * 200);
-      const series = await rowsOf(bench.out, "series.csv");
-      const kinds = series.slice(1).map(([name]) => name ?? "");
-      expect(kinds.sort()).toEqual(["few-clients", "few-clients", "no-delay"]);
-      const stale = await rowsOf(bench.out, "stale.csv");
-      const ofFive = stale.filter(([quorum]) => quorum === "5");
-      expect(ofFive.length).toBeGreaterThan(0);
-      // Once all five have confirmed, no follower can give an older version.
-      expect(ofFive.map((row) => row[stale[0]?.indexOf("stale") ?? -1])).toEqual(
-        ofFive.map(() => "0"),
-      );
-      await expectPlots(bench.out, ALL_PLOTS);
-      const summary = await Bun.file(join(bench.out, "summary.md")).text();
-      // With all five confirmations, no follower can be behind.
-      expect(summary).toContain("| 5 | 1 of 1 run | 0 keys | 1 of 1 run |");
-      expect(summary).not.toContain("Ended early");
-      // At quorum 1, the last writes are on their way to some followers for up to a second.
-      expect(summary).toMatch(
-        /Delay 0–1000 ms\.\*\*\n\n.*\n.*\n\| 1 \| 0 of 1 run .*\n\| 5 \| 1 of 1 run/,
-      );
-      const long = await rowsOf(bench.out, "long-delay.csv");
-      expect(long.map((run) => run[column("success")])).toEqual(["success", "100", "100"]);
-      expect(await Bun.file(join(bench.out, "latency.svg")).text()).toContain("0–1000 ms");
+    const [head, ...runs] = await rowsOf(bench.out, "quorum.csv");
+    const column = (name: string) => head?.indexOf(name) ?? -1;
+    expect(runs.map((run) => run[column("quorum")]).sort()).toEqual(["1", "5"]);
+    for (const run of runs) {
+      expect(run[column("success")]).toBe("200");
+      expect(run[column("failures")]).toBe("0");
+      expect(run[column("nodes_equal")]).toBe("true");
+      const acknowledgements = Number(run[column("acknowledgements_mean")]);
+      expect(acknowledgements).toBeGreaterThanOrEqual(Number(run[column("quorum")]));
+      // No write can be acknowledged sooner than the shortest simulated delay.
+      expect(Number(run[column("p50_ms")])).toBeGreaterThan(0.1);
+    }
+    const latencies = await rowsOf(bench.out, "latencies.csv");
+    expect(latencies[0]).toEqual(["quorum", "repeat", "latency_ms"]);
+    expect(latencies.length).toBe(1 + 2 * 200);
+    const series = await rowsOf(bench.out, "series.csv");
+    const kinds = series.slice(1).map(([name]) => name ?? "");
+    expect(kinds.sort()).toEqual(["few-clients", "few-clients", "no-delay"]);
+    const stale = await rowsOf(bench.out, "stale.csv");
+    const ofFive = stale.filter(([quorum]) => quorum === "5");
+    expect(ofFive.length).toBeGreaterThan(0);
+    // Once all five have confirmed, no follower can give an older version.
+    expect(ofFive.map((row) => row[stale[0]?.indexOf("stale") ?? -1])).toEqual(
+      ofFive.map(() => "0"),
+    );
+    await expectPlots(bench.out, ALL_PLOTS);
+    const summary = await Bun.file(join(bench.out, "summary.md")).text();
+    // With all five confirmations, no follower can be behind.
+    expect(summary).toContain("| 5 | 1 of 1 run | 0 keys | 1 of 1 run |");
+    expect(summary).not.toContain("Ended early");
+    // At quorum 1, the last writes are on their way to some followers for up to a second.
+    expect(summary).toMatch(
+      /Delay 0–1000 ms\.\*\*\n\n.*\n.*\n\| 1 \| 0 of 1 run .*\n\| 5 \| 1 of 1 run/,
+    );
+    const long = await rowsOf(bench.out, "long-delay.csv");
+    expect(long.map((run) => run[column("success")])).toEqual(["success", "100", "100"]);
+    expect(await Bun.file(join(bench.out, "latency.svg")).text()).toContain("0–1000 ms");
 
-      const ids = nodeIds(stderr);
-      expect(ids.length).toBe(6);
-      expect(ids.filter(isAlive)).toEqual([]);
-    },
-    SLOW_MS,
-  );
+    const ids = nodeIds(stderr);
+    expect(ids.length).toBe(6);
+    expect(ids.filter(isGone)).toEqual(ids);
+  });
 
-  test(
-    "cuts its runs to fit a time limit, and shows its progress in a log file",
-    async () => {
-      const [out, log] = [join(scratch, "limited"), Bun.file(join(scratch, "limited.log"))];
-      const args = [
-        "--seconds",
-        "10",
-        "--writes",
-        "10000000",
-        "--quorums",
-        "1",
-        "--long-delay",
-        "0ms",
-      ];
-      const child = Bun.spawn(
-        [process.execPath, "bench/main.ts", "quorum", "--out", out, ...args],
-        {
-          cwd: ROOT,
-          stdout: log,
-          stderr: "ignore",
-        },
-      );
-      started.push(child);
-      expect(await child.exited).toBe(0);
-      expect(await log.text()).toMatch(/^warm-up: .* s left\)$.*^Mean write latency by/ms);
-      const [head = [], first = []] = await rowsOf(out, "quorum.csv");
-      expect(Number(first[head.indexOf("success")])).toBeWithin(1, 10_000_000);
-    },
-    SLOW_MS,
-  );
+  test("cuts its runs to fit a time limit, and shows its progress in a log file", async () => {
+    const out = makeDirectory();
+    const log = Bun.file(join(makeDirectory(), "log"));
+    const args = "--seconds 10 --writes 10000000 --quorums 1 --long-delay 0ms".split(" ");
+    const command = [process.execPath, "bench/main.ts", "quorum", "--out", out, ...args];
+    await using child = Bun.spawn(command, { cwd: ROOT, stdout: log, stderr: "ignore" });
+    expect(await child.exited).toBe(0);
+    expect(await log.text()).toMatch(/^warm-up: .* s left\)$.*^Mean write latency by/ms);
+    const [head = [], first = []] = await rowsOf(out, "quorum.csv");
+    expect(Number(first[head.indexOf("success")])).toBeWithin(1, 10_000_000);
+  });
 
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    test(
-      `saves its results and stops all nodes on ${signal}`,
-      async () => {
-        const bench = startBench(["--writes", "200", "--repeats", "500", "--stale-reads", "0"]);
-        const stepsDone = () => bench.stderr().match(/, 15 clients, .* writes\/s/g)?.length ?? 0;
-        await waitUntil(() => stepsDone() >= 3, { what: "three runs", timeoutMs: 30_000 });
-        bench.child.kill(signal);
-        const { code, stderr } = await bench.finished;
-        expect(code).toBe(130);
-        const runs = (await rowsOf(bench.out, "quorum.csv")).slice(1);
-        expect(runs.length).toBeGreaterThanOrEqual(3);
-        expect(runs.length).toBeLessThan(500);
-        await expectPlots(bench.out, ["latency", "distribution", "throughput"]);
-        expect(await Bun.file(join(bench.out, "summary.md")).text()).toContain("Ended early");
-        expect(nodeIds(stderr).filter(isAlive)).toEqual([]);
-      },
-      SLOW_MS,
-    );
+    test(`saves its results and stops all nodes on ${signal}`, async () => {
+      const bench = startBench(["--writes", "200", "--repeats", "500", "--stale-reads", "0"]);
+      const stepsDone = () => bench.stderr().match(/, 15 clients, .* writes\/s/g)?.length ?? 0;
+      await waitUntil(() => stepsDone() >= 3, { what: "three runs", timeoutMs: 30_000 });
+      bench.kill(signal);
+      const { code, stderr } = await bench.finished;
+      expect(code).toBe(130);
+      const runs = (await rowsOf(bench.out, "quorum.csv")).slice(1);
+      expect(runs.length).toBeGreaterThanOrEqual(3);
+      expect(runs.length).toBeLessThan(500);
+      await expectPlots(bench.out, ["latency", "distribution", "throughput"]);
+      expect(await Bun.file(join(bench.out, "summary.md")).text()).toContain("Ended early");
+      expect(nodeIds(stderr).every(isGone)).toBe(true);
+    });
   }
 
-  test(
-    "leaves no node running even if it is killed",
-    async () => {
-      const bench = startBench(["--writes", "200", "--repeats", "500"]);
-      await waitUntil(() => bench.stderr().includes("writes/s"), {
-        what: "the first run",
-        timeoutMs: 30_000,
-      });
-      const ids = nodeIds(bench.stderr());
-      expect(ids.filter(isAlive).length).toBe(6);
-      bench.child.kill("SIGKILL");
-      await bench.finished;
-      await waitUntil(() => ids.filter(isAlive).length === 0, { what: "the nodes to exit" });
-    },
-    SLOW_MS,
-  );
+  test("leaves no node running even if it is killed", async () => {
+    const bench = startBench(["--writes", "200", "--repeats", "500"]);
+    await bench.untilPrinted("writes/s");
+    const ids = nodeIds(bench.stderr());
+    expect(ids.map(isGone)).toEqual(Array(6).fill(false));
+    await bench.stop("SIGKILL");
+    await waitUntil(() => ids.every(isGone), { what: "the nodes to exit" });
+  });
 
-  test(
-    "measures a running cluster and leaves its settings as they were",
-    async () => {
-      const group = await startGroup({
-        followers: 2,
-        env: { WRITE_QUORUM: "1", MIN_DELAY: "0.2ms", MAX_DELAY: "0.7ms" },
-      });
-      const config = async () => (await fetch(`${group.leader.url}/config`)).json();
-      const before = await config();
-      // A temporary change must not be mistaken for the settings to measure and restore.
-      const body = '{"writeQuorum":2,"maxDelay":"5ms","revertAfter":"5m"}';
-      expect((await fetch(`${group.leader.url}/config`, { method: "PATCH", body })).ok).toBe(true);
-      const args = ["--writes", "100", "--repeats", "1", "--quorums", "0,2"];
-      const bench = startBench([...args, "--show-targets", "--target", group.leader.url]);
-      const { code, stdout, stderr } = await bench.finished;
-      expect(unwrapped(stdout + stderr)).toContain("All 3 nodes are equal");
-      expect(code).toBe(0);
-      expect(await config()).toEqual(before);
-      const summary = await Bun.file(join(bench.out, "summary.md")).text();
-      expect(summary).toContain("2 followers, simulated delay 0.2–0.7 ms");
+  test("measures a running cluster and leaves its settings as they were", async () => {
+    const group = await startGroup({
+      followers: 2,
+      env: { WRITE_QUORUM: "1", MIN_DELAY: "0.2ms", MAX_DELAY: "0.7ms" },
+    });
+    const config = async () => (await fetch(`${group.leader.url}/config`)).json();
+    const before = await config();
+    // A temporary change must not be mistaken for the settings to measure and restore.
+    const body = '{"writeQuorum":2,"maxDelay":"5ms","revertAfter":"5m"}';
+    expect((await fetch(`${group.leader.url}/config`, { method: "PATCH", body })).ok).toBe(true);
+    const args = ["--writes", "100", "--repeats", "1", "--quorums", "0,2"];
+    const bench = startBench([...args, "--show-targets", "--target", group.leader.url]);
+    const { code, stdout, stderr } = await bench.finished;
+    expect(unwrapped(stdout + stderr)).toContain("All 3 nodes are equal");
+    expect(code).toBe(0);
+    expect(await config()).toEqual(before);
+    const summary = await Bun.file(join(bench.out, "summary.md")).text();
+    expect(summary).toContain("2 followers, simulated delay 0.2–0.7 ms");
 
-      const atFollower = startBench([...args, "--target", group.followers[0]?.url ?? ""]);
-      const refused = await atFollower.finished;
-      expect(refused.code).toBe(1);
-      expect(refused.stderr).toContain(`give the leader's address, which is ${group.leader.url}`);
-      const tooMany = startBench(["--quorums", "3", "--target", group.leader.url]);
-      const { code: usage, stderr: why } = await tooMany.finished;
-      expect(usage).toBe(2);
-      expect(why).toContain("the cluster has 2 followers");
+    const atFollower = startBench([...args, "--target", group.followers[0]?.url ?? ""]);
+    const refused = await atFollower.finished;
+    expect(refused.code).toBe(1);
+    expect(refused.stderr).toContain(`give the leader's address, which is ${group.leader.url}`);
+    const tooMany = startBench(["--quorums", "3", "--target", group.leader.url]);
+    const { code: usage, stderr: why } = await tooMany.finished;
+    expect(usage).toBe(2);
+    expect(why).toContain("the cluster has 2 followers");
 
-      // Ctrl-C during the warm-up restores the settings and keeps the earlier report.
-      const stopped = startBench([
-        "--quorums",
-        "2",
-        "--out",
-        bench.out,
-        "--target",
-        group.leader.url,
-      ]);
-      const isWarmingUp = async () =>
-        ((await config()) as { writeQuorum: number }).writeQuorum === 2;
-      await waitUntil(isWarmingUp, { what: "the warm-up", timeoutMs: 30_000 });
-      stopped.child.kill("SIGINT");
-      expect((await stopped.finished).code).toBe(130);
-      expect(await config()).toEqual(before);
-      expect(await Bun.file(join(bench.out, "summary.md")).text()).toBe(summary);
-      await group.stop();
-    },
-    SLOW_MS,
-  );
+    // Ctrl-C during the warm-up restores the settings and keeps the earlier report.
+    const target = ["--target", group.leader.url];
+    const stopped = startBench(["--quorums", "2", "--out", bench.out, ...target]);
+    const isWarmingUp = async () => ((await config()) as { writeQuorum: number }).writeQuorum === 2;
+    await waitUntil(isWarmingUp, { what: "the warm-up", timeoutMs: 30_000 });
+    stopped.kill("SIGINT");
+    expect((await stopped.finished).code).toBe(130);
+    expect(await config()).toEqual(before);
+    expect(await Bun.file(join(bench.out, "summary.md")).text()).toBe(summary);
+    await group.stop();
+  });
 
-  test(
-    "reports lag, catch-up and failed writes when the delay exceeds the write timeout",
-    async () => {
-      // Quorum 0 acknowledges a second before the follower gets the write; quorum 1 times out.
-      const group = await startGroup({
-        followers: 1,
-        env: { WRITE_QUORUM: "0", MIN_DELAY: "1s", MAX_DELAY: "1s", REPLICATION_TIMEOUT: "700ms" },
-      });
-      const bench = startBench([
-        ...["--writes", "1", "--repeats", "1", "--quorums", "0,1", "--stale-reads", "0"],
-        ...["--target", group.leader.url],
-      ]);
-      const { code, stdout } = await bench.finished;
-      await group.stop();
-      expect(unwrapped(stdout)).toContain("This is replication lag");
-      expect(unwrapped(stdout)).toContain("All 2 nodes are equal");
-      expect(unwrapped(stdout)).toContain("No write was acknowledged at quorum 1");
-      const rows = await rowsOf(bench.out, "consistency.csv");
-      expect(rows).toContainEqual(["0", "1", "1", "1", expect.any(String), "true"]);
-      expect(code).toBe(0);
-    },
-    SLOW_MS,
-  );
+  test("reports lag, catch-up and failed writes if the delay exceeds the timeout", async () => {
+    // Quorum 0 acknowledges a second before the follower gets the write; quorum 1 times out.
+    const group = await startGroup({
+      followers: 1,
+      env: { WRITE_QUORUM: "0", MIN_DELAY: "1s", MAX_DELAY: "1s", REPLICATION_TIMEOUT: "700ms" },
+    });
+    const bench = startBench([
+      ...["--writes", "1", "--repeats", "1", "--quorums", "0,1", "--stale-reads", "0"],
+      ...["--target", group.leader.url],
+    ]);
+    const { code, stdout } = await bench.finished;
+    await group.stop();
+    expect(unwrapped(stdout)).toContain("This is replication lag");
+    expect(unwrapped(stdout)).toContain("All 2 nodes are equal");
+    expect(unwrapped(stdout)).toContain("No write was acknowledged at quorum 1");
+    const rows = await rowsOf(bench.out, "consistency.csv");
+    expect(rows).toContainEqual(["0", "1", "1", "1", expect.any(String), "true"]);
+    expect(code).toBe(0);
+  });
 });
 
 test("an invalid option gives one sentence and exit code 2, and writes nothing", async () => {

@@ -13,23 +13,19 @@ const makeDirectory = temporaryDirectories();
 test.each([
   ["RESP", { name: "redis", replicas: 3 }],
   ["HTTP", { name: "kvnode" }],
-] as const)(
-  "the relay responds over %s only if it has its quorum",
-  async (way, protocol) => {
-    const directory = makeDirectory();
-    await using stack = new AsyncDisposableStack();
-    const driver = stack.use(new LoadProcess());
-    const options = { directory, logDirectory: directory, followers: 5, quorum: 3 };
-    const relay = stack.use(await startRelay(way, options));
-    const workload = resolvePoint({ workload: "writes", connections: 4, keys: 10 });
-    const { targets } = await relay.connect(workload);
-    const spec = { protocol, targets, clients: 4, seconds: 20, workload };
-    expect((await driver.run({ ...spec, requests: 200 })).served).toBe(200);
-    process.kill(relay.processIds()[3] as number, "SIGKILL");
-    expect((await driver.run({ ...spec, requests: 4, timeoutMs: 200 })).served).toBe(0);
-  },
-  30_000,
-);
+] as const)("the relay responds over %s only if it has its quorum", async (way, protocol) => {
+  const directory = makeDirectory();
+  await using stack = new AsyncDisposableStack();
+  const driver = stack.use(new LoadProcess());
+  const options = { directory, logDirectory: directory, followers: 5, quorum: 3 };
+  const relay = stack.use(await startRelay(way, options));
+  const workload = resolvePoint({ workload: "writes", connections: 4, keys: 10 });
+  const { targets } = await relay.connect(workload);
+  const spec = { protocol, targets, clients: 4, seconds: 20, workload };
+  expect((await driver.run({ ...spec, requests: 200 })).served).toBe(200);
+  process.kill(relay.processIds()[3] as number, "SIGKILL");
+  expect((await driver.run({ ...spec, requests: 4, timeoutMs: 200 })).served).toBe(0);
+});
 
 test("the relay serves every row of bench:peers but scripts and pub/sub", async () => {
   const directory = makeDirectory();

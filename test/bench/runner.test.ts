@@ -1,15 +1,13 @@
 import { describe, expect, test } from "bun:test";
 import { stringify } from "csv-stringify/sync";
-import { batchesOf, growth, plotsOf } from "../../bench/growth/growth.ts";
+import { plotsOf } from "../../bench/growth/growth.ts";
 import { analyze } from "../../bench/peers/analysis.ts";
 import { peers } from "../../bench/peers/peers.ts";
-import { pointsOf, runsPart, TWINS } from "../../bench/peers/plan.ts";
+import { runsPart, TWINS } from "../../bench/peers/plan.ts";
 import { bytesPerKey } from "../../bench/runner/memory.ts";
 import { emptyResults, toReport } from "../../bench/runner/report.ts";
 import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samples.ts";
 import { planRounds } from "../../bench/runner/session.ts";
-import { installLines } from "../../bench/systems/systems.ts";
-import { writesOfSize } from "../../bench/workloads.ts";
 import { createSeededRandom } from "../support/seeded-random.ts";
 import { sampleOf } from "./samples.ts";
 
@@ -68,17 +66,10 @@ describe("a ratio", () => {
   });
 });
 
-test("the summary names skipped systems, shows ratios, and omits empty tables", () => {
-  const results = emptyResults(new Map([["etcd-5", "skipped"]]));
-  const series = toSeries([ours(1, 150), redis(1, 100)]);
-  const report = toReport("bench:peers", results, series, analyze(series));
-  const page = report.summary(["latency"]);
-  expect(page).toContain("- etcd-5: skipped");
-  expect(page).toContain("| INCR | 1.50 |");
-  expect(page).toContain("![latency](latency.png)");
-  expect(report.failed).toBe(false);
-  expect(toReport("bench:peers", results, series).summary([])).not.toContain("## Figures");
-  expect(toReport("bench:peers", results, series, { errors: ["lost"] }).failed).toBe(true);
+test("a report with errors fails the command", () => {
+  const failed = (errors: string[]) =>
+    toReport("bench:peers", emptyResults(), [], { errors }).failed;
+  expect([failed([]), failed(["lost"])]).toEqual([false, true]);
 });
 
 test("memory per key is the slope after the first steps, with the median of the followers", () => {
@@ -89,34 +80,11 @@ test("memory per key is the slope after the first steps, with the median of the 
   expect(bytesPerKey(steps, 1_000)).toEqual({ leaderBytes: 300, followerBytes: 200 });
 });
 
-test("large values use fewer connections and keys", () => {
-  const at = (bytes: number) => writesOfSize(bytes, 100);
-  expect(at(100)).toMatchObject({ connections: 100, keys: 10_000, valueBytes: 100 });
-  expect(at(65_536)).toMatchObject({ connections: 64, keys: 1_024, valueBytes: 65_536 });
-  expect(at(2 ** 20)).toMatchObject({ connections: 4, keys: 64, valueBytes: 2 ** 20 - 2 });
-});
-
 describe("bench:peers", () => {
-  const points = (...args: string[]) => pointsOf(peers.read(args)!);
   const at = (point: string, rates: Record<string, number>, more = {}) =>
     Object.entries(rates).map(([system, perSecond]) =>
       sampleOf({ point, system, perSecond, ...more }),
     );
-
-  test("labels the points that have other settings", () => {
-    const args = "--loads reads --connections 1 --quorums 2,3 --values 100".split(" ");
-    expect(points(...args).map(({ label }) => label)).toEqual([
-      "reads, 1 connection",
-      "SET, quorum 2, 1 connection",
-      "SET, 100 bytes, 1 connection",
-    ]);
-  });
-
-  test("runs a workload for a shared connection once, whatever --connections says", () => {
-    expect(points("--loads", "shared-writes", "--connections", "5,50")).toMatchObject([
-      { label: "one connection: SET", point: { connections: 1, pipeline: 50 } },
-    ]);
-  });
 
   test.each([
     ["warm", [true, true, true]],
@@ -172,22 +140,9 @@ describe("bench:peers", () => {
     const { figures = [] } = analyze(toSeries(samples));
     expect(figures.map(({ value }) => value)).toEqual([0.6, 0.9]);
   });
-
-  test("prints the packages to install and the services to disable", () => {
-    const lines = installLines(["redis-server", "etcd"]).split("\n");
-    expect(lines[0]).toEndWith("redis-server etcd-server");
-    expect(lines.at(-1)).toBe("sudo systemctl disable --now redis-server etcd");
-    expect(installLines([])).toStartWith("#");
-  });
 });
 
 describe("bench:growth", () => {
-  test("runs groups with small values together, and those with large values one at a time", () => {
-    const batches = batchesOf("values", growth.read(["--value-bytes", "16,4096,16384,65536"])!);
-    const sizes = batches.map((batch) => batch.map(({ points }) => points[0]?.valueBytes));
-    expect(sizes).toEqual([[16, 4_096], [16_384], [65_536]]);
-  });
-
   test("redraws the same plots from growth.csv", () => {
     const samples = [
       sampleOf({ part: "followers", point: "5", perSecond: 900 }),

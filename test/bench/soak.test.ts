@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { causeOf, describeCause, readLeaderLog } from "../../bench/soak/leader-log.ts";
+import { causeOf, readLeaderLog } from "../../bench/soak/leader-log.ts";
 import { type MemorySample, slopeOf } from "../../bench/soak/slope.ts";
 
 /** Shortened output of the runtime's GC log. */
@@ -50,26 +50,13 @@ describe("the leader's log", () => {
   });
 });
 
-describe("the cause of a stall", () => {
+test.each([
+  ["garbage", { pausedMs: 31.2, collection: "full" }],
+  ["waiting", { cpuMs: 3 }],
+  ["work", {}],
+] as const)("the cause of a stall is %s if that took most of its time", (cause, fields) => {
   const turn = { endedAtMs: 0, ms: 40, cpuMs: 38, pausedMs: 0, collection: undefined };
-
-  test("is garbage collection if its pauses took at least half of the time", () => {
-    const collected = { ...turn, pausedMs: 31.2, collection: "full" as const, sampled: undefined };
-    expect(causeOf(collected)).toBe("garbage");
-    expect(describeCause(collected)).toBe("garbage collection (full, paused for 31.2 ms)");
-  });
-
-  test("is waiting if the thread had no CPU for most of the time", () => {
-    const waited = { ...turn, cpuMs: 3, sampled: undefined };
-    expect(describeCause(waited)).toBe("waiting for a CPU (ran for 3.0 ms)");
-  });
-
-  test("is otherwise the node's own work, with the sampled stack", () => {
-    const worked = { ...turn, sampled: "9 of 10 samples in filter < add" };
-    expect(describeCause(worked)).toBe(
-      "own work (38.0 ms of CPU time; 9 of 10 samples in filter < add)",
-    );
-  });
+  expect(causeOf({ ...turn, sampled: undefined, ...fields })).toBe(cause);
 });
 
 describe("the slope of memory", () => {

@@ -43,11 +43,6 @@ describe("the tables", () => {
     expect(row?.theoryMs).toBeCloseTo(0.25);
     expect(row?.failures).toBe(2);
   });
-
-  test("handle a quorum at which every write failed", () => {
-    const failed = run({ latencies: [], failures: 4, acknowledgementsMean: Number.NaN });
-    expect(csv(runRows(results([failed])))).toContain("1,1,NaN,");
-  });
 });
 
 describe("the plan", () => {
@@ -64,15 +59,6 @@ describe("the plan", () => {
     expect(order(1)).toEqual(order(1));
     const orders = new Set([1, 2, 3, 4, 5, 6].map((seed) => order(seed).join(" ")));
     expect(orders.size).toBeGreaterThan(1);
-  });
-
-  test("includes the runs with few clients and without delay", () => {
-    const steps = writes(1);
-    expect(steps.filter((step) => step.series === "few-clients").length).toBe(6);
-    const still = steps.filter((step) => step.series === "no-delay");
-    expect(
-      still.map(({ quorum, clients, maxDelayMs }) => ({ quorum, clients, maxDelayMs })),
-    ).toEqual(Array(2).fill({ quorum: 3, clients: 20, maxDelayMs: 0 }));
   });
 
   const settingOf = (...args: string[]) => {

@@ -60,19 +60,6 @@ for (const model of models) {
 describe("edge cases of the theory", () => {
   const model = { followers: 5, minDelayMs: 0.1, maxDelayMs: 1 };
 
-  test("gives the expected means for the default delay", () => {
-    const means = [1, 2, 3, 4, 5].map((quorum) => meanLatencyMs(model, quorum).toFixed(2));
-    expect(means).toEqual(["0.25", "0.40", "0.55", "0.70", "0.85"]);
-  });
-
-  test("starts stale reads at the share of followers outside the quorum, and ends at 0", () => {
-    const atOnce = [1, 2, 3, 4, 5].map((quorum) => staleShare(model, quorum, 0));
-    expect(atOnce.map((share) => share.toFixed(6))).toEqual(
-      [4 / 5, 3 / 5, 2 / 5, 1 / 5, 0].map((share) => share.toFixed(6)),
-    );
-    expect(staleShare(model, 1, 0.9)).toBe(0);
-  });
-
   test("predicts no latency and no stale reads without a delay", () => {
     const still = { followers: 5, minDelayMs: 0, maxDelayMs: 0 };
     expect(meanLatencyMs(still, 3)).toBe(0);

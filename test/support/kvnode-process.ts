@@ -2,6 +2,7 @@
  * Runs real kvnode processes: the executable that KVNODE_BINARY names, or else the sources.
  * Processes that tests leave running are killed after the last test; a script must stop its own.
  */
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Subprocess } from "bun";
 import { freePorts } from "./free-port.ts";
@@ -38,6 +39,10 @@ export interface KvnodeProcess {
   stdout(): string;
   stderr(): string;
   kill(signal: NodeJS.Signals): void;
+  /** Sends the signal, by default SIGTERM, and waits until it has exited. */
+  stop(signal?: NodeJS.Signals): Promise<Finished>;
+  /** Waits until either of its outputs contains the text. */
+  untilPrinted(text: string, timeoutMs?: number): Promise<void>;
   /** Resolves when it has exited and its output is complete. */
   readonly finished: Promise<Finished>;
 }
@@ -74,6 +79,18 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
     stdout: stdout.text,
     stderr: stderr.text,
     kill: (signal) => child.kill(signal),
+    stop(signal = "SIGTERM") {
+      child.kill(signal);
+      return finished;
+    },
+    async untilPrinted(text, timeoutMs = 30_000) {
+      const isPrinted = () => {
+        const output = stdout.text() + stderr.text();
+        if (!output.includes(text)) throw new Error(output);
+        return true;
+      };
+      await waitUntil(isPrinted, { what: `the output "${text}"`, timeoutMs });
+    },
     finished,
   };
 }
@@ -81,6 +98,24 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
 /** Runs `kvnode ARGS…` to completion. */
 export function runKvnode(args: readonly string[], launch: Launch = {}): Promise<Finished> {
   return startKvnode(args, launch).finished;
+}
+
+export function stopAll(
+  all: readonly KvnodeProcess[],
+  signal?: NodeJS.Signals,
+): Promise<Finished[]> {
+  return Promise.all(all.map((each) => each.stop(signal)));
+}
+
+/** Whether the process has exited. A zombie counts as exited. */
+export function isGone(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+  } catch {
+    return true;
+  }
+  const record = `/proc/${pid}/stat`;
+  return existsSync(record) && /\) [ZX] /.test(readFileSync(record, "utf8"));
 }
 
 export interface GroupNode extends KvnodeProcess {
@@ -124,9 +159,7 @@ export async function startGroup(options: {
     leader,
     followers,
     async stop() {
-      const nodes = [leader, ...followers];
-      for (const node of nodes) node.kill("SIGTERM");
-      await Promise.all(nodes.map((node) => node.finished));
+      await stopAll([leader, ...followers]);
     },
   };
   await waitUntilReady(leader);
