@@ -1,16 +1,11 @@
 /** `/swagger` is complete and works offline. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { expectDescribed, type Operation } from "../support/described-routes.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 
-let group: HttpGroup;
-let url: string;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-  url = group.leader.url;
-});
+const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+const url = group.leader.url;
 afterAll(() => group.stop());
 
 describe("the OpenAPI document", () => {
@@ -37,16 +32,9 @@ describe("the OpenAPI document", () => {
     ];
     const late = ["quorum_timeout", "leader_changed", "forward_lost"];
     for (const method of ["get", "put", "delete"]) {
-      for (const [status, codes] of [
-        ["503", refused],
-        ["504", late],
-      ] as const) {
-        const description = ofKey[method]?.responses[status]?.description ?? "";
-        for (const code of codes) {
-          const says = description.includes(`\`${code}\``);
-          expect([method, status, code, says]).toEqual([method, status, code, true]);
-        }
-      }
+      const codesOf = (status: string) => ofKey[method]?.responses[status]?.description?.split("`");
+      expect(codesOf("503")).toContainValues(refused);
+      expect(codesOf("504")).toContainValues(late);
     }
   });
 

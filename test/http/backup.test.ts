@@ -1,23 +1,18 @@
 /** `GET /backup` is consistent as of one moment, even while clients write. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { PROXIED_HEADER } from "../../src/http/forwarding/proxy.ts";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpGroup } from "../support/http-group.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
 import { byTier } from "../support/tier.ts";
 
 const GROUP_ROUNDS = byTier({ quick: 2, all: 8 });
 const CLUSTER_ROUNDS = byTier({ quick: 1, all: 10 });
 
-let group: HttpGroup;
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  // Unless writes are paused, local partitions would be newer than remote ones.
-  cluster = await startHttpWorkers({ workers: 3, partitions: 8, watchLateMs: 30 });
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+// Unless writes are paused, local partitions would be newer than remote ones.
+const cluster = await startHttpWorkers({ workers: 3, partitions: 8, watchLateMs: 30 });
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
 /** Downloads a backup, verifies its last line against the others, and returns its contents. */
@@ -118,19 +113,15 @@ test("POST /restore accepts an empty store and rejects one with keys", async () 
 });
 
 test("a backup names the workers that must be upgraded first", async () => {
-  const mixed = await startHttpWorkers({ workers: 3, withoutHold: ["w2", "w3"] });
-  try {
-    const [asked, ...old] = mixed.workers.map(({ url }) => url);
-    const { status, body } = await call("GET", `${asked}/backup`);
-    expect([status, body.error, body.outcome]).toEqual([409, "upgrade_first", "refused"]);
-    expect(body.nodes).toEqual(old.sort());
-    expect(body.message).toBe(
-      `${old.join(" and ")} run an older kvnode, which can't take part in a backup: ` +
-        "upgrade them first.",
-    );
-  } finally {
-    await mixed.stop();
-  }
+  await using mixed = await startHttpWorkers({ workers: 3, withoutHold: ["w2", "w3"] });
+  const [asked, ...old] = mixed.workers.map(({ url }) => url);
+  const { status, body } = await call("GET", `${asked}/backup`);
+  expect([status, body.error, body.outcome]).toEqual([409, "upgrade_first", "refused"]);
+  expect(body.nodes).toEqual(old.sort());
+  expect(body.message).toBe(
+    `${old.join(" and ")} run an older kvnode, which can't take part in a backup: ` +
+      "upgrade them first.",
+  );
 });
 
 test("a follower forwards a backup to its leader, but only once", async () => {

@@ -2,10 +2,9 @@
  * A table of invalid requests. Each must get a clear JSON error, never a 500 or a stack trace, and
  * must change nothing. Further tests send input that is not valid HTTP.
  */
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, beforeEach, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import {
-  type HttpGroup,
   type HttpNode,
   MAX_VALUE_BYTES,
   startHttpGroup,
@@ -14,16 +13,10 @@ import {
 import { sendRaw, statusOf } from "../support/raw-http.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-let leader: HttpNode;
-let follower: HttpNode;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 5, writeQuorum: 3 });
-  leader = group.leader;
-  follower = group.followers[0] as HttpNode;
-  await call("PUT", `${leader.url}/kv/standing`, { value: "untouched" });
-});
+const group = await startHttpGroup({ followers: 5, writeQuorum: 3 });
+const leader = group.leader;
+const follower = group.followers[0] as HttpNode;
+await call("PUT", `${leader.url}/kv/standing`, { value: "untouched" });
 afterAll(() => group.stop());
 
 /** Returns all state that an invalid request could have changed. */
@@ -57,90 +50,77 @@ const BROKEN_UTF8 = Buffer.concat([
 const DEEP = `{"key":"a","value":${"[".repeat(513)}${"]".repeat(513)}}`;
 const value = (text: string) => `{"key":"a","value":${text}}`;
 
+/** The expected error is 400 `invalid_request` unless a row names another. */
 type Row = readonly [
   what: string,
   method: string,
   path: string,
   body: unknown,
-  status: number,
-  code: string,
+  status?: number,
+  code?: string,
 ];
 
 const CANONICAL: readonly Row[] = [
-  ["a body that is not JSON", "PUT", "/kv/a", "hello", 400, "invalid_request"],
-  ["truncated JSON", "PUT", "/kv/a", '{"value":', 400, "invalid_request"],
-  ["JSON with trailing data", "PUT", "/kv/a", '{"value":1} x', 400, "invalid_request"],
-  ["two JSON texts", "PUT", "/kv/a", '{"value":1}{"value":2}', 400, "invalid_request"],
-  ["no body", "PUT", "/kv/a", undefined, 400, "invalid_request"],
-  ["an empty body", "PUT", "/kv/a", "", 400, "invalid_request"],
-  ["a body of white space", "PUT", "/kv/a", " \n ", 400, "invalid_request"],
-  ["an array as body", "PUT", "/kv/a", "[1]", 400, "invalid_request"],
-  ["null as body", "PUT", "/kv/a", "null", 400, "invalid_request"],
-  ["a string as body", "PUT", "/kv/a", '"value"', 400, "invalid_request"],
-  ["no value field", "PUT", "/kv/a", "{}", 400, "invalid_request"],
-  ["a misspelled field", "PUT", "/kv/a", '{"valeu":1}', 400, "invalid_request"],
-  ["one field too many", "PUT", "/kv/a", '{"value":1,"ttl":5}', 400, "invalid_request"],
-  ["a trailing comma", "PUT", "/kv/a", '{"value":1,}', 400, "invalid_request"],
-  ["a number that is infinite", "PUT", "/kv/a", '{"value":1e400}', 400, "invalid_request"],
-  ["a number that becomes 0", "PUT", "/kv/a", '{"value":[1e-400]}', 400, "invalid_request"],
-  ["an imprecise number", "PUT", "/kv/a", '{"value":9007199254740993}', 400, "invalid_request"],
-  ["NaN", "PUT", "/kv/a", '{"value":NaN}', 400, "invalid_request"],
-  ["nesting beyond 512", "PUT", "/kv/a", DEEP.replace('"key":"a",', ""), 400, "invalid_request"],
-  ["a body that is not UTF-8", "PUT", "/kv/a", BROKEN_UTF8, 400, "invalid_request"],
-  ["an empty key", "PUT", "/kv/", '{"value":1}', 400, "invalid_request"],
-  ["an empty key to read", "GET", "/kv/", undefined, 400, "invalid_request"],
-  ["an empty key in the query", "PUT", "/kv/?key=", '{"value":1}', 400, "invalid_request"],
-  ["no key", "PUT", "/kv", '{"value":1}', 400, "invalid_request"],
-  ["no key to delete", "DELETE", "/kv", undefined, 400, "invalid_request"],
-  ["a key twice", "PUT", "/kv/a?key=b", '{"value":1}', 400, "invalid_request"],
-  ["a key of 1,025 bytes", "PUT", `/kv/${LONG_KEY}`, '{"value":1}', 400, "invalid_request"],
-  [
-    "a key of 342 × 3 bytes",
-    "PUT",
-    `/kv/${"€".repeat(342)}`,
-    '{"value":1}',
-    400,
-    "invalid_request",
-  ],
-  ["a key that is not UTF-8", "PUT", "/kv/a%ff", '{"value":1}', 400, "invalid_request"],
-  ["half an escape", "PUT", "/kv/a%zz", '{"value":1}', 400, "invalid_request"],
-  ["a truncated escape", "GET", "/kv/a%c3", undefined, 400, "invalid_request"],
-  ["a lone surrogate", "GET", "/kv/%ED%A0%80", undefined, 400, "invalid_request"],
-  ["a broken escape in the query", "GET", "/kv?prefix=%ff", undefined, 400, "invalid_request"],
+  ["a body that is not JSON", "PUT", "/kv/a", "hello"],
+  ["truncated JSON", "PUT", "/kv/a", '{"value":'],
+  ["JSON with trailing data", "PUT", "/kv/a", '{"value":1} x'],
+  ["two JSON texts", "PUT", "/kv/a", '{"value":1}{"value":2}'],
+  ["no body", "PUT", "/kv/a", undefined],
+  ["an empty body", "PUT", "/kv/a", ""],
+  ["a body of white space", "PUT", "/kv/a", " \n "],
+  ["an array as body", "PUT", "/kv/a", "[1]"],
+  ["null as body", "PUT", "/kv/a", "null"],
+  ["a string as body", "PUT", "/kv/a", '"value"'],
+  ["no value field", "PUT", "/kv/a", "{}"],
+  ["a misspelled field", "PUT", "/kv/a", '{"valeu":1}'],
+  ["one field too many", "PUT", "/kv/a", '{"value":1,"ttl":5}'],
+  ["a trailing comma", "PUT", "/kv/a", '{"value":1,}'],
+  ["a number that is infinite", "PUT", "/kv/a", '{"value":1e400}'],
+  ["a number that becomes 0", "PUT", "/kv/a", '{"value":[1e-400]}'],
+  ["an imprecise number", "PUT", "/kv/a", '{"value":9007199254740993}'],
+  ["NaN", "PUT", "/kv/a", '{"value":NaN}'],
+  ["nesting beyond 512", "PUT", "/kv/a", DEEP.replace('"key":"a",', "")],
+  ["a body that is not UTF-8", "PUT", "/kv/a", BROKEN_UTF8],
+  ["an empty key", "PUT", "/kv/", '{"value":1}'],
+  ["an empty key to read", "GET", "/kv/", undefined],
+  ["an empty key in the query", "PUT", "/kv/?key=", '{"value":1}'],
+  ["no key", "PUT", "/kv", '{"value":1}'],
+  ["no key to delete", "DELETE", "/kv", undefined],
+  ["a key twice", "PUT", "/kv/a?key=b", '{"value":1}'],
+  ["a key of 1,025 bytes", "PUT", `/kv/${LONG_KEY}`, '{"value":1}'],
+  ["a key of 342 × 3 bytes", "PUT", `/kv/${"€".repeat(342)}`, '{"value":1}'],
+  ["a key that is not UTF-8", "PUT", "/kv/a%ff", '{"value":1}'],
+  ["half an escape", "PUT", "/kv/a%zz", '{"value":1}'],
+  ["a truncated escape", "GET", "/kv/a%c3", undefined],
+  ["a lone surrogate", "GET", "/kv/%ED%A0%80", undefined],
+  ["a broken escape in the query", "GET", "/kv?prefix=%ff", undefined],
   ["a value that is too large", "PUT", "/kv/a", `{"value":"${LARGE}"}`, 413, "too_large"],
   ["a body that is far too large", "PUT", "/kv/a", HUGE, 413, "too_large"],
-  ["an unknown query parameter", "PUT", "/kv/a?quorum=1", '{"value":1}', 400, "invalid_request"],
-  ["an unknown level", "GET", "/kv/a?level=strong", undefined, 400, "invalid_request"],
-  ["limit 0", "GET", "/kv?limit=0", undefined, 400, "invalid_request"],
-  ["limit 1001", "GET", "/kv?limit=1001", undefined, 400, "invalid_request"],
-  ["a non-numeric limit", "GET", "/kv?limit=ten", undefined, 400, "invalid_request"],
-  ["a misspelled parameter", "GET", "/kv?limits=10", undefined, 400, "invalid_request"],
-  ["quorum −1", "PATCH", "/config", '{"writeQuorum":-1}', 400, "invalid_request"],
-  ["quorum 6 of 5", "PATCH", "/config", '{"writeQuorum":6}', 400, "invalid_request"],
-  ["quorum 2.5", "PATCH", "/config", '{"writeQuorum":2.5}', 400, "invalid_request"],
-  ['quorum "3"', "PATCH", "/config", '{"writeQuorum":"3"}', 400, "invalid_request"],
-  ["quorum null", "PATCH", "/config", '{"writeQuorum":null}', 400, "invalid_request"],
-  ["quorum true", "PATCH", "/config", '{"writeQuorum":true}', 400, "invalid_request"],
-  ["quorum 1e30", "PATCH", "/config", '{"writeQuorum":1e30}', 400, "invalid_request"],
-  ["a misspelled quorum", "PATCH", "/config", '{"writequorum":2}', 400, "invalid_request"],
-  ["no setting at all", "PATCH", "/config", "{}", 400, "invalid_request"],
-  [
-    "a good quorum, a bad delay",
-    "PATCH",
-    "/config",
-    '{"writeQuorum":2,"minDelay":"soon"}',
-    400,
-    "invalid_request",
-  ],
-  ["a delay below 0", "PATCH", "/config", '{"maxDelay":-1}', 400, "invalid_request"],
-  ["minDelay above maxDelay", "PATCH", "/config", '{"minDelay":"2ms"}', 400, "invalid_request"],
+  ["an unknown query parameter", "PUT", "/kv/a?quorum=1", '{"value":1}'],
+  ["an unknown level", "GET", "/kv/a?level=strong", undefined],
+  ["limit 0", "GET", "/kv?limit=0", undefined],
+  ["limit 1001", "GET", "/kv?limit=1001", undefined],
+  ["a non-numeric limit", "GET", "/kv?limit=ten", undefined],
+  ["a misspelled parameter", "GET", "/kv?limits=10", undefined],
+  ["quorum −1", "PATCH", "/config", '{"writeQuorum":-1}'],
+  ["quorum 6 of 5", "PATCH", "/config", '{"writeQuorum":6}'],
+  ["quorum 2.5", "PATCH", "/config", '{"writeQuorum":2.5}'],
+  ['quorum "3"', "PATCH", "/config", '{"writeQuorum":"3"}'],
+  ["quorum null", "PATCH", "/config", '{"writeQuorum":null}'],
+  ["quorum true", "PATCH", "/config", '{"writeQuorum":true}'],
+  ["quorum 1e30", "PATCH", "/config", '{"writeQuorum":1e30}'],
+  ["a misspelled quorum", "PATCH", "/config", '{"writequorum":2}'],
+  ["no setting at all", "PATCH", "/config", "{}"],
+  ["a good quorum, a bad delay", "PATCH", "/config", '{"writeQuorum":2,"minDelay":"soon"}'],
+  ["a delay below 0", "PATCH", "/config", '{"maxDelay":-1}'],
+  ["minDelay above maxDelay", "PATCH", "/config", '{"minDelay":"2ms"}'],
   ...[
     '{"revertAfter":"soon"}',
     '{"revertAfter":"25h"}',
     '{"revertAfter":0,"writeQuorum":2}',
     '{"revertAfter":"1s","writeQuorum":2,"force":true}',
-  ].map((body): Row => [body, "PATCH", "/config", body, 400, "invalid_request"]),
-  ["config with a query", "GET", "/config?writeQuorum=2", undefined, 400, "invalid_request"],
+  ].map((body): Row => [body, "PATCH", "/config", body]),
+  ["config with a query", "GET", "/config?writeQuorum=2", undefined],
   ["an unknown route", "GET", "/nowhere", undefined, 404, "not_found"],
   ["a path above the root", "GET", "/../../etc/passwd", undefined, 404, "not_found"],
   ["a wrong method on a key", "POST", "/kv/a", '{"value":1}', 405, "method_not_allowed"],
@@ -152,43 +132,36 @@ const CANONICAL: readonly Row[] = [
 const COMPATIBILITY: readonly Row[] = [
   ...(["/set", "/write", "/put/a", "/admin/set_quorum", "/replicate"] as const).flatMap(
     (path): Row[] => [
-      ["a body that is not JSON", "POST", path, "hello", 400, "invalid_request"],
-      ["no body", "POST", path, undefined, 400, "invalid_request"],
-      ["an array", "POST", path, "[]", 400, "invalid_request"],
-      ["no field", "POST", path, "{}", 400, "invalid_request"],
-      ["a body that is not UTF-8", "POST", path, BROKEN_UTF8, 400, "invalid_request"],
+      ["a body that is not JSON", "POST", path, "hello"],
+      ["no body", "POST", path, undefined],
+      ["an array", "POST", path, "[]"],
+      ["no field", "POST", path, "{}"],
+      ["a body that is not UTF-8", "POST", path, BROKEN_UTF8],
       ["a body that is far too large", "POST", path, HUGE, 413, "too_large"],
     ],
   ),
   ...(["/set", "/write", "/replicate"] as const).flatMap((path): Row[] => [
-    ["no key", "POST", path, '{"value":1}', 400, "invalid_request"],
-    ["no value", "POST", path, '{"key":"a"}', 400, "invalid_request"],
-    ["an empty key", "POST", path, '{"key":"","value":1}', 400, "invalid_request"],
-    ["a key that is a number", "POST", path, '{"key":7,"value":1}', 400, "invalid_request"],
-    ["a key that is null", "POST", path, '{"key":null,"value":1}', 400, "invalid_request"],
-    ["a key that is too long", "POST", path, { key: LONG_KEY, value: 1 }, 400, "invalid_request"],
-    ["a surrogate as key", "POST", path, '{"key":"\\ud800","value":1}', 400, "invalid_request"],
-    ["an imprecise number", "POST", path, value("9007199254740993"), 400, "invalid_request"],
-    ["nesting beyond 512", "POST", path, DEEP, 400, "invalid_request"],
+    ["no key", "POST", path, '{"value":1}'],
+    ["no value", "POST", path, '{"key":"a"}'],
+    ["an empty key", "POST", path, '{"key":"","value":1}'],
+    ["a key that is a number", "POST", path, '{"key":7,"value":1}'],
+    ["a key that is null", "POST", path, '{"key":null,"value":1}'],
+    ["a key that is too long", "POST", path, { key: LONG_KEY, value: 1 }],
+    ["a surrogate as key", "POST", path, '{"key":"\\ud800","value":1}'],
+    ["an imprecise number", "POST", path, value("9007199254740993")],
+    ["nesting beyond 512", "POST", path, DEEP],
     ["a value that is too large", "POST", path, value(`"${LARGE}"`), 413, "too_large"],
   ]),
-  ["no key in the query", "POST", "/write?value=1", undefined, 400, "invalid_request"],
-  ["no value in the query", "POST", "/write?key=a", undefined, 400, "invalid_request"],
-  ["a broken escape", "POST", "/write?key=%ff&value=1", undefined, 400, "invalid_request"],
-  ["no key", "GET", "/read", undefined, 400, "invalid_request"],
-  ["an empty key", "GET", "/read?key=", undefined, 400, "invalid_request"],
-  ["an empty key", "GET", "/get/", undefined, 400, "invalid_request"],
-  ["an empty key", "PUT", "/put/", '{"value":1}', 400, "invalid_request"],
-  ["a broken escape", "GET", "/get/%ff", undefined, 400, "invalid_request"],
+  ["no key in the query", "POST", "/write?value=1", undefined],
+  ["no value in the query", "POST", "/write?key=a", undefined],
+  ["a broken escape", "POST", "/write?key=%ff&value=1", undefined],
+  ["no key", "GET", "/read", undefined],
+  ["an empty key", "GET", "/read?key=", undefined],
+  ["an empty key", "GET", "/get/", undefined],
+  ["an empty key", "PUT", "/put/", '{"value":1}'],
+  ["a broken escape", "GET", "/get/%ff", undefined],
   ...["-1", "6", "2.5", '"3"', "null", "[]"].map(
-    (quorum): Row => [
-      `quorum ${quorum}`,
-      "POST",
-      "/admin/set_quorum",
-      `{"quorum":${quorum}}`,
-      400,
-      "invalid_request",
-    ],
+    (quorum): Row => [`quorum ${quorum}`, "POST", "/admin/set_quorum", `{"quorum":${quorum}}`],
   ),
   ...["0", "-1", "1.5", '"7"', "null", "9007199254740992"].map(
     (version): Row => [
@@ -196,8 +169,6 @@ const COMPATIBILITY: readonly Row[] = [
       "POST",
       "/replicate",
       `{"key":"a","value":1,"version":${version}}`,
-      400,
-      "invalid_request",
     ],
   ),
   ["a wrong method", "GET", "/set", undefined, 405, "method_not_allowed"],
@@ -208,7 +179,7 @@ describe.each([
   ["canonical", CANONICAL],
   ["compatibility", COMPATIBILITY],
 ])("invalid %s input is rejected and changes nothing:", (surface, rows) => {
-  for (const [what, method, path, body, status, code] of rows) {
+  for (const [what, method, path, body, status = 400, code = "invalid_request"] of rows) {
     test(`${what} (${method} ${path.slice(0, 40)})`, async () => {
       const { url } = path === "/replicate" ? follower : leader;
       const answer = await call(method, url + path, body);
@@ -233,28 +204,21 @@ describe("malformed HTTP does no harm:", () => {
   const put = (headers: string, body: string) =>
     `PUT /kv/a HTTP/1.1\r\nHost: node\r\n${headers}\r\n\r\n${body}`;
 
-  test("a body that is cut off in the middle", async () => {
-    const body = '{"value":"cut';
-    const raw = await sendRaw(leader.port, put("Content-Length: 50", body), { hangUpAfterMs: 100 });
-    expect(statusOf(raw)).not.toBe(200);
+  test.each([
+    ["a body that is cut off", put("Content-Length: 50", '{"value":"cut')],
+    ["a chunked body that is cut off", put("Transfer-Encoding: chunked", 'b\r\n{"value":1}\r\n')],
+    ["two Content-Lengths", put("Content-Length: 11\r\nContent-Length: 12", '{"value":1} ')],
+    ["bytes that are not HTTP", "\u0000\u0001\u0002 rubbish\r\n\r\n"],
+  ])("%s", async (_, bytes) => {
+    expect(statusOf(await sendRaw(leader.port, bytes, { hangUpAfterMs: 200 }))).not.toBe(200);
   });
 
-  test("a chunked body that is cut off in the middle", async () => {
-    const chunk = '{"value":"cut off here"}';
-    const head = put("Transfer-Encoding: chunked", `${chunk.length.toString(16)}\r\n${chunk}\r\n`);
-    const raw = await sendRaw(leader.port, head, { hangUpAfterMs: 100 });
-    expect(statusOf(raw)).not.toBe(200);
-  });
-
-  test("10,000 headers", async () => {
-    const headers = Array.from({ length: 10_000 }, (_, index) => `x-${index}: ${index}`);
-    const raw = await sendRaw(leader.port, put(headers.join("\r\n"), ""));
-    expect(statusOf(raw)).toBe(431);
-  });
-
-  test("one header of 100,000 bytes", async () => {
-    const raw = await sendRaw(leader.port, put(`x: ${"y".repeat(100_000)}`, ""));
-    expect(statusOf(raw)).toBe(431);
+  test.each([
+    ["10,000 headers", Array.from({ length: 10_000 }, (_, at) => `x-${at}: 1`).join("\r\n"), 431],
+    ["one header of 100,000 bytes", `x: ${"y".repeat(100_000)}`, 431],
+    ["a non-numeric Content-Length", "Content-Length: many", 400],
+  ])("%s", async (_, headers, status) => {
+    expect(statusOf(await sendRaw(leader.port, put(headers, "")))).toBe(status);
   });
 
   test("an upgrade request for a key that ends like the peer route", async () => {
@@ -271,19 +235,6 @@ describe("malformed HTTP does no harm:", () => {
       });
       expect({ target, status: statusOf(raw) }).toEqual({ target, status });
     }
-  });
-
-  test("a non-numeric Content-Length", async () => {
-    const raw = await sendRaw(leader.port, put("Content-Length: many", '{"value":1}'), {
-      hangUpAfterMs: 200,
-    });
-    expect(statusOf(raw)).toBe(400);
-  });
-
-  test("two different Content-Lengths", async () => {
-    const lengths = "Content-Length: 11\r\nContent-Length: 12";
-    const raw = await sendRaw(leader.port, put(lengths, '{"value":1} '), { hangUpAfterMs: 200 });
-    expect(statusOf(raw)).not.toBe(200);
   });
 
   test("a Content-Length of a terabyte is rejected before the body arrives", async () => {
@@ -307,13 +258,6 @@ describe("malformed HTTP does no harm:", () => {
     if (answer !== undefined)
       expect([answer.status, answer.body.error]).toEqual([413, "too_large"]);
     expect(pulled).toBeLessThan(64 * 1024 * 1024);
-  });
-
-  test("bytes that are not HTTP", async () => {
-    const raw = await sendRaw(leader.port, "\u0000\u0001\u0002 rubbish\r\n\r\n", {
-      hangUpAfterMs: 200,
-    });
-    expect(statusOf(raw)).not.toBe(200);
   });
 
   test("a request without a Host header is still served", async () => {

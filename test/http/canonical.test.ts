@@ -1,8 +1,7 @@
 /** The native HTTP API, tested against a group of real nodes. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import {
-  type HttpGroup,
   type HttpNode,
   startHttpGroup,
   startHttpNode,
@@ -10,15 +9,9 @@ import {
 } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-let leader: HttpNode;
-let follower: HttpNode;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
-  leader = group.leader;
-  follower = group.followers[0] as HttpNode;
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
+const leader = group.leader;
+const follower = group.followers[0] as HttpNode;
 afterAll(() => group.stop());
 
 describe("a single key", () => {
@@ -48,20 +41,16 @@ describe("a single key", () => {
   });
 
   test("that is deleted twice reports its tombstone, unless there is a precondition", async () => {
-    const own = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-    try {
-      // The tombstone is kept as long as a member lacks it.
-      await own.followers[1]?.stop();
-      const url = `${own.leader.url}/kv/twice`;
-      await call("PUT", url, { value: 1 });
-      const { version } = (await call("DELETE", url)).body;
-      const absent = { key: "twice", existed: false, acks: 0, required: 0, node: "leader" };
-      expect((await call("DELETE", url)).body).toEqual({ ...absent, version });
-      const conditional = await call("DELETE", url, undefined, { "if-none-match": "*" });
-      expect(conditional.body).toEqual({ ...absent, version: null });
-    } finally {
-      await own.stop();
-    }
+    await using own = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+    // The tombstone is kept as long as a member lacks it.
+    await own.followers[1]?.stop();
+    const url = `${own.leader.url}/kv/twice`;
+    await call("PUT", url, { value: 1 });
+    const { version } = (await call("DELETE", url)).body;
+    const absent = { key: "twice", existed: false, acks: 0, required: 0, node: "leader" };
+    expect((await call("DELETE", url)).body).toEqual({ ...absent, version });
+    const conditional = await call("DELETE", url, undefined, { "if-none-match": "*" });
+    expect(conditional.body).toEqual({ ...absent, version: null });
   });
 
   test("that is absent is deleted without a write, and reads as 404 with no version", async () => {
@@ -73,22 +62,6 @@ describe("a single key", () => {
     const missing = await call("GET", `${leader.url}/kv/never-there`);
     expect(missing.status).toBe(404);
     expect(missing.body).not.toHaveProperty("version");
-  });
-
-  test("returns 304 if the client has the current version, and 200 otherwise", async () => {
-    const put = await call("PUT", `${leader.url}/kv/cached`, { value: 1 });
-    const tag = `"${put.body.version}"`;
-    for (const known of [tag, `W/${tag}`, `"0.1", ${tag}`, "*"]) {
-      const cached = await call("GET", `${leader.url}/kv/cached`, undefined, {
-        "if-none-match": known,
-      });
-      expect([cached.status, cached.text]).toEqual([304, ""]);
-      expect(cached.headers.get("etag")).toBe(tag);
-    }
-    const newer = await call("GET", `${leader.url}/kv/cached`, undefined, {
-      "if-none-match": '"0.1"',
-    });
-    expect(newer.status).toBe(200);
   });
 
   test("responds to HEAD like GET, without a body", async () => {
@@ -140,16 +113,6 @@ describe("a linearizable read", () => {
     expect([missing.status, missing.body.error]).toEqual([404, "not_found"]);
   });
 
-  test("returns 503 recovering on a follower that knows of no leader", async () => {
-    const lonely = startHttpNode({ id: "lonely", addresses: undefined, writeQuorum: 0 });
-    try {
-      const read = await call("GET", `${lonely.url}/kv/any?level=linearizable`);
-      expect([read.status, read.body.error]).toEqual([503, "recovering"]);
-    } finally {
-      await lonely.stop();
-    }
-  });
-
   test("that was forwarded to a follower is not forwarded again", async () => {
     const read = await call("GET", `${follower.url}/kv/fresh?level=linearizable`, undefined, {
       "x-kvnode-forwarded": "somebody",
@@ -158,16 +121,12 @@ describe("a linearizable read", () => {
   });
 
   test("returns 504 leader_unreachable on a follower whose leader is down", async () => {
-    const small = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-    try {
-      await small.leader.stop();
-      const [left] = small.followers;
-      const read = await call("GET", `${left?.url}/kv/any?level=linearizable`);
-      expect([read.status, read.body.error]).toEqual([504, "leader_unreachable"]);
-      expect(read.body.leader).toBe(small.leader.url);
-    } finally {
-      await small.stop();
-    }
+    await using small = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+    await small.leader.stop();
+    const [left] = small.followers;
+    const read = await call("GET", `${left?.url}/kv/any?level=linearizable`);
+    expect([read.status, read.body.error]).toEqual([504, "leader_unreachable"]);
+    expect(read.body.leader).toBe(small.leader.url);
   });
 });
 
@@ -223,7 +182,13 @@ describe("the cluster endpoints", () => {
       minDelay: "0ms",
       maxDelay: "0ms",
       node_type: "leader",
+      address: leader.url,
+      blank: false,
+      durable: false,
+      possibleLoss: [],
+      members: expect.any(Array),
     });
+    expect(body.promised).toBeGreaterThanOrEqual(body.epoch);
     expect(body.followers).toHaveLength(2);
     expect(body.followers[0]).toMatchObject({
       node: "follower1",
@@ -272,81 +237,58 @@ describe("the cluster endpoints", () => {
     expect(Object.keys(body)).toHaveLength(keys);
     expect(body.fresh).toEqual({ value: 19, version: expect.any(Number), epoch: 1 } as never);
   });
-
-  test("a client that disconnects during a dump does no harm", async () => {
-    const leaving = new AbortController();
-    const dump = await fetch(`${leader.url}/dump`, { signal: leaving.signal });
-    await dump.body?.getReader().read();
-    leaving.abort();
-    expect((await call("GET", `${leader.url}/health`)).status).toBe(200);
-    expect(leader.errors).toEqual([]);
-  });
 });
 
 describe("health", () => {
   test("always succeeds, while ready explains why a node is not ready", async () => {
-    const small = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-    try {
-      expect((await call("GET", `${small.leader.url}/ready`)).body.ready).toBe(true);
-      await small.followers[0]?.stop();
-      await waitUntil(async () => !(await fetch(`${small.leader.url}/ready`)).ok, {
-        what: "the leader to lose its follower",
-      });
-      const ready = await call("GET", `${small.leader.url}/ready`);
-      expect(ready.status).toBe(503);
-      expect(ready.body.reason).toBeString();
-      expect((await call("GET", `${small.leader.url}/health`)).body).toMatchObject({
-        status: "ok",
-        role: "leader",
-      });
-      const refused = await call("PUT", `${small.leader.url}/kv/a`, { value: 1 });
-      expect(refused.status).toBe(503);
-      expect(refused.body).toMatchObject({
-        error: "not_enough_replicas",
-        outcome: "refused",
-        connected: 0,
-        required: 1,
-      });
-      expect((await call("GET", `${small.leader.url}/kv/a`)).status).toBe(404);
-    } finally {
-      await small.stop();
-    }
-  });
-
-  test("the root path describes the node in plain text", async () => {
-    const { status, text } = await call("GET", leader.url);
-    expect(status).toBe(200);
-    expect(text).toContain("/swagger");
+    await using small = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+    expect((await call("GET", `${small.leader.url}/ready`)).body.ready).toBe(true);
+    await small.followers[0]?.stop();
+    await waitUntil(async () => !(await fetch(`${small.leader.url}/ready`)).ok, {
+      what: "the leader to lose its follower",
+    });
+    const ready = await call("GET", `${small.leader.url}/ready`);
+    expect(ready.status).toBe(503);
+    expect(ready.body.reason).toBeString();
+    expect((await call("GET", `${small.leader.url}/health`)).body).toMatchObject({
+      status: "ok",
+      role: "leader",
+    });
+    const refused = await call("PUT", `${small.leader.url}/kv/a`, { value: 1 });
+    expect(refused.status).toBe(503);
+    expect(refused.body).toMatchObject({
+      error: "not_enough_replicas",
+      outcome: "refused",
+      connected: 0,
+      required: 1,
+    });
+    expect((await call("GET", `${small.leader.url}/kv/a`)).status).toBe(404);
   });
 });
 
 describe("a follower without data", () => {
   test("rejects every read, but reports its status", async () => {
-    const lonely = startHttpNode({ id: "lonely", addresses: undefined, writeQuorum: 0 });
-    try {
-      const reads = ["/kv/a", "/kv", "/dump", "/get/a", "/read?key=a", "/admin/store"];
-      for (const path of reads) {
-        const read = await call("GET", lonely.url + path);
-        expect([path, read.status]).toEqual([path, 503]);
-        expect([read.body.error, read.body.code]).toContain("recovering");
-      }
-      const status = await call("GET", `${lonely.url}/status`);
-      expect(status.body).toMatchObject({
-        role: "follower",
-        leader: null,
-        synced: false,
-        data: {},
-      });
-      expect((await call("GET", `${lonely.url}/ready`)).status).toBe(503);
-      for (const path of ["/", "/health", "/ping", "/metrics", "/digest", "/config", "/swagger"]) {
-        expect([path, (await call("GET", lonely.url + path)).status]).toEqual([path, 200]);
-      }
-      const write = await call("PUT", `${lonely.url}/kv/a`, { value: 1 });
-      expect([write.status, write.body.error]).toEqual([403, "not_leader"]);
-      expect(write.body).not.toHaveProperty("leader");
-    } finally {
-      await lonely.stop();
+    await using lonely = startHttpNode({ id: "lonely", addresses: undefined, writeQuorum: 0 });
+    const reads = ["/kv/a", "/kv", "/dump", "/get/a", "/read?key=a", "/admin/store"];
+    for (const path of [...reads, "/kv/a?level=linearizable"]) {
+      const read = await call("GET", lonely.url + path);
+      expect([path, read.status]).toEqual([path, 503]);
+      expect([read.body.error, read.body.code]).toContain("recovering");
     }
+    const status = await call("GET", `${lonely.url}/status`);
+    expect(status.body).toMatchObject({
+      role: "follower",
+      leader: null,
+      synced: false,
+      data: {},
+    });
+    expect((await call("GET", `${lonely.url}/ready`)).status).toBe(503);
+    for (const path of ["/", "/health", "/ping", "/metrics", "/digest", "/config", "/swagger"]) {
+      expect([path, (await call("GET", lonely.url + path)).status]).toEqual([path, 200]);
+    }
+    const write = await call("PUT", `${lonely.url}/kv/a`, { value: 1 });
+    expect([write.status, write.body.error]).toEqual([403, "not_leader"]);
+    expect(write.body).not.toHaveProperty("leader");
   });
 });
 

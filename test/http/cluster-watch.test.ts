@@ -1,20 +1,17 @@
 /** Watching a whole partitioned cluster through any of its workers. */
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { isDeepStrictEqual as isDeepEqual } from "node:util";
 import { call } from "../support/call.ts";
 import { EventReader, type ServerEvent } from "../support/event-stream.ts";
-import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${index}`);
 
-let cluster: HttpCluster;
 const readers: EventReader[] = [];
 
-beforeAll(async () => {
-  cluster = await startHttpWorkers({ workers: 4 });
-});
+const cluster = await startHttpWorkers({ workers: 4 });
 afterEach(() => {
   for (const reader of readers.splice(0)) reader.close();
 });

@@ -1,22 +1,12 @@
 /** The compatibility endpoints of a partitioned cluster, as an existing client uses them. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { waitUntilReady } from "../support/http-group.ts";
-import {
-  type HttpCluster,
-  type HttpWorker,
-  placesOf,
-  startHttpWorkers,
-} from "../support/http-workers.ts";
+import { type HttpWorker, placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let cluster: HttpCluster;
-let controller: string;
-
-beforeAll(async () => {
-  cluster = await startHttpWorkers({ workers: 4, failsFast: true });
-  controller = cluster.controller.url;
-});
+const cluster = await startHttpWorkers({ workers: 4, failsFast: true });
+const controller = cluster.controller.url;
 afterAll(() => cluster.stop());
 
 const JSON_TYPE = { "content-type": "application/json" };

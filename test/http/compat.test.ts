@@ -1,29 +1,17 @@
 /** Each family of compatibility endpoints, as an existing client uses it. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { type Answer, call } from "../support/call.ts";
-import {
-  type HttpGroup,
-  type HttpNode,
-  startHttpGroup,
-  waitUntilEqual,
-} from "../support/http-group.ts";
+import { type HttpNode, startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-let leader: HttpNode;
-let follower: HttpNode;
+const group = await startHttpGroup({ followers: 3, writeQuorum: 3 });
+const leader = group.leader;
+const follower = group.followers[0] as HttpNode;
 /** A leader whose only follower is down, so that no write can reach its quorum. */
-let broken: HttpGroup;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 3, writeQuorum: 3 });
-  leader = group.leader;
-  follower = group.followers[0] as HttpNode;
-  broken = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  await broken.followers[0]?.stop();
-  await waitUntil(async () => !(await fetch(`${broken.leader.url}/ready`)).ok, {
-    what: "the leader to lose its follower",
-  });
+const broken = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+await broken.followers[0]?.stop();
+await waitUntil(async () => !(await fetch(`${broken.leader.url}/ready`)).ok, {
+  what: "the leader to lose its follower",
 });
 afterAll(async () => {
   await group.stop();
@@ -94,18 +82,14 @@ describe("a client of /set and /get", () => {
   });
 
   test("sees at most 1,000 keys in the status, marked as truncated", async () => {
-    const own = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-    try {
-      for (let index = 0; index < 1001; index++) {
-        await post(own.leader, "/set", { key: `key:${index}`, value: index });
-      }
-      const { body } = await get(own.leader, "/status");
-      expect(body.data_count).toBe(1001);
-      expect(Object.keys(body.data)).toHaveLength(1000);
-      expect(body.data_truncated).toBe(true);
-    } finally {
-      await own.stop();
+    await using own = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+    for (let index = 0; index < 1001; index++) {
+      await post(own.leader, "/set", { key: `key:${index}`, value: index });
     }
+    const { body } = await get(own.leader, "/status");
+    expect(body.data_count).toBe(1001);
+    expect(Object.keys(body.data)).toHaveLength(1000);
+    expect(body.data_truncated).toBe(true);
   });
 });
 

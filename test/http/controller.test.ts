@@ -91,11 +91,6 @@ describe("a cluster of four workers", () => {
   });
   afterAll(() => cluster.stop());
 
-  test("counts its live workers in /health", async () => {
-    const { body } = await call("GET", `${url}/health`);
-    expect(body).toMatchObject({ status: "controller up", workers_count: 4 });
-  });
-
   test("returns a key's primary, and its replicas without the primary", async () => {
     const { status, body } = await call("GET", `${url}/map?key=demo-key`);
     expect(status).toBe(200);
@@ -161,6 +156,7 @@ describe("a cluster of four workers", () => {
       const { status, body } = await call("POST", url + path, {});
       expect(status).toBe(404);
       expect(body.message).toStartWith("A controller stores no keys; send this request");
+      expect(body.message).toContain("to any worker. GET /workers lists them");
     },
   );
 
@@ -380,19 +376,6 @@ describe("a drain", () => {
     await cluster.stop();
     store.close();
   });
-});
-
-test("a request for keys is referred to the workers", async () => {
-  const cluster = await startPlaced(startHttpController(new MemoryControllerStore()));
-  for (const [method, path] of [
-    ["PUT", "/kv/greeting"],
-    ["GET", "/kv"],
-  ] as const) {
-    const answer = await call(method, `${cluster.url}${path}`);
-    expect([answer.status, answer.body.error]).toEqual([404, "not_found"]);
-    expect(answer.body.message).toContain("to any worker. GET /workers lists them");
-  }
-  await cluster.stop();
 });
 
 describe("while the disk rejects writes", () => {

@@ -1,18 +1,13 @@
 /** Conventions that HTTP clients rely on: preconditions, quoted idempotency keys, JSON numbers. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpGroup } from "../support/http-group.ts";
+import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 
-let group: HttpGroup;
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  [group, cluster] = await Promise.all([
-    startHttpGroup({ followers: 1, writeQuorum: 1 }),
-    startHttpWorkers({ workers: 3 }),
-  ]);
-});
+const [group, cluster] = await Promise.all([
+  startHttpGroup({ followers: 1, writeQuorum: 1 }),
+  startHttpWorkers({ workers: 3 }),
+]);
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
 /** All keys have this tag, so they are in one partition. */

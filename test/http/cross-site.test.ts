@@ -1,17 +1,12 @@
 /** Which browser requests are accepted from other sites, and which from kvnode's own page. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpGroup } from "../support/http-group.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
 
-let group: HttpGroup;
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  cluster = await startHttpWorkers({ workers: 2, partitions: 1, replicas: 1, writeQuorum: 1 });
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+const cluster = await startHttpWorkers({ workers: 2, partitions: 1, replicas: 1, writeQuorum: 1 });
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
 /** Sends a request that needs no preflight: no JSON content type and no custom header. */

@@ -1,25 +1,20 @@
 /** Behavior shared by all routes on all kinds of node: health checks and HTTP caching. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpGroup } from "../support/http-group.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  cluster = await startHttpWorkers({ workers: 2, failsFast: true });
-  // A controller is ready only after one heartbeat timeout.
-  await waitUntil(async () => (await call("GET", `${cluster.controller.url}/ready`)).body.ready, {
-    what: "the controller to be ready",
-  });
-  for (const { url } of [group.leader, cluster.workers[0]!]) {
-    expect((await call("PUT", `${url}/kv/k`, { value: 1 })).status).toBe(200);
-  }
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+const cluster = await startHttpWorkers({ workers: 2, failsFast: true });
+// A controller is ready only after one heartbeat timeout.
+await waitUntil(async () => (await call("GET", `${cluster.controller.url}/ready`)).body.ready, {
+  what: "the controller to be ready",
 });
+for (const { url } of [group.leader, cluster.workers[0]!]) {
+  expect((await call("PUT", `${url}/kv/k`, { value: 1 })).status).toBe(200);
+}
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
 const NODES = {
@@ -91,6 +86,7 @@ test("a cache can revalidate on the leader and on other nodes", async () => {
       for (const known of [tag, `W/${tag}`, `"0.1", ${tag}`, "*"]) {
         const again = await call("GET", path, undefined, { "if-none-match": known });
         expect([again.status, again.headers.get("cache-control")]).toEqual([304, "no-cache"]);
+        expect(again.headers.get("etag")).toBe(tag);
       }
     }
   }
@@ -102,5 +98,7 @@ test("a page asset is always revalidated, and resent only if it changed", async 
     expect(first.headers.get("cache-control")).toBe("no-cache");
     const known = { "if-none-match": `W/${first.headers.get("etag")}` };
     expect((await call("GET", group.leader.url + path, undefined, known)).status).toBe(304);
+    const stale = { "if-none-match": '"x"' };
+    expect((await call("GET", group.leader.url + path, undefined, stale)).status).toBe(200);
   }
 });

@@ -1,15 +1,11 @@
 /** The node survives arbitrary requests and reports every error as JSON. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import fc from "fast-check";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { byTier } from "../support/tier.ts";
 
-let group: HttpGroup;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 afterAll(() => group.stop());
 
 const METHODS = ["GET", "PUT", "POST", "DELETE", "PATCH", "HEAD", "OPTIONS"];

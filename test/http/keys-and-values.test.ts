@@ -1,13 +1,8 @@
 /** Every key and every JSON value is returned exactly as sent, on the leader and on a follower. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { call } from "../support/call.ts";
-import {
-  type HttpGroup,
-  type HttpNode,
-  MAX_VALUE_BYTES,
-  startHttpGroup,
-} from "../support/http-group.ts";
+import { type HttpNode, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { cases } from "../support/tier.ts";
 
 const anyKey = fc
@@ -16,15 +11,9 @@ const anyKey = fc
 // Warm up: the first sample is slow, and would block the heartbeats of the in-process nodes.
 fc.sample(anyKey, 1);
 
-let group: HttpGroup;
-let leader: HttpNode;
-let follower: HttpNode;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  leader = group.leader;
-  follower = group.followers[0] as HttpNode;
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+const leader = group.leader;
+const follower = group.followers[0] as HttpNode;
 afterAll(() => group.stop());
 
 describe("keys", () => {

@@ -1,16 +1,11 @@
 /** `/via/leader/kv/{key}`, which a follower's page uses to write, tested on real nodes. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { pathOfKey } from "../../src/console/keys/paths.ts";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 
-let group: HttpGroup;
-let via: string;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  via = `${group.followers[0]!.url}/via/leader`;
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+const via = `${group.followers[0]!.url}/via/leader`;
 afterAll(() => group.stop());
 
 test.each(["greeting", "a/b", "100 %/€?&#", "a/../b", ".", ".."])(

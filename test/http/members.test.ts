@@ -1,33 +1,24 @@
 /** The routes under `/members`, on a real group without automatic failover. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import type { MemberStatus } from "../../src/api/members.ts";
 import { refusal } from "../../src/base/errors.ts";
 import { createMemberForwarding } from "../../src/http/forwarding/member-forwarding.ts";
 import type { HttpParts } from "../../src/http/parts.ts";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
-import {
-  type HttpGroup,
-  type HttpNode,
-  startHttpGroup,
-  startHttpNode,
-} from "../support/http-group.ts";
+import { type HttpNode, startHttpGroup, startHttpNode } from "../support/http-group.ts";
 import { ApiDocument } from "../support/openapi.ts";
 import { startScriptedNode } from "../support/scripted-node.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-/** The members' route at a follower, which forwards to the leader. */
-let members: string;
 const extra: { stop(): Promise<void> }[] = [];
 
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  members = `${group.followers[0]!.url}/members`;
-  await call("PUT", `${group.leader.url}/kv/a`, { value: 1 });
-  const isUpgraded = async () => (await call("GET", `${group.leader.url}/status`)).body.upgraded;
-  await waitUntil(isUpgraded, { what: "the upgrade marker" });
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+/** The members' route at a follower, which forwards to the leader. */
+const members = `${group.followers[0]!.url}/members`;
+await call("PUT", `${group.leader.url}/kv/a`, { value: 1 });
+const isUpgraded = async () => (await call("GET", `${group.leader.url}/status`)).body.upgraded;
+await waitUntil(isUpgraded, { what: "the upgrade marker" });
 afterAll(() => Promise.all([group, ...extra].map((each) => each.stop())));
 
 function startEmpty(id: string): HttpNode {

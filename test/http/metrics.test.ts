@@ -5,6 +5,7 @@ import { Histogram, Registry } from "prom-client";
 import type { NodeCounters } from "../../src/api/service.ts";
 import type { NodeStatus } from "../../src/api/status.ts";
 import { type Storage, StorageError } from "../../src/api/storage.ts";
+import { statusFields } from "../../src/http/admin/status.ts";
 import { DurationHistogram } from "../../src/http/metrics/duration-histogram.ts";
 import { Metrics } from "../../src/http/metrics/metrics.ts";
 import { invalidRequest } from "../../src/http/request/body.ts";
@@ -151,6 +152,10 @@ test("messages and bytes on links to other nodes are counted", async () => {
       kvnode_link_received_messages_total: 1,
     });
   }
+});
+
+test("the status reports the integer part of epochs", () => {
+  expect(statusFields(STATUS, "http://n:1")).toMatchObject({ epoch: 7, promised: 8 });
 });
 
 describe("the group metrics", () => {

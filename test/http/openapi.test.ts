@@ -1,11 +1,11 @@
 /** The OpenAPI documents are valid, match the real responses, and generate a working client. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpGroup } from "../support/http-group.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
 import {
   ApiDocument,
   exampleBody,
@@ -20,15 +20,11 @@ import { FULL_SUITE } from "../support/tier.ts";
 const MODULES = resolve(import.meta.dir, "../../node_modules");
 
 const newDirectory = temporaryDirectories();
-let group: HttpGroup;
-let cluster: HttpCluster;
 
-beforeAll(async () => {
-  [group, cluster] = await Promise.all([
-    startHttpGroup({ followers: 1, writeQuorum: 1 }),
-    startHttpWorkers({ workers: 3 }),
-  ]);
-});
+const [group, cluster] = await Promise.all([
+  startHttpGroup({ followers: 1, writeQuorum: 1 }),
+  startHttpWorkers({ workers: 3 }),
+]);
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
 const NODES = {

@@ -2,26 +2,21 @@
  * The three outcomes of a write, in the native API and the compatibility endpoints: acknowledged,
  * refused (not applied) and indeterminate (may have been applied).
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
+import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
 
 const REPLICATION_TIMEOUT_MS = 100;
 
-let group: HttpGroup;
-let url: string;
-
-beforeAll(async () => {
-  group = await startHttpGroup({
-    followers: 2,
-    writeQuorum: 2,
-    replicationTimeoutMs: REPLICATION_TIMEOUT_MS,
-  });
-  url = group.leader.url;
-  // Every follower gets the write, but only after the client's timeout.
-  const slow = { minDelay: "300ms", maxDelay: "300ms" };
-  expect((await call("PATCH", `${url}/config`, slow)).status).toBe(200);
+const group = await startHttpGroup({
+  followers: 2,
+  writeQuorum: 2,
+  replicationTimeoutMs: REPLICATION_TIMEOUT_MS,
 });
+const url = group.leader.url;
+// Every follower gets the write, but only after the client's timeout.
+const slow = { minDelay: "300ms", maxDelay: "300ms" };
+expect((await call("PATCH", `${url}/config`, slow)).status).toBe(200);
 afterAll(() => group.stop());
 
 describe("a write whose quorum times out", () => {

@@ -1,17 +1,12 @@
 /** `/overview` and `/via/{node}` in a group. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import type { Overview } from "../../src/api/overview.ts";
 import { call } from "../support/call.ts";
-import { type HttpGroup, type HttpNode, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-let follower: HttpNode;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-  follower = group.followers[0]!;
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+const follower = group.followers[0]!;
 afterAll(() => group.stop());
 
 /** Waits for an overview at the first follower whose roles and states are these. */

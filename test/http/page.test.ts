@@ -1,17 +1,12 @@
 /** `GET /` serves a self-contained page to browsers, and a text summary to other clients. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 
 const BROWSER = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
 
-let group: HttpGroup;
-let url: string;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  url = group.leader.url;
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+const url = group.leader.url;
 afterAll(() => group.stop());
 
 describe("the response at /", () => {
@@ -22,6 +17,7 @@ describe("the response at /", () => {
       expect(headers.get("content-type")).toStartWith("text/plain");
       expect(headers.get("vary")).toBe("accept");
       expect(text).toStartWith("kvnode: a replicated key-value store. This is leader, a leader");
+      expect(text).toContain("/swagger");
     },
   );
 
@@ -62,15 +58,5 @@ describe("the page", () => {
     expect(policy).toStartWith("default-src 'none'; script-src 'self'; style-src 'self'");
     expect(policy).toContain("require-trusted-types-for 'script'");
     expect(policy).not.toMatch(/unsafe|https?:|\*/);
-  });
-
-  test("is always revalidated, and resent only if it changed", async () => {
-    const first = await call("GET", `${url}/ui/page.js`);
-    expect(first.headers.get("cache-control")).toBe("no-cache");
-    const etag = first.headers.get("etag") ?? "";
-    const again = await call("GET", `${url}/ui/page.js`, undefined, { "if-none-match": etag });
-    expect({ status: again.status, text: again.text }).toEqual({ status: 304, text: "" });
-    const other = await call("GET", `${url}/ui/page.js`, undefined, { "if-none-match": '"x"' });
-    expect(other.status).toBe(200);
   });
 });

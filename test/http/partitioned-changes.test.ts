@@ -1,15 +1,11 @@
 /** Preconditions, batches, retries and read-your-writes in a partitioned cluster. */
-import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { FrameError } from "../../src/base/codec.ts";
 import { ANSWER } from "../../src/engine/wire.ts";
 import { call } from "../support/call.ts";
-import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  cluster = await startHttpWorkers({ workers: 4 });
-});
+const cluster = await startHttpWorkers({ workers: 4 });
 afterAll(() => cluster.stop());
 
 const each = <T>(ask: (url: string) => Promise<T>) =>

@@ -1,21 +1,15 @@
 /** Listing by delimiter, usage and prefix deletes over HTTP, in a group and in a cluster. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
 
 const TREE = ["t/a", "t/a/", "t/a/1", "t/a/2/x", "t/b:1", "t/b:2", "t/c", "t/é/1", "t/😀/1"];
 
-let group: HttpGroup;
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  [group, cluster] = await Promise.all([
-    startHttpGroup({ followers: 2, writeQuorum: 2 }),
-    startHttpWorkers({ workers: 3, replicas: 2 }),
-  ]);
-});
-
+const [group, cluster] = await Promise.all([
+  startHttpGroup({ followers: 2, writeQuorum: 2 }),
+  startHttpWorkers({ workers: 3, replicas: 2 }),
+]);
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
 function put(url: string, key: string, body: object = { value: 12 }) {
@@ -134,19 +128,15 @@ test("a delete with progress=true reports each slow batch, and then the total", 
 });
 
 test("with an older primary, the calls are refused and nothing is deleted", async () => {
-  const mixed = await startHttpWorkers({ workers: 3, withoutHold: ["w3"] });
-  try {
-    const url = urlOf(mixed.workers, 0);
-    await putAll(url, TREE);
-    for (const asked of ["DELETE /kv?prefix=t/", "GET /usage", "GET /kv?delimiter=/"]) {
-      const [method = "", path] = asked.split(" ");
-      expect((await call(method, url + path)).body).toMatchObject({
-        error: "upgrade_first",
-        nodes: [urlOf(mixed.workers, 2)],
-      });
-    }
-    expect((await call("GET", `${url}/kv`)).body.items).toHaveLength(TREE.length);
-  } finally {
-    await mixed.stop();
+  await using mixed = await startHttpWorkers({ workers: 3, withoutHold: ["w3"] });
+  const url = urlOf(mixed.workers, 0);
+  await putAll(url, TREE);
+  for (const asked of ["DELETE /kv?prefix=t/", "GET /usage", "GET /kv?delimiter=/"]) {
+    const [method = "", path] = asked.split(" ");
+    expect((await call(method, url + path)).body).toMatchObject({
+      error: "upgrade_first",
+      nodes: [urlOf(mixed.workers, 2)],
+    });
   }
+  expect((await call("GET", `${url}/kv`)).body.items).toHaveLength(TREE.length);
 });

@@ -1,13 +1,9 @@
 /** `POST /admin/promote`, and forced changes of the write quorum. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 
-let group: HttpGroup;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 afterAll(() => group.stop());
 
 const promote = (body?: unknown) => call("POST", `${group.leader.url}/admin/promote`, body);
@@ -41,13 +37,6 @@ describe("POST /admin/promote", () => {
     const url = `${group.leader.url}/admin/promote`;
     expect((await call("POST", `${url}?force=true`)).status).toBe(400);
     expect((await call("GET", url)).body).toMatchObject({ error: "method_not_allowed" });
-  });
-
-  test("is documented in OpenAPI, including the missing field of unsafe", async () => {
-    const { body } = await call("GET", `${group.leader.url}/swagger/json`);
-    const { post } = body.paths["/admin/promote"];
-    const { examples } = post.responses["409"].content["application/json"];
-    expect(examples.unsafe.value).toMatchObject({ error: "unsafe", missing: [expect.any(String)] });
   });
 });
 

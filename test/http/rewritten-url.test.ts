@@ -2,7 +2,7 @@
  * Every kind of node interprets a request exactly as sent, or explains why it can't. The tests
  * write to a raw socket, because `fetch` would normalize the URL first.
  */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import {
   brotliCompressSync,
   deflateRawSync,
@@ -11,17 +11,12 @@ import {
   zstdCompressSync,
 } from "node:zlib";
 import { call } from "../support/call.ts";
-import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
 
-let group: HttpGroup;
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
-  cluster = await startHttpWorkers({ workers: 2 });
-});
+const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+const cluster = await startHttpWorkers({ workers: 2 });
 afterAll(() => Promise.all([group.stop(), cluster.stop()]));
 
 /** The base URL of each kind of node. */

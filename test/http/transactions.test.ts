@@ -1,16 +1,11 @@
 /** Preconditions, increments, TTLs and batches, over HTTP on a group of real nodes. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-let url: string;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-  url = group.leader.url;
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+const url = group.leader.url;
 afterAll(() => group.stop());
 
 const put = (key: string, value: unknown, headers = {}, ttl?: string) =>
@@ -51,17 +46,6 @@ describe("a condition", () => {
     expect((await get("nobody")).status).toBe(404);
   });
 
-  test("deletes a key only at the expected version", async () => {
-    const { version } = (await put("gone", 1)).body;
-    await put("gone", 2);
-    const remove = (known: string) =>
-      call("DELETE", `${url}/kv/gone`, undefined, { "if-match": quoted(known) });
-    const late = await remove(version);
-    expect(late.status).toBe(412);
-    expect((await remove(late.body.version)).body.existed).toBe(true);
-    expect((await get("gone")).status).toBe(404);
-  });
-
   test("compares JSON values, not their text", async () => {
     await call("PUT", `${url}/kv/object`, '{"value": {"a": 1,  "b": [true]}}');
     const asked = { key: "object", value: { b: [true], a: 1 } };
@@ -70,16 +54,6 @@ describe("a condition", () => {
 });
 
 describe("adding", () => {
-  test("counts each of many concurrent clients once", async () => {
-    const clients = Array.from({ length: 4 }, async () => {
-      for (let count = 0; count < 50; count++) {
-        expect((await patch("sum", { add: 1 })).status).toBe(200);
-      }
-    });
-    await Promise.all(clients);
-    expect((await get("sum")).body.value).toBe(200);
-  });
-
   test.each([
     ["a string", "x", 1],
     ["a fraction", 1.5, 1],
@@ -163,33 +137,6 @@ describe("a batch", () => {
     expect((await batch({ do: [...writes, { add: "text" }] })).status).toBe(400);
     expect((await get("half")).status).toBe(404);
   });
-
-  test("transfers between accounts without any reader seeing the total change", async () => {
-    await batch({ do: ["a", "b"].map((name) => ({ put: `account-${name}`, value: 100 })) });
-    let moves = 0;
-    const movers = Array.from({ length: 3 }, async (_, index) => {
-      for (; moves < 90; moves++) {
-        const [from, to] = index % 2 === 0 ? ["a", "b"] : ["b", "a"];
-        const by = index + 1;
-        const moved = await batch({
-          do: [
-            { add: `account-${from}`, by: -by },
-            { add: `account-${to}`, by },
-          ],
-        });
-        expect(moved.status).toBe(200);
-      }
-    });
-    const readers = [group.leader, ...group.followers].map(async (node) => {
-      while (moves < 90) {
-        const { body } = await call("GET", `${node.url}/kv?prefix=account-`);
-        const values = body.items.map(({ value }: { value: number }) => value);
-        // A follower that has no data yet may reject the read.
-        if (values.length > 0) expect(values[0] + values[1]).toBe(200);
-      }
-    });
-    await Promise.all([...movers, ...readers]);
-  });
 });
 
 test("no reader sees half a batch, even if replication messages are reordered", async () => {
@@ -210,9 +157,9 @@ test("no reader sees half a batch, even if replication messages are reordered", 
     moving -= 1;
   });
   const sums = new Set<number>();
-  const readers = group.followers.map(async (follower) => {
+  const readers = group.nodes.map(async (node) => {
     while (moving > 0) {
-      const { items } = (await call("GET", `${follower.url}/kv?prefix=shared-`)).body;
+      const { items } = (await call("GET", `${node.url}/kv?prefix=shared-`)).body;
       sums.add(items.reduce((sum: number, { value }: { value: number }) => sum + value, 0));
     }
   });

@@ -1,19 +1,14 @@
 /** Watches, blocking reads and read-your-writes, on any node of a real group. */
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { EventReader } from "../support/event-stream.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 
-let group: HttpGroup;
-let leader: string;
-let follower: string;
 const readers: EventReader[] = [];
 
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-  leader = group.leader.url;
-  follower = group.followers[0]!.url;
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+const leader = group.leader.url;
+const follower = group.followers[0]!.url;
 afterEach(() => {
   for (const reader of readers.splice(0)) reader.close();
 });

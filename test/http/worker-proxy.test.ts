@@ -1,40 +1,32 @@
 /** `/via/{worker}/…`: the controller's proxy to registered workers. */
-import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import { afterAll, describe, expect, spyOn, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { type HttpController, startHttpController } from "../support/http-controller.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpController } from "../support/http-controller.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { MemoryControllerStore } from "../support/memory-controller-store.ts";
 import { sendRaw, statusOf } from "../support/raw-http.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let controller: HttpController;
-let group: HttpGroup;
-let via: string;
+// A single-node group stands in for a worker, since it serves the same API.
+const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+const controller = startHttpController(new MemoryControllerStore(), { forwardTimeoutMs: 100 });
 /** A worker that accepts requests but never responds. */
-let mute: ReturnType<typeof Bun.serve>;
+const mute = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Promise(() => {}) });
 /** A worker with long responses. */
-let long: ReturnType<typeof Bun.serve>;
-
-beforeAll(async () => {
-  // A single-node group stands in for a worker, since it serves the same API.
-  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-  controller = startHttpController(new MemoryControllerStore(), { forwardTimeoutMs: 100 });
-  mute = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Promise(() => {}) });
-  long = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: ({ url }) => answerAtLength(url) });
-  const gone = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Response() });
-  const goneUrl = `http://127.0.0.1:${gone.port}`;
-  await gone.stop(true);
-  for (const [id, address] of [
-    ["w1", group.leader.url],
-    ["mute", `http://127.0.0.1:${mute.port}`],
-    ["long", `http://127.0.0.1:${long.port}`],
-    ["gone", goneUrl],
-  ]) {
-    const answer = await call("POST", `${controller.url}/heartbeat`, { id, address });
-    expect(answer.status).toBe(200);
-  }
-  via = `${controller.url}/via`;
-});
+const long = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: ({ url }) => answerAtLength(url) });
+const gone = Bun.serve({ port: 0, hostname: "127.0.0.1", fetch: () => new Response() });
+const goneUrl = `http://127.0.0.1:${gone.port}`;
+await gone.stop(true);
+for (const [id, address] of [
+  ["w1", group.leader.url],
+  ["mute", `http://127.0.0.1:${mute.port}`],
+  ["long", `http://127.0.0.1:${long.port}`],
+  ["gone", goneUrl],
+]) {
+  const answer = await call("POST", `${controller.url}/heartbeat`, { id, address });
+  expect(answer.status).toBe(200);
+}
+const via = `${controller.url}/via`;
 afterAll(async () => {
   await controller.stop();
   await group.stop();

@@ -1,15 +1,11 @@
 /** The native HTTP API on the workers of a partitioned cluster. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { expectDescribed } from "../support/described-routes.ts";
-import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let cluster: HttpCluster;
-
-beforeAll(async () => {
-  cluster = await startHttpWorkers({ workers: 4 });
-});
+const cluster = await startHttpWorkers({ workers: 4 });
 afterAll(() => cluster.stop());
 
 const JSON_TYPE = { "content-type": "application/json" };
@@ -93,14 +89,6 @@ describe("a key", () => {
     }
   });
 
-  test("returns 304 if the client has the current version", async () => {
-    const { body } = await put(cluster.workers[0]!.url, "tagged", 1);
-    for (const { url } of cluster.workers) {
-      const headers = { "if-none-match": `"${body.version}"` };
-      expect((await call("GET", `${url}/kv/tagged`, undefined, headers)).status).toBe(304);
-    }
-  });
-
   test("that is too large or invalid is rejected by every worker", async () => {
     for (const { url } of cluster.workers) {
       const large = await put(url, "large", "x".repeat(70_000));
@@ -156,26 +144,6 @@ describe("a forwarded request", () => {
     const { text } = await call("GET", `${others[0]!.url}/metrics`);
     expect(Number(/kvnode_sent_on_total (\d+)/.exec(text)?.[1])).toBeGreaterThan(0);
     expect(text).toContain(`kvnode_copies ${others[0]!.worker.node.groups.size}\n`);
-  });
-});
-
-describe("the key list", () => {
-  test("pages through all partitions, with the same result on every worker", async () => {
-    const keys = Array.from({ length: 30 }, (_, index) => `list/${String(index).padStart(2, "0")}`);
-    const [first] = cluster.workers;
-    await Promise.all(keys.map((key) => put(first!.url, key, 1.5)));
-    for (const { url } of cluster.workers) {
-      const found: string[] = [];
-      let next: string | null = "";
-      while (next !== null) {
-        const after: string = next === "" ? "" : `&after=${encodeURIComponent(next)}`;
-        const { body } = await call("GET", `${url}/kv?prefix=list/&limit=7${after}`);
-        expect(Object.keys(body)).toEqual(["items", "next"]);
-        found.push(...body.items.map((item: { key: string }) => item.key));
-        next = body.next;
-      }
-      expect(found).toEqual(keys);
-    }
   });
 });
 

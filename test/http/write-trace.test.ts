@@ -1,16 +1,12 @@
 /** `GET /lab/write`: the write trace, on a real group. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import type { SeenWrite } from "../../src/api/write-trace.ts";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 3, writeQuorum: 2 });
-});
+const group = await startHttpGroup({ followers: 3, writeQuorum: 2 });
 afterAll(() => group.stop());
 
 async function look(): Promise<SeenWrite | null> {

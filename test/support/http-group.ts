@@ -21,7 +21,7 @@ export const PENDING_BYTES = 1024 * 1024;
 
 const MEBIBYTE = 1024 * 1024;
 
-export interface HttpNode {
+export interface HttpNode extends AsyncDisposable {
   readonly id: string;
   readonly url: string;
   readonly port: number;
@@ -32,7 +32,7 @@ export interface HttpNode {
   stop(): Promise<void>;
 }
 
-export interface HttpGroup {
+export interface HttpGroup extends AsyncDisposable {
   readonly leader: HttpNode;
   readonly followers: readonly HttpNode[];
   /** The leader and its followers. */
@@ -55,14 +55,10 @@ export async function startHttpGroup(options: HttpGroupOptions): Promise<HttpGro
   const leader = startHttpNode({ ...options, id: "leader", addresses });
   const nodes = [leader, ...followers];
   await Promise.all(nodes.map((node) => waitUntilReady(node)));
-  return {
-    leader,
-    followers,
-    nodes,
-    stop: async () => {
-      await Promise.all(nodes.map((node) => node.stop()));
-    },
+  const stop = async () => {
+    await Promise.all(nodes.map((node) => node.stop()));
   };
+  return { leader, followers, nodes, stop, [Symbol.asyncDispose]: stop };
 }
 
 /**
@@ -117,7 +113,7 @@ export function startHttpNode(options: {
     node.stop();
     await server.kill();
   };
-  return { id, url, port, errors, routes: app.routes, stop };
+  return { id, url, port, errors, routes: app.routes, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** Resolves when the node's /ready succeeds. */

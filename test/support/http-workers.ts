@@ -49,7 +49,7 @@ export interface HttpWorkersOptions {
   readonly withoutHold?: readonly string[];
 }
 
-export interface HttpCluster {
+export interface HttpCluster extends AsyncDisposable {
   readonly controller: HttpController;
   readonly workers: readonly HttpWorker[];
   stop(): Promise<void>;
@@ -77,14 +77,11 @@ export async function startHttpWorkers(options: HttpWorkersOptions): Promise<Htt
     }),
   );
   await Promise.all(workers.map((worker) => waitUntilReady(worker)));
-  return {
-    controller,
-    workers,
-    stop: async () => {
-      await Promise.all(workers.map((worker) => worker.stop()));
-      await controller.stop();
-    },
+  const stop = async () => {
+    await Promise.all(workers.map((worker) => worker.stop()));
+    await controller.stop();
   };
+  return { controller, workers, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** Starts one worker on a free port; it may not be ready yet. */
