@@ -3,7 +3,6 @@
 import { bench, do_not_optimize, group, run, summary } from "mitata";
 import type { EntriesMessage } from "../../src/api/messages.ts";
 import type { KvService } from "../../src/api/service.ts";
-import { systemClock } from "../../src/base/clock.ts";
 import { silentLogger } from "../../src/base/log.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import { createEngine } from "../../src/engine/engine.ts";
@@ -16,6 +15,7 @@ import { Watermark } from "../../src/replication/follower/watermark.ts";
 import { Leader } from "../../src/replication/leader/leader.ts";
 import { Node } from "../../src/replication/node.ts";
 import { createGroupService } from "../../src/routing/group/service.ts";
+import { systemClock } from "../../src/scheduling/system-clock.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { decodeFrame, FrameEncoder } from "../../src/transport/frames.ts";
 import { createMemoryNetwork } from "../../test/support/memory-network.ts";

@@ -13,13 +13,13 @@ import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../api/heartbea
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { FEATURE_LEVEL_MAX } from "../api/protocol.ts";
 import { StorageError } from "../api/storage.ts";
-import type { Cancel, Clock } from "../base/clock.ts";
+import type { Cancel } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import type { Random } from "../base/random.ts";
 import { isoTime } from "../base/words.ts";
 import { firstEpoch } from "../entries/epoch.ts";
-import { LongWork } from "../scheduling/long-work.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
 import { createCluster } from "./create-cluster.ts";
 import { type ClusterEvent, EventLog } from "./events.ts";
@@ -65,7 +65,7 @@ export interface ControllerOptions extends ClusterSettings {
 
 export interface ControllerParts {
   readonly settings: ControllerOptions;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly random: Random;
   /** The controller does not close it. */
   readonly store: ControllerStore;
@@ -301,7 +301,7 @@ export class Controller implements ControllerPort {
 
   #check(): void {
     if (this.#state !== undefined) {
-      const work = LongWork.of(this.#parts.clock);
+      const work = this.#parts.clock.longWork;
       excuseLongWork(this.#state, (worker) => work.reportedAtMs(worker));
       tick(this.#state, this.nowMs);
       this.#rounds.soon();

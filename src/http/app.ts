@@ -2,7 +2,7 @@
 
 import type { KvService } from "../api/service.ts";
 import { DEFAULT_SLOW_MS, SlowLog } from "../api/slow-log.ts";
-import { systemClock } from "../base/clock.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import { OpenWatches, SlowRequests } from "./activity.ts";
 import { activity } from "./admin/activity.ts";
 import { config } from "./admin/config.ts";

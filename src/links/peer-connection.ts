@@ -9,11 +9,12 @@ import type { DiskStatus } from "../api/disk.ts";
 import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../api/messages.ts";
 import { LOADING, REFUSED } from "../api/protocol.ts";
 import { minOf } from "../base/arrays.ts";
-import type { Cancel, Clock } from "../base/clock.ts";
+import type { Cancel } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { Random } from "../base/random.ts";
 import { LargestItem } from "../memory/largest-item.ts";
-import { LongWork } from "../scheduling/long-work.ts";
+import type { LongWork } from "../scheduling/long-work.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import { type Builds, levelMaxOf } from "./builds.ts";
 import { type DialParts, dial, type LinkTraffic } from "./handshake.ts";
 import { FIRST_PROBE, LATER_PROBE } from "./mtu-probe.ts";
@@ -59,7 +60,7 @@ export interface ConnectionParts extends DialParts {
   readonly silenceMs: number;
   /** Called for each message, with the time on `ownClock`. */
   readonly heard?: (atMs: number) => void;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -106,7 +107,7 @@ export class PeerConnection {
     this.address = address;
     this.#events = events;
     this.#options = options;
-    this.#work = LongWork.of(options.clock);
+    this.#work = options.clock.longWork;
   }
 
   /** The fastest recent ping round trip in ms; undefined before the first. */

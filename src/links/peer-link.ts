@@ -6,7 +6,6 @@
 import type { DiskStatus } from "../api/disk.ts";
 import type { AnswerMessage, DialerMessage, HelloMessage } from "../api/messages.ts";
 import type { Cancel } from "../base/clock.ts";
-import { LongWork } from "../scheduling/long-work.ts";
 import type { LinkPool, PooledConnection, Subscriber } from "./link-pool.ts";
 import { BACKOFF_FIRST_MS, BACKOFF_MAX_MS, SILENCE_MAX_MS } from "./peer-connection.ts";
 
@@ -185,7 +184,7 @@ export class PeerLink implements Subscriber {
     if (unanswered === undefined || connection === undefined) {
       return;
     }
-    const work = LongWork.of(this.#options.pool.parts.clock);
+    const work = this.#options.pool.parts.clock.longWork;
     if (connection.confirmedBytes >= unanswered.sentBytes) {
       unanswered.receivedMs ??= work.ownClock.nowMs();
       const aliveAtMs = work.aliveAtMs(this.peer?.instance, unanswered.receivedMs);

@@ -9,10 +9,10 @@
 
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { systemClock } from "../base/clock.ts";
 import { hostnameOf } from "../base/loopback.ts";
 import { type Random, systemRandom } from "../base/random.ts";
-import { sharedClockOf, type TimeoutClock } from "../scheduling/long-work.ts";
+import type { TimeoutClock } from "../scheduling/long-work.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import { tlsFailureOf } from "./tls-failure.ts";
 
 /** The most concurrent connection attempts to a reachable address. */
@@ -167,7 +167,7 @@ export class DialBackoff {
   /** Resolves to undefined if no connection is made in time. Call it only while `free` is true. */
   dial(
     timeoutMs: number,
-    clock: TimeoutClock = sharedClockOf(systemClock),
+    clock: TimeoutClock = systemClock.longWork.sharedClock,
   ): Promise<Socket | undefined> {
     return this.#attempt(dial, timeoutMs, clock);
   }
@@ -178,7 +178,7 @@ export class DialBackoff {
    */
   locate(timeoutMs: number): Promise<string | undefined> {
     if (this.#located === undefined && this.free) {
-      const located = this.#attempt(locate, timeoutMs, sharedClockOf(systemClock));
+      const located = this.#attempt(locate, timeoutMs, systemClock.longWork.sharedClock);
       this.#located = located.finally(() => {
         this.#located = undefined;
       });

@@ -7,8 +7,8 @@
  * `unsent` or `lost`.
  */
 import type { Socket } from "node:net";
-import { systemClock } from "../base/clock.ts";
-import { sharedClockOf, type TimeoutClock } from "../scheduling/long-work.ts";
+import type { TimeoutClock } from "../scheduling/long-work.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 
 export type Exchange =
   | {
@@ -123,7 +123,7 @@ export class HttpConnection {
   exchange(
     request: Uint8Array,
     timeoutMs: number,
-    clock: TimeoutClock = sharedClockOf(systemClock),
+    clock: TimeoutClock = systemClock.longWork.sharedClock,
   ): Promise<Exchange> {
     if (!this.#socket.writable) {
       this.close();

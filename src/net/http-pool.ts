@@ -1,7 +1,7 @@
 /** A pool of keep-alive connections to other nodes' HTTP ports. */
 
-import { systemClock } from "../base/clock.ts";
-import { sharedClockOf, type TimeoutClock } from "../scheduling/long-work.ts";
+import type { TimeoutClock } from "../scheduling/long-work.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import { DialBackoff, type DialError } from "./dial.ts";
 import { type Exchange, HttpConnection } from "./http-connection.ts";
 
@@ -36,7 +36,7 @@ export class HttpPool {
   readonly #timer = setInterval(() => this.#closeIdle(), IDLE_CHECK_INTERVAL_MS);
   readonly #clock: TimeoutClock;
 
-  constructor(clock: TimeoutClock = sharedClockOf(systemClock)) {
+  constructor(clock: TimeoutClock = systemClock.longWork.sharedClock) {
     this.#clock = clock;
     this.#timer.unref();
   }

@@ -3,7 +3,6 @@
  * store from a node that no longer receives writes, so the node has to end the watch.
  */
 import { KvError } from "../base/errors.ts";
-import { LongWork, ownClockOf } from "../scheduling/long-work.ts";
 import type { GroupView } from "./election/hosts.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 
@@ -25,12 +24,14 @@ export class Contact {
       return false;
     }
     const { clock, failoverMs = 0 } = this.#state.options;
-    return LongWork.of(clock).silentMs(this.#lostAtMs) >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
+    return clock.longWork.silentMs(this.#lostAtMs) >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
   }
 
   check(): void {
     const { clock } = this.#state.options;
-    this.#lostAtMs = this.#isCurrent() ? undefined : (this.#lostAtMs ?? ownClockOf(clock).nowMs());
+    this.#lostAtMs = this.#isCurrent()
+      ? undefined
+      : (this.#lostAtMs ?? clock.longWork.ownClock.nowMs());
   }
 
   #isCurrent(): boolean {

@@ -12,7 +12,7 @@ import { type LinkPurpose, protocolOf, purposeOf } from "../links/builds.ts";
 import { answerToProbe, isProbe } from "../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../links/network.ts";
 import type { ConnectionParts } from "../links/peer-connection.ts";
-import { LongWork } from "../scheduling/long-work.ts";
+import type { LongWork } from "../scheduling/long-work.ts";
 import type { Group } from "./group.ts";
 
 /** The messages that follow the handshake. */
@@ -60,7 +60,7 @@ export class InboundLinks {
 
   constructor(options: InboundLinksOptions) {
     this.#options = options;
-    this.#work = LongWork.of(options.clock);
+    this.#work = options.clock.longWork;
   }
 
   accept(link: Link): LinkEvents {

@@ -17,7 +17,7 @@ import {
   type StoredGroup,
   storedLevelOf,
 } from "../api/storage.ts";
-import { type Cancel, type Clock, poll } from "../base/clock.ts";
+import { type Cancel, poll } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
 import { randomId } from "../base/random.ts";
@@ -26,8 +26,7 @@ import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { LinkRefusals } from "../links/refusals.ts";
-import { LongWork, ownClockOf } from "../scheduling/long-work.ts";
-import { Scheduler } from "../scheduling/scheduler.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";
 import { Group } from "./group.ts";
@@ -59,7 +58,7 @@ export interface NodeParts extends Environment {
 
 export class Node {
   readonly settings: NodeSettings;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly lab: LabSettings;
   readonly configRevert: ConfigRevert;
   readonly journal: Journal;
@@ -233,7 +232,7 @@ export class Node {
 
   /** For how long a ping or its answer has been overdue on all links, or 0. */
   get silentMs(): number {
-    const { ownClock, isAnyPeerWorking } = LongWork.of(this.clock);
+    const { ownClock, isAnyPeerWorking } = this.clock.longWork;
     return isAnyPeerWorking ? 0 : Math.max(0, ownClock.nowMs() - this.#heardAtMs - TICK_EVERY_MS);
   }
 
@@ -320,7 +319,7 @@ export class Node {
   }
 
   start(): void {
-    Scheduler.of(this.clock).holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
+    this.clock.scheduler.holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
     this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {
       group.start();
@@ -409,7 +408,7 @@ export class Node {
 
   #tick(): void {
     // After a stall, a timer may fire before the input of that time is read.
-    const gapMs = ownClockOf(this.clock).nowMs() - this.#tickedAtMs;
+    const gapMs = this.clock.longWork.ownClock.nowMs() - this.#tickedAtMs;
     const unreadMs = gapMs > TICK_EVERY_MS + LATE_MS ? gapMs : 0;
     this.#tickedAtMs += gapMs;
     if (this.disk.tick(this.clock.nowMs())) this.#groups.values().next().value?.storeRecord();

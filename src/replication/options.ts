@@ -6,11 +6,11 @@ import type { CreateEngine } from "../api/engine.ts";
 import type { HelloMessage } from "../api/messages.ts";
 import type { ReadLevel } from "../api/service.ts";
 import type { CreateFile, Storage, StoredGroup } from "../api/storage.ts";
-import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { Random } from "../base/random.ts";
 import type { Builds } from "../links/builds.ts";
 import type { LinkPool } from "../links/link-pool.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 import type { Journal } from "./journal.ts";
 import type { Memory, MemorySettings } from "./memory.ts";
@@ -72,7 +72,7 @@ export interface LabSettings {
 
 /** What a process injects into its node, and the node passes on to each group. */
 export interface Environment {
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly random: Random;
   readonly logger: Logger;
   /** Creates the files in which writes are saved that the group has lost. */

@@ -2,11 +2,12 @@
  * Decides when a node must start no slow command, because a failover may depend on it. An election
  * takes about ten round trips, and each could otherwise wait for another command.
  */
+
 import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Clock } from "../base/clock.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { Link } from "../links/network.ts";
-import { LongWork } from "../scheduling/long-work.ts";
+import type { LongWork } from "../scheduling/long-work.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import type { Group } from "./group.ts";
 
 /** A healthy peer is heard every 500 ms. */
@@ -20,7 +21,7 @@ const COMMAND_MS_MAX = 10_000;
 
 export interface UrgencyParts {
   readonly groups: ReadonlyMap<number, Group>;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly failoverMs: number | undefined;
   /** See LongWork.aliveAtMs. */
   aliveAtMs(link: Link): number;
@@ -35,7 +36,7 @@ export class Urgency {
 
   constructor(parts: UrgencyParts) {
     this.#parts = parts;
-    this.#work = LongWork.of(parts.clock);
+    this.#work = parts.clock.longWork;
   }
 
   /** `commandMs` is the time of the last slow command. Other voters may be running one like it. */

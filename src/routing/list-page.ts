@@ -1,11 +1,13 @@
 /** Builds one page of a listing in limited time, whatever lies between its keys. */
+
 import { commonPrefixOf, type ListedEntry, prefixEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import { PAST_ALL_KEYS } from "../base/binary-keys.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import type { ListOptions } from "../entries/replica.ts";
-import { type SliceClock, TimeSlice } from "../scheduling/time-slice.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
+import type { TimeSlice } from "../scheduling/time-slice.ts";
 import { mergeOrdered } from "./ordered-merge.ts";
 
 /** A page ends early once its entries have this many UTF-16 units. It could have billions. */
@@ -26,7 +28,7 @@ export type Walk = (range: KeyRange) => Iterable<ReadEntry>;
 export function listPage(
   walks: readonly Walk[],
   options: ListOptions,
-  clock: SliceClock,
+  clock: Pick<ProcessClock, "scheduler">,
 ): ListPage {
   const items: ListedEntry[] = [];
   let listedPrefix: string | undefined;
@@ -39,7 +41,7 @@ export function listPage(
     const isListed = common !== undefined && common === listedPrefix;
     if (value === undefined || isListed) {
       passed += 1;
-      if (passed === PASSED.keys) slice = new TimeSlice(clock, PASSED.ms);
+      if (passed === PASSED.keys) slice = clock.scheduler.slice(PASSED.ms);
       if (!slice?.over) continue;
       if (isListed) return { items, next: common };
       // As `next`, a deleted key that equals its common prefix would hide the keys below it.

@@ -9,7 +9,7 @@
 
 import type { ForwardPort, Sent } from "../api/forward-port.ts";
 import { partitionIn } from "../api/placement.ts";
-import { type Clock, delay } from "../base/clock.ts";
+import { delay } from "../base/clock.ts";
 import { KvError, refusal } from "../base/errors.ts";
 import { withoutHttps } from "../base/loopback.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -17,8 +17,7 @@ import { generationOf } from "../entries/epoch.ts";
 import { toJson } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import type { Node } from "../replication/node.ts";
-import { sharedClockOf } from "../scheduling/long-work.ts";
-import { TimeSlice } from "../scheduling/time-slice.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 
 const POLL_INTERVAL_MS = 20;
 
@@ -34,7 +33,7 @@ export interface PullOptions {
   readonly node: Node;
   readonly map: PullMap;
   readonly forward: ForwardPort;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** How long to wait for the newer entries to arrive. */
   readonly timeoutMs: number;
 }
@@ -46,7 +45,7 @@ export async function pull(
 ): Promise<number> {
   const { node, clock, timeoutMs } = options;
   const to = addressOf(options, asked.source);
-  const slice = new TimeSlice(clock);
+  const slice = clock.scheduler.slice();
   const isAwaited = (one: Wanted) => isNewer(one, copyFor(options, one.key)?.replica.get(one.key));
   let awaited: Wanted[] = [];
   for await (const entries of fetchEntries(options, to, asked.keys)) {
@@ -64,7 +63,7 @@ export async function pull(
     if (slice.over) await slice.next();
   }
   const newer = awaited.length;
-  const deadlineMs = sharedClockOf(clock).nowMs() + timeoutMs;
+  const deadlineMs = clock.longWork.sharedClock.nowMs() + timeoutMs;
   for (;;) {
     const left: Wanted[] = [];
     for (const one of awaited) {
@@ -72,7 +71,7 @@ export async function pull(
       if (slice.over) await slice.next();
     }
     awaited = left;
-    if (left.length === 0 || sharedClockOf(clock).nowMs() >= deadlineMs || node.stopping) {
+    if (left.length === 0 || clock.longWork.sharedClock.nowMs() >= deadlineMs || node.stopping) {
       return newer - left.length;
     }
     await delay(clock, POLL_INTERVAL_MS);

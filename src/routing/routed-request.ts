@@ -20,7 +20,6 @@ import type { Timing } from "../api/timing.ts";
 import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
-import { sharedClockOf } from "../scheduling/long-work.ts";
 import type { WriteAttempt } from "./outages.ts";
 import { ABANDONED, readLost, writeLost } from "./refusals.ts";
 import type { Router } from "./router.ts";
@@ -96,7 +95,8 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
     this.#call = call;
     this.#request = request;
     this.#sentAtMs = clock.nowMs();
-    this.#deadlineMs = sharedClockOf(clock).at(this.#sentAtMs) + requestTimeoutOf(node.settings);
+    this.#deadlineMs =
+      clock.longWork.sharedClock.at(this.#sentAtMs) + requestTimeoutOf(node.settings);
   }
 
   /** Resolves to the leader's response, or rejects with a KvError, at the latest on timeout. */
@@ -212,7 +212,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
     };
     const flight = { to, index: 0, abandon: end };
     // The call's own timeout could take a late attempt far beyond the deadline.
-    const timeouts = sharedClockOf(clock);
+    const timeouts = clock.longWork.sharedClock;
     const leftMs = this.#deadlineMs + FORWARD_MARGIN_MS - timeouts.at(this.#sentAtMs);
     const endsEarly = this.#retries > 0 && node.settings.requestTimeoutMs !== undefined;
     const cancelTimer = endsEarly ? timeouts.after(leftMs, end) : undefined;
@@ -275,7 +275,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
     const { clock, topology } = this.#router.parts;
     this.#router.outages.failed(this.#partition, this.#sentAtMs);
     const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** this.#retries, PAUSE_MS_MAX);
-    if (sharedClockOf(clock).nowMs() + pauseMs > this.#deadlineMs) {
+    if (clock.longWork.sharedClock.nowMs() + pauseMs > this.#deadlineMs) {
       // A refusal says nothing about a lost attempt, and a library would send the write again.
       this.#reject(INJECTED_BUG === "refused-in-doubt" ? last : (this.#doubt?.error ?? last));
       return;

@@ -1,11 +1,11 @@
 /** Knows where each partition's leader is, and lets requests wait for one. */
 
 import type { ForwardPort } from "../api/forward-port.ts";
-import type { Clock } from "../base/clock.ts";
 import type { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import { InFlight } from "./in-flight.ts";
 import { Outages } from "./outages.ts";
 import type { Route, Topology } from "./topology.ts";
@@ -14,7 +14,7 @@ export interface RouterParts {
   readonly node: Node;
   readonly topology: Topology;
   readonly forward: ForwardPort;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
 }
 
 /** This node's leadership, or the URL of another node. */

@@ -87,18 +87,6 @@ interface LongTurn {
 }
 
 export class LongWork {
-  static readonly #ofClock = new WeakMap<TimeoutClock, LongWork>();
-
-  /** The one that everything on this clock shares. */
-  static of(clock: TimeoutClock): LongWork {
-    let work = LongWork.#ofClock.get(clock);
-    if (work === undefined) {
-      work = new LongWork(clock);
-      LongWork.#ofClock.set(clock, work);
-    }
-    return work;
-  }
-
   /** Leaves out this node's work. For failure detection, which a third node must not delay. */
   readonly ownClock: SlowedClock;
   /** Leaves out any node's work. For requests, which may wait for a leader and its followers. */
@@ -116,7 +104,7 @@ export class LongWork {
   #phase: WorkPhase = "idle";
   #peersWorkUntilMs = Number.NEGATIVE_INFINITY;
 
-  private constructor(clock: TimeoutClock) {
+  constructor(clock: TimeoutClock) {
     this.#clock = clock;
     this.ownClock = new SlowedClock(clock);
     this.sharedClock = new SlowedClock(clock);
@@ -196,12 +184,6 @@ function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, each) => sum + each, 0);
 }
 
-/** See `LongWork.ownClock`. */
-export function ownClockOf(clock: TimeoutClock): SlowedClock {
-  return LongWork.of(clock).ownClock;
-}
-
-/** See `LongWork.sharedClock`. */
-export function sharedClockOf(clock: TimeoutClock): SlowedClock {
-  return LongWork.of(clock).sharedClock;
+export function sharedClockOf(clock: { readonly longWork: LongWork }): SlowedClock {
+  return clock.longWork.sharedClock;
 }

@@ -7,7 +7,7 @@
  * node *holds* them back for a failover.
  */
 import type { Clock } from "../base/clock.ts";
-import { SLICE_MS } from "./time-slice.ts";
+import { SLICE_MS, TimeSlice } from "./time-slice.ts";
 
 type SchedulerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
 
@@ -80,13 +80,8 @@ export function claimOf({ sinceMs, usedMs }: Wait, nowMs: number): number {
 }
 
 export class Scheduler {
-  static readonly #ofClock = new WeakMap<SchedulerClock, Scheduler>();
-
-  /** The one that everything on this clock shares. */
-  static of(clock: SchedulerClock): Scheduler {
-    const scheduler = Scheduler.#ofClock.get(clock) ?? new Scheduler(clock);
-    Scheduler.#ofClock.set(clock, scheduler);
-    return scheduler;
+  static of(clock: { readonly scheduler: Scheduler }): Scheduler {
+    return clock.scheduler;
   }
 
   /** Called after each turn that has used up its slice, with the time that it took. */
@@ -96,6 +91,8 @@ export class Scheduler {
   readonly #clock: SchedulerClock;
   readonly #waiting = new Map<() => void, Wait & { mayBeSlow: boolean }>();
   readonly #kinds = new Map<string, Account>();
+  /** The work that waits for its next slice, oldest first. */
+  readonly #yielded: (() => void)[] = [];
   /** The end of this turn's slice, which the turn's first job starts. */
   #endsAtMs: number | undefined;
   #unchargedJobs = 0;
@@ -105,13 +102,27 @@ export class Scheduler {
   /** If a slow job starts during a hold, as on a new connection, then any job may be slow. */
   #hold: { readonly sinceMs: number; isTotal: boolean } | undefined;
 
-  private constructor(clock: SchedulerClock) {
+  constructor(clock: SchedulerClock) {
     this.#clock = clock;
   }
 
   /** Whether the jobs that may be slow have to wait. */
   get isPaused(): boolean {
     return this.#pausedAtMs !== undefined || this.#hold !== undefined;
+  }
+
+  nowMs(): number {
+    return this.#clock.nowMs();
+  }
+
+  /** Starts the first slice of work that can yield. */
+  slice(lengthMs?: number): TimeSlice {
+    return new TimeSlice(this, lengthMs);
+  }
+
+  /** Calls `run` in a later turn. Only one caller runs in each turn, however many are waiting. */
+  inOwnTurn(run: () => void): void {
+    if (this.#yielded.push(run) === 1) this.#clock.endOfTurn(this.#runOldest);
   }
 
   /** The account of a script or command, for the requests whose client is not known. */
@@ -214,6 +225,12 @@ export class Scheduler {
       this.#hold = undefined;
       this.hasTime();
     }
+  };
+
+  readonly #runOldest = (): void => {
+    const oldest = this.#yielded.shift();
+    if (this.#yielded.length > 0) this.#clock.endOfTurn(this.#runOldest);
+    oldest?.();
   };
 
   readonly #resume = (): void => {

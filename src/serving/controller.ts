@@ -2,7 +2,6 @@
 import { version } from "../../package.json";
 import type { ControllerService } from "../api/controller-service.ts";
 import type { ControllerStore } from "../api/controller-store.ts";
-import { systemClock } from "../base/clock.ts";
 import { refusal } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import { systemRandom } from "../base/random.ts";
@@ -15,6 +14,7 @@ import { ControllerView } from "../controller/service.ts";
 import { createControllerApp } from "../http/controller/app.ts";
 import { ControllerMetrics } from "../http/metrics/controller.ts";
 import { errorAnswer } from "../http/response/answers.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import { EtcdStore } from "../storage/etcd/store.ts";
 import { hasControllerStore, openControllerStore } from "../storage/sqlite-controller.ts";
 import { injectFaults } from "./faults.ts";

@@ -1,9 +1,9 @@
 /** Assembles the port through which a node forwards requests. */
 import { FORWARD_MARGIN_MS, type LeaderForward } from "../api/forward-port.ts";
-import { systemClock as clock } from "../base/clock.ts";
 import type { Network } from "../links/network.ts";
 import type { Node } from "../replication/node.ts";
 import { Caller } from "../routing/calls/caller.ts";
+import { systemClock as clock } from "../scheduling/system-clock.ts";
 import { createHttpForward } from "../transport/http-forward.ts";
 import { HttpSender } from "../transport/http-sender.ts";
 import { createHttpCalls } from "../transport/legacy/http-calls.ts";

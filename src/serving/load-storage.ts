@@ -1,10 +1,9 @@
 /** Opens a node's storage. A large directory is loaded in slices, so that `/health` answers. */
 import type { Storage, StoredGroup } from "../api/storage.ts";
-import { systemClock } from "../base/clock.ts";
 import type { Logger } from "../base/log.ts";
 import type { YoungGarbage } from "../memory/young-garbage.ts";
 import { loadInSteps } from "../replication/holding.ts";
-import { TimeSlice } from "../scheduling/time-slice.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import { storedBytes } from "../storage/data-directory.ts";
 import { createMemoryStorage } from "../storage/memory.ts";
 import { openSqliteStorage, openSqliteStorageInSteps } from "../storage/sqlite.ts";
@@ -38,7 +37,7 @@ export async function loadStorage(options: LoadOptions): Promise<Storage> {
   const bytes = storedBytes(directory);
   if (bytes < LARGE_BYTES) return openSqliteStorage({ directory, nodeId, maxMemoryBytes });
 
-  const slice = new TimeSlice(systemClock, LOAD_SLICE_MS);
+  const slice = systemClock.scheduler.slice(LOAD_SLICE_MS);
   async function run(steps: Iterable<unknown>): Promise<void> {
     for (const _ of steps) {
       if (slice.over) await slice.next();

@@ -5,7 +5,6 @@ import type { CreateEngine } from "../api/engine.ts";
 import { FORWARD_MARGIN_MS } from "../api/forward-port.ts";
 import type { KvService } from "../api/service.ts";
 import { SlowLog } from "../api/slow-log.ts";
-import { sharpenSleeps, systemClock } from "../base/clock.ts";
 import { useMemoryCheck } from "../base/progress.ts";
 import { systemRandom } from "../base/random.ts";
 import { withListeningPort } from "../config/read-settings.ts";
@@ -29,7 +28,7 @@ import { Callee } from "../routing/calls/callee.ts";
 import { PacedCalls } from "../routing/calls/paced-calls.ts";
 import type { Directory } from "../routing/peers/directory.ts";
 import { Mesh } from "../routing/peers/mesh.ts";
-import { Scheduler } from "../scheduling/scheduler.ts";
+import { sharpenSleeps, systemClock } from "../scheduling/system-clock.ts";
 import { filesIn } from "../storage/draft-file.ts";
 import type { LinkFaults } from "../transport/link-faults.ts";
 import {
@@ -182,7 +181,7 @@ const PROBE = /\/(health|ready|metrics|status)(\?|$)/;
 
 /** Serves the request in the time that the scheduler has for clients. */
 function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbage: YoungGarbage) {
-  const scheduler = Scheduler.of(systemClock);
+  const scheduler = systemClock.scheduler;
   garbage.made(REQUEST_GARBAGE_BYTES);
   if (scheduler.hasTime() || PROBE.test(request.url)) return app.fetch(request);
   return scheduler.turn().then(() => app.fetch(request));
@@ -192,7 +191,7 @@ function createGarbage(limitBytes: number): YoungGarbage {
   const garbage = new YoungGarbage(systemClock);
   garbage.limit = new ResidentLimit({ limitBytes });
   useMemoryCheck(() => garbage.limit?.check());
-  Scheduler.of(systemClock).onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
+  systemClock.scheduler.onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
   return garbage;
 }
 

@@ -1,11 +1,11 @@
 /** Sets up a process's TLS, tokens and peer secret from its settings. */
-import { systemClock as clock } from "../base/clock.ts";
+
 import type { Logger } from "../base/log.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import { securityWarnings } from "../config/security.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import { useDialer } from "../net/dial.ts";
-import { sharedClockOf } from "../scheduling/long-work.ts";
+import { systemClock as clock } from "../scheduling/system-clock.ts";
 import type { Access } from "../security/access.ts";
 import { AuthFailures } from "../security/auth-failures.ts";
 import { Certificates } from "../security/certificates.ts";
@@ -46,7 +46,7 @@ export function startSecurity(
     peers: new PeerSessions({
       secrets,
       // Either end may start a long command in the middle of a handshake.
-      clock: sharedClockOf(clock),
+      clock: clock.longWork.sharedClock,
       overTls: certificates.server !== undefined,
       isOwnAddress: (target) => isOwnAddress(withListeningPort(configured, port()), target),
     }),

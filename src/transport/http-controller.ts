@@ -1,13 +1,12 @@
 /** A worker's client for the controller, with one HTTP request per heartbeat. */
 
 import type { Heartbeat, HeartbeatAnswer, ListedController } from "../api/heartbeat.ts";
-import { systemClock } from "../base/clock.ts";
 import { errorIn } from "../base/errors.ts";
 import { tryParse } from "../base/json-text.ts";
 import { DialError, whyClosed } from "../net/dial.ts";
 import { requestTo } from "../net/http-connection.ts";
 import { HttpPool } from "../net/http-pool.ts";
-import { ownClockOf } from "../scheduling/long-work.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 
 export interface HttpControllerOptions {
   /** The controller's URL, without a trailing slash. */
@@ -24,7 +23,7 @@ export function createHttpController({
   address,
   timeoutMs,
 }: HttpControllerOptions): ListedController {
-  const pool = new HttpPool(ownClockOf(systemClock));
+  const pool = new HttpPool(systemClock.longWork.ownClock);
 
   return {
     address,

@@ -1,12 +1,11 @@
 /** Watches another worker's replicas over a single line-delimited stream (`POST /watch`). */
 
 import type { ReplicaEvent, ReplicasWatch, ReplicasWatchOptions } from "../api/watch.ts";
-import { systemClock } from "../base/clock.ts";
 import { elementTexts, memberTexts } from "../base/json-text.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import type { ReadEntry } from "../entries/reading.ts";
 import { streamFrom } from "../net/http-stream.ts";
-import { sharedClockOf } from "../scheduling/long-work.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import type { HttpSender } from "./http-sender.ts";
 import { readEntry } from "./read-entry.ts";
 
@@ -100,7 +99,7 @@ export async function within<T>(
   promise: Promise<T>,
   connection: AbortController,
 ): Promise<T> {
-  const cancelTimer = sharedClockOf(systemClock).after(limitMs, () => connection.abort());
+  const cancelTimer = systemClock.longWork.sharedClock.after(limitMs, () => connection.abort());
   try {
     return await promise;
   } finally {

@@ -9,7 +9,7 @@ import { partitionIn } from "../api/placement.ts";
 import type { ListedEntry } from "../api/prefixes.ts";
 import type { ListPage } from "../api/service.ts";
 import type { PartitionGeneration } from "../api/status.ts";
-import { type Clock, delay } from "../base/clock.ts";
+import { delay } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { generationOf } from "../entries/epoch.ts";
 import { compareKeys } from "../entries/key-order.ts";
@@ -18,14 +18,14 @@ import type { ListOptions } from "../entries/replica.ts";
 import type { Node } from "../replication/node.ts";
 import { listPage, type Walk } from "../routing/list-page.ts";
 import { mergeOrdered } from "../routing/ordered-merge.ts";
-import { sharedClockOf } from "../scheduling/long-work.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import { firstFew } from "./refusals.ts";
 
 /** The pause before the workers are queried again. */
 export const PAUSE_MS = 50;
 
 export interface ListingOptions extends Pick<ClusterIdentity, "partitions" | "hashTags"> {
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly timeoutMs: number;
   readonly forward: ForwardPort;
   /** This worker's URL. */
@@ -60,14 +60,14 @@ export async function listEverywhere(
   page: ListOptions,
 ): Promise<ListPage> {
   const { clock, timeoutMs } = options;
-  const deadlineMs = sharedClockOf(clock).nowMs() + timeoutMs;
+  const deadlineMs = clock.longWork.sharedClock.nowMs() + timeoutMs;
   for (;;) {
     const pages = await fetchPages(options, page);
     const missing = partitionsWithout(pages, options.partitions);
     if (missing.length === 0) {
       return merge(pages, page.limit, options);
     }
-    if (sharedClockOf(clock).nowMs() + PAUSE_MS > deadlineMs) {
+    if (clock.longWork.sharedClock.nowMs() + PAUSE_MS > deadlineMs) {
       throw noPrimariesError(missing);
     }
     await delay(clock, PAUSE_MS);

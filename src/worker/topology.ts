@@ -1,18 +1,19 @@
 /** A partitioned cluster as one worker sees it. */
+
 import { partitionIn, partitionOfPrefix } from "../api/placement.ts";
-import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import type { Group } from "../replication/group.ts";
 import { stopping } from "../routing/refusals.ts";
 import type { Route, Topology } from "../routing/topology.ts";
+import type { ProcessClock } from "../scheduling/process-clock.ts";
 import { PendingBudget } from "./pending-budget.ts";
 import type { ReadinessOptions } from "./readiness.ts";
 import { noPrimary, notMember, notPrimary, notRegistered, routeOf } from "./refusals.ts";
 import { WriteGate } from "./write-gate.ts";
 
 export interface TopologyParts extends ReadinessOptions {
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** Called when a request suggests that the map is outdated. */
   readonly outdated: () => void;
 }

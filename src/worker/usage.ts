@@ -4,7 +4,6 @@ import type { UsagePage, UsageStep } from "../api/prefixes.ts";
 import { delay } from "../base/clock.ts";
 import type { Node } from "../replication/node.ts";
 import { usagePage } from "../routing/prefixes/usage-page.ts";
-import { sharedClockOf } from "../scheduling/long-work.ts";
 import { type ListingOptions, noPrimariesError, PAUSE_MS } from "./listing.ts";
 
 export interface UsageReader extends Omit<ListingOptions, "here" | "partitions"> {
@@ -24,7 +23,7 @@ export function usageOfLed({ groups, clock }: Node, step: UsageStep): UsagePage 
  */
 export async function readUsage(reader: UsageReader, step: UsageStep): Promise<UsagePage[]> {
   const { clock, timeoutMs, primaryOf } = reader;
-  const deadlineMs = sharedClockOf(clock).nowMs() + timeoutMs;
+  const deadlineMs = clock.longWork.sharedClock.nowMs() + timeoutMs;
   const missing = new Set(step.partitions);
   const pages: UsagePage[] = [];
   for (;;) {
@@ -37,7 +36,8 @@ export async function readUsage(reader: UsageReader, step: UsageStep): Promise<U
       for (const partition of page.partitions) missing.delete(partition);
     }
     if (missing.size === 0) return pages;
-    if (sharedClockOf(clock).nowMs() + PAUSE_MS > deadlineMs) throw noPrimariesError([...missing]);
+    if (clock.longWork.sharedClock.nowMs() + PAUSE_MS > deadlineMs)
+      throw noPrimariesError([...missing]);
     await delay(clock, PAUSE_MS);
   }
 }

@@ -4,10 +4,10 @@
  */
 
 import type { ForwardPort } from "../../src/api/forward-port.ts";
-import { systemClock } from "../../src/base/clock.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import { createApp } from "../../src/http/app.ts";
 import { Callee } from "../../src/routing/calls/callee.ts";
+import { systemClock } from "../../src/scheduling/system-clock.ts";
 import { createForward } from "../../src/serving/forward.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";
 import { createHttpController } from "../../src/transport/http-controller.ts";

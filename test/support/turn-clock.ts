@@ -1,7 +1,8 @@
 /** A clock for tests of time slices: work spends its time, and the test runs its turns. */
-import type { SliceClock } from "../../src/scheduling/time-slice.ts";
+import { Scheduler } from "../../src/scheduling/scheduler.ts";
 
-export class TurnClock implements SliceClock {
+export class TurnClock {
+  readonly scheduler: Scheduler = new Scheduler(this);
   #nowMs = 0;
   #due: (() => void)[] = [];
 

@@ -7,15 +7,21 @@
  * The loop drains microtasks through the engine, without a real event loop turn. A step costs only
  * its own work (0.03 µs with no pending promise), and a whole run can be one synchronous call.
  */
+
 import { drainMicrotasks } from "bun:jsc";
-import type { Cancel, Clock } from "../../src/base/clock.ts";
+import type { Cancel } from "../../src/base/clock.ts";
 import { FIRST_EPOCH_MS } from "../../src/entries/epoch.ts";
+import { LongWork } from "../../src/scheduling/long-work.ts";
+import { type ProcessClock, withScheduling } from "../../src/scheduling/process-clock.ts";
+import { Scheduler } from "../../src/scheduling/scheduler.ts";
 import { type Due, DueQueue } from "./due-queue.ts";
 
 /** More steps than this indicate an endless loop. */
 const STEPS_MAX = 5_000_000;
 
-export class VirtualClock implements Clock {
+export class VirtualClock implements ProcessClock {
+  readonly scheduler: Scheduler = new Scheduler(this);
+  readonly longWork: LongWork = new LongWork(this);
   #nowMs = 0;
   #waiting = 0;
   readonly #due = new DueQueue();
@@ -30,15 +36,15 @@ export class VirtualClock implements Clock {
   }
 
   /** The same clock on a machine whose wall clock is ahead by `aheadMs`. */
-  withWallClock(aheadMs: () => number): Clock {
-    return {
+  withWallClock(aheadMs: () => number): ProcessClock {
+    return withScheduling({
       nowMs: () => this.nowMs(),
       timeOfDayMs: () => this.timeOfDayMs() + aheadMs(),
       after: (delayMs, run) => this.after(delayMs, run),
       at: (deadlineMs, run) => this.at(deadlineMs, run),
       every: (intervalMs, run) => this.every(intervalMs, run),
       endOfTurn: (run) => this.endOfTurn(run),
-    };
+    });
   }
 
   after(delayMs: number, run: () => void): Cancel {

@@ -5,10 +5,10 @@
 import type { ControllerService } from "../../api/controller-service.ts";
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import type { ControllerName } from "../../api/status.ts";
-import { systemClock } from "../../base/clock.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { requestTo } from "../../net/http-connection.ts";
 import { HttpPool } from "../../net/http-pool.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import type { AtLeader } from "../parts.ts";
 import { jsonText } from "../response/answers.ts";
 

@@ -1,10 +1,9 @@
 /** Proxies a client's request to another node. Both bodies are relayed byte for byte. */
 import { FORMAT_HEADER } from "../../api/backup.ts";
-import { systemClock } from "../../base/clock.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { DialBackoff, tlsFor } from "../../net/dial.ts";
 import { relay } from "../../net/http-relay.ts";
-import { sharedClockOf } from "../../scheduling/long-work.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { holding, NO_STORE } from "../response/answers.ts";
 
 const CONNECT_MS_MAX = 1_000;
@@ -68,7 +67,7 @@ export function createProxy(
     const connection = new AbortController();
     const abort = () => connection.abort();
     if (bodyMsMax === null) request.signal.addEventListener("abort", abort);
-    const cancelTimer = sharedClockOf(systemClock).after(forwardTimeoutMs + MARGIN_MS, abort);
+    const cancelTimer = systemClock.longWork.sharedClock.after(forwardTimeoutMs + MARGIN_MS, abort);
     const { signal } = connection;
     const sent = { method, headers, body: method === "GET" ? null : request.body, signal };
     const answer = await relay(`${location}/${path}`, sent, tlsFor(target.address));

@@ -15,13 +15,13 @@ import { HELD, HOLD_CALL, HOLD_MS_MAX } from "../../api/hold.ts";
 import { hasBinaryKey } from "../../api/keys.ts";
 import { choice } from "../../api/schema.ts";
 import type { PartitionedService } from "../../api/service.ts";
-import { systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
 import { RECORDS } from "../../entries/collections/group-records.ts";
 import { isGroupRecord, isMemberKey, shortNameIn } from "../../entries/collections/member-entry.ts";
 import { databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
-import { SLICE_MS, TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
+import { SLICE_MS } from "../../scheduling/time-slice.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
 import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
@@ -119,7 +119,7 @@ class BackupText {
   /** Any lines beyond these are what clients have written since the start. */
   #firstLines: number;
   readonly #madeGarbage: HttpParts["madeGarbage"];
-  #slice = new TimeSlice(systemClock);
+  #slice = systemClock.scheduler.slice();
   #entries = 0;
   #others = 0;
   #binary = 0;
@@ -173,7 +173,7 @@ class BackupText {
   /** Leaves most of the node's time for reads and writes. */
   async #pause(): Promise<void> {
     const pause = this.#currentPause();
-    if (pause === undefined) return new TimeSlice(systemClock).next();
+    if (pause === undefined) return systemClock.scheduler.slice().next();
     const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
@@ -184,7 +184,7 @@ class BackupText {
     const fromMs = performance.now();
     await this.#slice.next();
     const lengthMs = SLICE_MS + 2 * (performance.now() - fromMs);
-    this.#slice = new TimeSlice(systemClock, Math.min(CHASE_MS_MAX, lengthMs));
+    this.#slice = systemClock.scheduler.slice(Math.min(CHASE_MS_MAX, lengthMs));
   }
 
   #bytes(text: string): Uint8Array {

@@ -2,12 +2,12 @@
 
 import { exampleOf, object, whole } from "../../api/schema.ts";
 import { keyFields } from "../../base/binary-keys.ts";
-import { systemClock } from "../../base/clock.ts";
 import type { ErrorCode } from "../../base/errors.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
-import { runInSlices, TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
+import { runInSlices } from "../../scheduling/time-slice.ts";
 import { answerLike, DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { countOf, databaseIn, queryOf } from "../request/query.ts";
@@ -31,7 +31,9 @@ export function contents({ service }: HttpParts) {
     route("GET /digest", { ...DIGEST_DOC, parameters, errors }, async (_, query) => {
       const partition = countOf(query, "partition");
       const own = partition === undefined ? undefined : partitioned?.digest(partition);
-      return jsonOf(await runInSlices<object>(own ?? service.digest(), new TimeSlice(systemClock)));
+      return jsonOf(
+        await runInSlices<object>(own ?? service.digest(), systemClock.scheduler.slice()),
+      );
     }),
     // This is also a compatibility endpoint, so unknown parameters are ignored.
     rawRoute("GET /dump", dumpDoc, ({ url }) => {

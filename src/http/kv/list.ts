@@ -14,7 +14,6 @@ import {
   printableKey,
   toKeyCursor,
 } from "../../base/binary-keys.ts";
-import { systemClock } from "../../base/clock.ts";
 import { KEY_TYPES } from "../../base/collection-types.ts";
 import { KvError } from "../../base/errors.ts";
 import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
@@ -24,7 +23,7 @@ import type { ReadEntry } from "../../entries/reading.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { scopeService } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
 import { clientGone } from "../connections.ts";
@@ -96,7 +95,7 @@ async function listPastEmptyPages(
   service: Pick<KeyService, "list">,
   options: ListOptions,
 ): Promise<ListPage> {
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   let page = await service.list(options);
   // A page that names its partitions goes to another worker. The next might cover different ones.
   while (page.items.length === 0 && page.next !== null && page.partitions === undefined) {
@@ -121,7 +120,7 @@ async function search(
   const matches = compileKeyGlob(pattern);
   const literal = prefixOfGlob(pattern);
   const prefix = literal.startsWith(options.prefix) ? literal : options.prefix;
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   const items: ReadEntry[] = [];
   let { after } = options;
   for (let pages = 0; pages < SEARCHED_PAGES_MAX && items.length === 0; pages++) {

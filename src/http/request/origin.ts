@@ -1,6 +1,7 @@
 /** Lets routing find out whether the client of a write is still there. */
 import type { Origin } from "../../api/origin.ts";
-import { afterInput, delay, systemClock } from "../../base/clock.ts";
+import { afterInput, delay } from "../../base/clock.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 
 export class RequestOrigin implements Origin {
   readonly waitsSinceMs = systemClock.nowMs();

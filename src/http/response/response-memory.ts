@@ -2,10 +2,11 @@
  * Limits the memory of large responses, which the runtime keeps until their clients have read them.
  * A request gets room while the total is below the budget, so at most one response exceeds it.
  */
+
 import { replyBytesOf } from "../../api/transaction.ts";
-import { type Clock, systemClock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
-import { ownClockOf } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { errorAnswer, heldBytesOf, READS, STREAMED } from "./answers.ts";
 
 export const ROOM_WAIT_MS_MAX = 5_000;
@@ -39,7 +40,7 @@ export class ResponseMemory {
   readonly #budgetBytes: number;
   readonly #streamBytes: number;
   readonly #connections: Options["connections"];
-  readonly #clock: Clock;
+  readonly #clock: ProcessClock;
   readonly #held = new Map<Request, number>();
   readonly #waiters = new Set<Waiter>();
   /** The sizes that waiting reads have found, by URL, so that a burst builds none in vain. */
@@ -50,7 +51,7 @@ export class ResponseMemory {
   #sweepAtSize = SWEEP_EVERY;
   #isPolling = false;
 
-  constructor(options: Options, clock: Clock = systemClock) {
+  constructor(options: Options, clock: ProcessClock = systemClock) {
     this.#budgetBytes = replyBytesOf(options);
     this.#streamBytes = Math.min(STREAM_CHUNKS * options.maxValueBytes, this.#budgetBytes / 4);
     this.#connections = options.connections;
@@ -115,7 +116,7 @@ export class ResponseMemory {
 
   #wait(request: Request, bytes: number): Promise<boolean> {
     this.#hold(request, 0);
-    const untilMs = ownClockOf(this.#clock).nowMs() + ROOM_WAIT_MS_MAX;
+    const untilMs = this.#clock.longWork.ownClock.nowMs() + ROOM_WAIT_MS_MAX;
     return new Promise((resolve) => {
       this.#waiters.add({ request, bytes, untilMs, resolve });
       this.#serve();
@@ -136,7 +137,7 @@ export class ResponseMemory {
       const isGone = waiter.request.signal.aborted;
       const hasRoom = !isGone && this.#bytes < this.#budgetBytes;
       if (hasRoom) this.#hold(waiter.request, waiter.bytes);
-      else if (!isGone && ownClockOf(this.#clock).nowMs() < waiter.untilMs) break;
+      else if (!isGone && this.#clock.longWork.ownClock.nowMs() < waiter.untilMs) break;
       else if (!isGone) this.#hurryHolders();
       this.#waiters.delete(waiter);
       this.#knownBytes.delete(waiter.request.url);

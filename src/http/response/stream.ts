@@ -1,6 +1,5 @@
 /** Streams large JSON objects in chunks, so that the whole store is never one string in memory. */
-import { systemClock } from "../../base/clock.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { holding, NO_STORE, STREAMED, textAnswer } from "./answers.ts";
 
 const CHUNK_TEXT = 64 * 1024;
@@ -24,7 +23,7 @@ export function streamMembers<T>(
   { head, member, tail }: MemberFormat<T>,
 ): Response {
   const iterator = items[Symbol.iterator]();
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   let separator = "";
   let done = false;
 

@@ -2,9 +2,8 @@
 
 import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { PEER_PATH, PROGRESS_HEADER } from "../../api/forward-port.ts";
-import { systemClock } from "../../base/clock.ts";
 import { Listeners, PortError } from "../../net/listeners.ts";
-import { LongWork } from "../../scheduling/long-work.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";
@@ -106,7 +105,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
 function takeProgressReport({ headers }: Request): Response | undefined {
   const peer = headers.get(PROGRESS_HEADER);
   if (peer === null || peer.length > PEER_NAME_MAX) return undefined;
-  LongWork.of(systemClock).reported(peer);
+  systemClock.longWork.reported(peer);
   return new Response(null, { status: 204, headers: { "cache-control": NO_STORE } });
 }
 

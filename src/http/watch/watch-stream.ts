@@ -1,8 +1,7 @@
 /** Turns a watch into an endless response body that is produced at the client's pace. */
 
 import type { ReplicaEvent, WatchEvent } from "../../api/watch.ts";
-import { systemClock } from "../../base/clock.ts";
-import { Scheduler } from "../../scheduling/scheduler.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { SMALL_RESPONSE_BYTES } from "../response/answers.ts";
 import type { ResponseMemory } from "../response/response-memory.ts";
 
@@ -30,7 +29,7 @@ export interface WatchStreamOptions<Event> {
 
 const encoder = new TextEncoder();
 /** One write may wake thousands of watchers, and a fast reader never has to wait. */
-const scheduler = Scheduler.of(systemClock);
+const scheduler = systemClock.scheduler;
 
 export function streamOf<Event extends WatchEvent | ReplicaEvent>(
   watching: Watching<Event>,

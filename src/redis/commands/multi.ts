@@ -3,7 +3,6 @@
 import type { Condition } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
 import { madeProgress } from "../../base/progress.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { errorReply, exceedsLimit } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../resp/parser.ts";
 import { joined, joinedInSlices, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
@@ -130,7 +129,7 @@ async function finish(
     ({ plan, tests }, index) => (tests ?? plan).changesIn?.(shares[index] ?? []) ?? NO_CHANGES,
   );
   const rewind = new Rewind(changes.flat());
-  const slice = new TimeSlice(client.server.clock);
+  const slice = client.server.clock.scheduler.slice();
   const replies: Reply[] = [`*${steps.length}\r\n`];
   // In order, because both a script's reply and PUBLISH send messages.
   for (const [index, { command, args, plan, tests }] of steps.entries()) {

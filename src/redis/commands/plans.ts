@@ -1,9 +1,8 @@
 /** Turns commands into operations, and their results into replies. */
 
 import type { Operation, RedisCall } from "../../api/operations.ts";
-import { systemClock } from "../../base/clock.ts";
 import { madeProgress } from "../../base/progress.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { errorReply } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../resp/parser.ts";
 import { fromBytes, joinedInSlices, type Reply } from "../resp/reply.ts";
@@ -106,7 +105,7 @@ export function replyTo(
 }
 
 async function arrayInSlices(results: readonly Found[], item: (found: Found) => Reply) {
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   const parts: Reply[] = [`*${results.length}\r\n`];
   for (const found of results) {
     parts.push(item(found));

@@ -1,8 +1,7 @@
 /** PUBLISH, SUBSCRIBE and their relatives; see ../pubsub/DESIGN.md. */
 
-import { systemClock } from "../../base/clock.ts";
 import { compileGlob } from "../../base/glob.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";
 import { literalOf } from "../pubsub/patterns.ts";
@@ -102,7 +101,7 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
 function inSlices(
   replies: Iterator<Reply, void>,
   take: (reply: Reply) => void,
-  slice = new TimeSlice(systemClock),
+  slice = systemClock.scheduler.slice(),
 ): Reply | Promise<Reply> {
   try {
     for (let step = replies.next(); !step.done; step = replies.next()) {
@@ -133,7 +132,7 @@ async function listChannels(
     kind,
     literal.startsWith(prefix) ? literal : prefix,
   );
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   const replies: Reply[] = [];
   for (const name of names) {
     // In Redis, not even `*` matches an empty name.

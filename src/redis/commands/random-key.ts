@@ -8,9 +8,8 @@
  */
 import { pushAll } from "../../base/arrays.ts";
 import { FIRST_ESCAPE, PAST_ALL_KEYS } from "../../base/binary-keys.ts";
-import { systemClock } from "../../base/clock.ts";
 import { type Random, randomBelow, systemRandom } from "../../base/random.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import type { Args } from "../resp/parser.ts";
 import { keyBulk, nil, type Reply } from "../resp/reply.ts";
 import type { Client, Commands } from "../session/client.ts";
@@ -26,7 +25,7 @@ export const RANDOM_KEY: Commands = {
 
 async function randomKey(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   const { database, protocol } = client;
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   // However many are pipelined or run on other connections, only one starts in each turn.
   await slice.next();
   const { made, gone = [] } = rewind?.changesIn(database) ?? {};

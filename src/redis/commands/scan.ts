@@ -1,8 +1,7 @@
 /** Commands that iterate over keys. A token with a prefix sees only its own keys. */
 
-import { systemClock } from "../../base/clock.ts";
 import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import {
@@ -117,7 +116,7 @@ class KeyArray {
  */
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
   const { pattern, rewind, type } = range;
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   const abandonAtMs = performance.now() + LEFTOVER_MS;
   // However many scans are pipelined or run on other connections, only one runs in each turn.
   await slice.next();

@@ -4,10 +4,10 @@
  */
 
 import type { Socket } from "bun";
-import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { TextBytes } from "../../base/utf8.ts";
-import { Scheduler } from "../../scheduling/scheduler.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
+import type { Scheduler } from "../../scheduling/scheduler.ts";
 import type { Part } from "../commands/plans.ts";
 import { CommandTimer } from "../dispatch/command-timer.ts";
 import { dispatch } from "../dispatch/dispatch.ts";
@@ -67,7 +67,7 @@ export class Connection {
   readonly client: Client;
   readonly origin: ConnectionOrigin;
   readonly #socket: Socket<unknown>;
-  readonly #clock: Clock;
+  readonly #clock: ProcessClock;
   readonly #scheduler: Scheduler;
   readonly #turn: Turn;
   readonly #parser: Parser;
@@ -90,7 +90,7 @@ export class Connection {
   constructor(socket: Socket<unknown>, server: Server, turn: Turn, done: () => void) {
     this.#socket = socket;
     this.#clock = server.clock;
-    this.#scheduler = Scheduler.of(server.clock);
+    this.#scheduler = server.clock.scheduler;
     this.#turn = turn;
     this.#outbox = new Outbox(this);
     this.#done = done;

@@ -3,8 +3,7 @@
  * whole pipeline before they read any reply, so those may buffer more, up to a shared budget.
  */
 import type { Socket } from "bun";
-import { systemClock } from "../../base/clock.ts";
-import { ownClockOf } from "../../scheduling/long-work.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import type { Parser } from "../resp/parser.ts";
 import type { Client } from "../session/client.ts";
 import { backlogBudgetOf, type Receiver } from "../session/input-memory.ts";
@@ -132,7 +131,7 @@ export class InputThrottle implements Receiver {
       this.#resume();
     };
     const delayMs = this.overflow ? LINGER_MS : DEADLOCK_MS;
-    this.#cancelDeadlock = isStuck ? ownClockOf(systemClock).after(delayMs, end) : undefined;
+    this.#cancelDeadlock = isStuck ? systemClock.longWork.ownClock.after(delayMs, end) : undefined;
   }
 
   #hold(heldBytes: number, backlogBytes: number): void {

@@ -6,7 +6,6 @@
 import type { Operation } from "../../api/operations.ts";
 import { isTouchesTooMuch } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
 import { bytesOf, type Part, sharesOf } from "../commands/plans.ts";
 import { commandOf } from "../commands/table.ts";
 import { errorReply } from "../resp/errors.ts";
@@ -135,7 +134,7 @@ export class Pipeline implements Part {
 
   /** A message may have many subscribers, and may have to wait for a slow node. */
   async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
-    const slice = new TimeSlice(this.#client.server.clock);
+    const slice = this.#client.server.clock.scheduler.slice();
     const replies: Reply[] = [];
     for (const [at, part] of this.#parts.entries()) {
       try {

@@ -1,8 +1,7 @@
 /** Collects the subscriptions of all nodes for PUBSUB. Nodes that do not answer are left out. */
 
 import type { Peers } from "../../api/peers.ts";
-import { systemClock } from "../../base/clock.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import type { ChannelKind, Kind } from "./envelope.ts";
 
 /** The subscribers of each name at this node. */
@@ -25,7 +24,7 @@ export class Census {
   /** The distinct channels or patterns that have a subscriber and start with `prefix`. */
   async names(kind: Kind, prefix: string): Promise<Set<string>> {
     const answers = await this.#askAll([kind, prefix]);
-    const slice = new TimeSlice(systemClock);
+    const slice = systemClock.scheduler.slice();
     const names = new Set<string>();
     for (const answer of answers) {
       for (const name of answer) {

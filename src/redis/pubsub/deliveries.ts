@@ -1,8 +1,7 @@
 /** Writes to each subscriber once per turn, and disconnects those that do not keep up. */
 import { formatBytes } from "../../base/bytes.ts";
-import { systemClock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import type { Ledger, Mailbox } from "./mailbox.ts";
 
 /** The limit on one subscriber's unsent messages, as in Redis. */
@@ -45,7 +44,7 @@ export class Deliveries implements Ledger {
 
   readonly #flush = (): void => {
     const due = this.#due;
-    const slice = new TimeSlice(systemClock, FLUSH_MS);
+    const slice = systemClock.scheduler.slice(FLUSH_MS);
     let done = 0;
     do {
       const mailbox = due[done++] as Mailbox;

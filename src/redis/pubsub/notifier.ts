@@ -1,7 +1,8 @@
 /** Sends the committed keyspace events of this node's leaders to the subscribers at all nodes. */
+
 import type { Peers } from "../../api/peers.ts";
 import { bytesOfKey } from "../../base/binary-keys.ts";
-import type { Cancel, Clock } from "../../base/clock.ts";
+import type { Cancel } from "../../base/clock.ts";
 import {
   EVENT_STATES,
   type EventPosition,
@@ -11,8 +12,7 @@ import {
   REQUEST_EVENTS_MAX,
 } from "../../engine/key-events.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
-import { LongWork } from "../../scheduling/long-work.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Channels } from "./channels.ts";
 import { Gaps, type GapsParts, type Report } from "./gaps.ts";
 
@@ -25,7 +25,7 @@ const FIRST_REPORT_MS = 250;
 export interface NotifierParts extends Omit<GapsParts, "uptimeMs"> {
   readonly peers: Pick<Peers, "serve" | "broadcast" | "room" | "featureLevel" | "count">;
   readonly channels: Pick<Channels, "notify">;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** Limits the memory of unsent events. Further ones are dropped, so that no write waits. */
   readonly pendingBytes: number;
   readonly notifyKeyspaceEvents: string | undefined;
@@ -62,7 +62,7 @@ export class Notifier implements EventSink {
   /** Looks for leaders that have become silent. Call it every second. */
   check(): void {
     const { peers, clock } = this.#parts;
-    if (LongWork.of(clock).isAnyPeerWorking) return;
+    if (clock.longWork.isAnyPeerWorking) return;
     // Otherwise a successor may have taken over that sends no reports.
     this.#gaps.check(peers.featureLevel >= 3 && /[KE]/.test(this.localFlags));
   }
@@ -113,7 +113,7 @@ export class Notifier implements EventSink {
 
   async #sendAll(): Promise<void> {
     const { peers, logger, clock } = this.#parts;
-    const slice = new TimeSlice(clock);
+    const slice = clock.scheduler.slice();
     while (this.#queue.length > 0) {
       for (const item of this.#queue.splice(0)) {
         const payload = "key" in item ? eventPayload(item) : reportPayload(item);

@@ -1,10 +1,9 @@
 /** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
 
 import { bytesOfKey } from "../../base/binary-keys.ts";
-import { systemClock } from "../../base/clock.ts";
 import { madeProgress } from "../../base/progress.ts";
 import { isAscii, toByteString } from "../../base/utf8.ts";
-import { TimeSlice } from "../../scheduling/time-slice.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 
 /** An encoded reply. A string is sent as UTF-8, so most replies need no buffer. */
 export type Reply = string | Buffer;
@@ -77,7 +76,7 @@ const COPIED_BYTES = 1024 * 1024;
 /** Like `joined`, for replies that may add up to hundreds of megabytes. */
 export async function joinedInSlices(replies: readonly Reply[]): Promise<Reply> {
   if (replies.reduce((sum, { length }) => sum + length, 0) <= COPIED_BYTES) return joined(replies);
-  const slice = new TimeSlice(systemClock);
+  const slice = systemClock.scheduler.slice();
   let length = 0;
   for (const reply of replies) {
     length += Buffer.byteLength(reply);

@@ -3,11 +3,11 @@
 import type { Peers } from "../../api/peers.ts";
 import { replyBytesOf, TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { formatBytes } from "../../base/bytes.ts";
-import type { Clock } from "../../base/clock.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
-import { Scheduler } from "../../scheduling/scheduler.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
+import type { Scheduler } from "../../scheduling/scheduler.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { ScriptCache } from "./cache.ts";
@@ -18,7 +18,7 @@ export interface ScriptsParts {
   readonly maxMemoryBytes: number;
   readonly maxValueBytes: number;
   readonly peers: Peers;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly logger: Logger;
 }
 
@@ -34,7 +34,7 @@ export class Scripts {
     this.parts = parts;
     this.lua = new Lua({ memoryBytes: parts.scriptMemoryBytes });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
-    this.scheduler = Scheduler.of(parts.clock);
+    this.scheduler = parts.clock.scheduler;
     this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, replyBytesOf(parts));
   }
 

@@ -1,8 +1,8 @@
 /** Decides which node Sentinel clients are sent to, and announces each change; see DESIGN.md. */
+
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Peers } from "../../api/peers.ts";
-import type { Clock } from "../../base/clock.ts";
-import { ownClockOf } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { type Channels, SWITCH_MASTER } from "../pubsub/channels.ts";
 import { chooserOf, type Endpoint, textOf } from "./endpoint.ts";
 import { type Description, type Health, Surveys } from "./surveys.ts";
@@ -34,7 +34,7 @@ export interface DiscoveryOptions {
   readonly sentinelName: string;
   readonly peers: Peers;
   readonly channels: Pick<Channels, "announce" | "local">;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
 }
 
 export class Discovery {
@@ -79,7 +79,7 @@ export class Discovery {
     const health = this.#health();
     if (health === "failed") return standing().fault ?? "is stopping";
     if (health === "serving" || this.#waitingSinceMs === undefined) return undefined;
-    const waitedMs = ownClockOf(clock).nowMs() - this.#waitingSinceMs;
+    const waitedMs = clock.longWork.ownClock.nowMs() - this.#waitingSinceMs;
     const graceMs = failoverMs === undefined ? GRACE_MS : 2 * failoverMs;
     if (waitedMs < graceMs || this.#isMajorityLeaderless()) return undefined;
     return isWorker ? "reaches no other worker" : "has no leader that accepts writes";
@@ -206,7 +206,7 @@ export class Discovery {
     const { own, isWorker, peers, clock } = this.#options;
     if (own === undefined) return;
     if (this.#health() === "serving") this.#waitingSinceMs = undefined;
-    else this.#waitingSinceMs ??= ownClockOf(clock).nowMs();
+    else this.#waitingSinceMs ??= clock.longWork.ownClock.nowMs();
     if (this.#surveys.isOutdated) void this.#surveys.refresh();
     const masters = this.#masters();
     const namesNobody = masters.length === 0 && this.unavailable !== undefined;

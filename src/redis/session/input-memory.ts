@@ -3,8 +3,7 @@
  * earlier ones are answered, so a burst of them is slow instead of being refused.
  */
 
-import { systemClock } from "../../base/clock.ts";
-import { sharedClockOf } from "../../scheduling/long-work.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 
 /** Reservations end when none is released for this long, so a stalled client blocks nobody. */
 const STUCK_MS = 2_000;
@@ -65,7 +64,7 @@ export class InputMemory {
       this.#cancelTimer = undefined;
     }
     if (this.#waiting.size === 0) return;
-    this.#cancelTimer ??= sharedClockOf(systemClock).after(STUCK_MS, this.#revoke);
+    this.#cancelTimer ??= systemClock.longWork.sharedClock.after(STUCK_MS, this.#revoke);
   }
 
   /** What they have received still counts toward PENDING_BYTES. */

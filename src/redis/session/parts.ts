@@ -4,8 +4,8 @@ import type { Peers } from "../../api/peers.ts";
 import type { KvService, WriteMeter } from "../../api/service.ts";
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { ReadStalls } from "../../api/status.ts";
-import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Access } from "../../security/access.ts";
 import type { Channels } from "../pubsub/channels.ts";
 import type { Notifier } from "../pubsub/notifier.ts";
@@ -25,7 +25,7 @@ export interface RedisParts {
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;
   readonly stalls: ReadStalls;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly logger: Logger;
   /** Undefined if access control is off. */
   readonly access: Access | undefined;

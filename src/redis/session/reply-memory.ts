@@ -5,10 +5,9 @@
  */
 
 import { replyBytesOf, TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
-import { systemClock } from "../../base/clock.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
-import { ownClockOf } from "../../scheduling/long-work.ts";
 import { type Account, claimOf, type Wait } from "../../scheduling/scheduler.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import type { RedisParts } from "./parts.ts";
 
 const EQUAL_SHARE_BYTES_MIN = 128 * 1024;
@@ -25,7 +24,7 @@ const STUCK_MS = 2_000;
 /** While commands are refused, a client that holds a reservation must read this often. */
 const UNREAD_MS_MAX = 10_000;
 /** No client can read its replies during a long command. */
-const OWN_CLOCK = ownClockOf(systemClock);
+const OWN_CLOCK = systemClock.longWork.ownClock;
 
 /** The reservations of all connections. */
 export class ReplyMemory {

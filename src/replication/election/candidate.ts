@@ -24,7 +24,6 @@ import type { KvError } from "../../base/errors.ts";
 import { EPOCH_MODULUS, epochWithin, nextEpoch } from "../../entries/epoch.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
-import { LongWork, ownClockOf } from "../../scheduling/long-work.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import { isSuspect } from "../rollback/rollback-check.ts";
 import { grantVote } from "../votes.ts";
@@ -212,7 +211,7 @@ export class Candidate {
 
   /** The start of the phase, or the last progress of a voter that it waits for. */
   #activeAtMs(): number {
-    const work = LongWork.of(this.#state.options.clock);
+    const work = this.#state.options.clock.longWork;
     const startedMs = this.#phaseStartedMs;
     const awaited = this.links.peers.filter(({ slot }) =>
       this.#phase === "fetching"
@@ -516,7 +515,7 @@ export class Candidate {
   }
 
   get #nowMs(): number {
-    return ownClockOf(this.#state.options.clock).nowMs();
+    return this.#state.options.clock.longWork.ownClock.nowMs();
   }
 
   #waitBecause(reason: KvError): void {

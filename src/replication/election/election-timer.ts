@@ -3,9 +3,11 @@
  * or sooner if the leader has left or crashed. This file only measures time; the safety of an
  * election does not depend on it.
  */
-import type { Cancel, Clock } from "../../base/clock.ts";
+
+import type { Cancel } from "../../base/clock.ts";
 import type { Random } from "../../base/random.ts";
-import { ownClockOf, type TimeoutClock } from "../../scheduling/long-work.ts";
+import type { TimeoutClock } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 
 /**
  * Maximum random delay before a campaign, as a fraction of FAILOVER_TIMEOUT. Followers lose their
@@ -28,9 +30,9 @@ export class ElectionTimer {
   #cancel: Cancel = () => {};
   #stopped = false;
 
-  constructor(timeoutMs: number, parts: { readonly clock: Clock; readonly random: Random }) {
+  constructor(timeoutMs: number, parts: { readonly clock: ProcessClock; readonly random: Random }) {
     this.#timeoutMs = timeoutMs;
-    this.#clock = ownClockOf(parts.clock);
+    this.#clock = parts.clock.longWork.ownClock;
     this.#random = parts.random;
     this.reset();
   }

@@ -7,7 +7,6 @@ import { generationOf } from "../../entries/epoch.ts";
 import { hasNeverVoted } from "../../entries/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
-import { LongWork } from "../../scheduling/long-work.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
 import { see } from "../votes.ts";
@@ -134,7 +133,7 @@ export class LeaderRole {
     }
     const works = leader.reachesQuorum && storageFailure === undefined;
     this.#manual &&= !works;
-    const work = LongWork.of(options.clock);
+    const work = options.clock.longWork;
     const nowMs = work.ownClock.nowMs();
     this.#shortSinceMs = works || this.#manual ? undefined : (this.#shortSinceMs ?? nowMs);
     if (work.silentMs(this.#shortSinceMs ?? nowMs) >= options.failoverMs) {

@@ -7,7 +7,6 @@
 import { StorageError } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import type { Link } from "../../links/network.ts";
-import { inOwnTurn, TimeSlice } from "../../scheduling/time-slice.ts";
 import type { FollowerHost } from "./host.ts";
 
 const RETRY_AFTER_MS = 2_000;
@@ -61,7 +60,7 @@ export class SnapshotLoader {
 
   #continue(entries: Iterator<Entry>): void {
     const { clock, logger } = this.#state.options;
-    inOwnTurn(clock, () => {
+    clock.scheduler.inOwnTurn(() => {
       try {
         if (this.#phase === "reading") {
           this.#readSlice(entries);
@@ -78,7 +77,7 @@ export class SnapshotLoader {
 
   #readSlice(entries: Iterator<Entry>): void {
     const { options, follower } = this.#state;
-    const slice = new TimeSlice(options.clock);
+    const slice = options.clock.scheduler.slice();
     for (let next = entries.next(); !next.done; next = entries.next()) {
       follower.core.takeLoaded(next.value);
       if (slice.over) {

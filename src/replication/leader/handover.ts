@@ -2,9 +2,9 @@
  * A planned change of leader, to another node or to the same node in a later generation. The leader
  * rejects new writes and waits for the pending ones to commit.
  */
+
 import type { DiskStatus } from "../../api/disk.ts";
-import type { Clock } from "../../base/clock.ts";
-import { ownClockOf, sharedClockOf } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 
 /** How long a leader waits for its pending writes to commit. */
 export const HANDOVER_MS = 750;
@@ -27,12 +27,12 @@ interface Writes {
 }
 
 export class Handover {
-  readonly #clock: Clock;
+  readonly #clock: ProcessClock;
   readonly #writes: Writes;
   readonly #waiting: (() => void)[] = [];
   #resumesAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock, writes: Writes) {
+  constructor(clock: ProcessClock, writes: Writes) {
     this.#clock = clock;
     this.#writes = writes;
   }
@@ -40,16 +40,16 @@ export class Handover {
   /** Whether the leader must reject writes right now. */
   get underWay(): boolean {
     const never = this.#resumesAtMs === Number.NEGATIVE_INFINITY;
-    return !never && ownClockOf(this.#clock).nowMs() < this.#resumesAtMs;
+    return !never && this.#clock.longWork.ownClock.nowMs() < this.#resumesAtMs;
   }
 
   /** Calls back when all accepted writes are committed, or when the time is up. */
   begin(drained: () => void, disk?: DiskStatus): void {
     const allowanceMs = slowDiskAllowanceMs(disk);
-    this.#resumesAtMs = ownClockOf(this.#clock).nowMs() + RESUME_AFTER_MS + allowanceMs;
+    this.#resumesAtMs = this.#clock.longWork.ownClock.nowMs() + RESUME_AFTER_MS + allowanceMs;
     this.#waiting.push(drained);
     if (this.#writes.busy()) {
-      sharedClockOf(this.#clock).after(HANDOVER_MS + allowanceMs, () => {
+      this.#clock.longWork.sharedClock.after(HANDOVER_MS + allowanceMs, () => {
         if (!this.#writes.isAlone()) this.#notify();
       });
     } else {

@@ -8,7 +8,6 @@ import { WAIT_CANCELED, type Wait, type WaitAnswer, type Waiting } from "../../a
 import { KvError } from "../../base/errors.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../../replication/options.ts";
-import { sharedClockOf } from "../../scheduling/long-work.ts";
 import { PAUSED } from "../refusals.ts";
 import type { Router, Target } from "../router.ts";
 import type { Topology } from "../topology.ts";
@@ -210,7 +209,7 @@ export class RoutedWait implements Waiting {
   }
 
   get #timeouts() {
-    return sharedClockOf(this.#room.router.parts.clock);
+    return this.#room.router.parts.clock.longWork.sharedClock;
   }
 
   #nowMs(): number {

@@ -2,14 +2,13 @@
 
 import type { HelloMessage } from "../../api/messages.ts";
 import type { SlowLog } from "../../api/slow-log.ts";
-import type { Clock } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
 import { levelMaxOf } from "../../links/builds.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
-import { LongWork } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
 import type { Method, Target } from "./methods.ts";
 import type { PacedCalls } from "./paced-calls.ts";
@@ -22,7 +21,7 @@ export const HELD_BYTES_MAX = 512 * 1024 * 1024;
 export interface CalleeOptions extends Target {
   /** The node whose call links are served. */
   readonly node: Pick<Node, "acceptors" | "groups">;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly logger: Logger;
   readonly slowLog?: SlowLog;
   /** Without it, calls start as they arrive. */
@@ -72,7 +71,7 @@ export class Callee {
       clock: options.clock,
       from,
       levelMax: levelMaxOf(from),
-      isCallerWorking: () => LongWork.of(options.clock).isWorking(from.instance),
+      isCallerWorking: () => options.clock.longWork.isWorking(from.instance),
       slowLog: options.slowLog,
       run(method, request, timing) {
         const start = () => method.run(options, request, timing);

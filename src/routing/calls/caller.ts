@@ -2,6 +2,7 @@
  * Forwards requests on keys over call links: one for each node, opened when it is first needed. It
  * is separate from the replication link, so that large answers never delay a heartbeat.
  */
+
 import type { ForwardedWait, KeyForward, Sender, Sent } from "../../api/forward-port.ts";
 import { hasBinaryKey } from "../../api/keys.ts";
 import { LEVEL_PENDING, OLD_PROTOCOL } from "../../api/protocol.ts";
@@ -15,12 +16,11 @@ import type {
 } from "../../api/transaction.ts";
 import { keysIn } from "../../api/transaction.ts";
 import type { Wait } from "../../api/wait.ts";
-import type { Clock } from "../../base/clock.ts";
 import { binaryKeysNeedUpgrade } from "../../engine/legacy/old-features.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
-import { sharedClockOf } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
 import { type Call, OutgoingCalls } from "./outgoing-calls.ts";
 
@@ -30,7 +30,7 @@ export const OLD_FOR_MS = 5_000;
 export interface CallerOptions {
   readonly node: Pick<Node, "hello" | "builds">;
   readonly network: Network;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** How long a call may take, including the time to open its link. */
   readonly timeoutMs: number;
   /** Reaches the nodes that speak protocol 3. */
@@ -100,7 +100,7 @@ export class Caller implements KeyForward {
       return method.forward(fallback, to, request);
     }
     const link = open ?? this.#dial(to);
-    const deadlineMs = sharedClockOf(clock).at(madeAtMs) + timeoutMs;
+    const deadlineMs = clock.longWork.sharedClock.at(madeAtMs) + timeoutMs;
     return new Promise((resolve) => {
       link.add({ method, request, sender, madeAtMs, deadlineMs, resolve } as Call);
       if (this.#closed) link.retire();

@@ -8,14 +8,14 @@ import type { HelloMessage } from "../../api/messages.ts";
 import { OLD_PROTOCOL } from "../../api/protocol.ts";
 import type { Receipt } from "../../api/slot.ts";
 import type { Wait } from "../../api/wait.ts";
-import type { Cancel, Clock } from "../../base/clock.ts";
+import type { Cancel } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { KvError } from "../../base/errors.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SequenceWindow } from "../../replication/leader/sequence-window.ts";
-import { sharedClockOf } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { BatchStream } from "./batch-stream.ts";
 import { OutgoingWaits } from "./outgoing-waits.ts";
 import { type Invocation, readReply, UNANSWERED_MAX, writeCall, writeReceipt } from "./records.ts";
@@ -44,7 +44,7 @@ export interface OutgoingCallsOptions {
   readonly address: string;
   readonly hello: HelloMessage;
   readonly network: Network;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly timeoutMs: number;
   greeted(peer: HelloMessage): void;
   /** Sends a call to a peer that speaks protocol 3. */
@@ -224,7 +224,7 @@ export class OutgoingCalls {
     const { clock, timeoutMs } = this.#options;
     const calls = this.#calls;
     const nowMs = clock.nowMs();
-    const dueMs = sharedClockOf(clock).at(nowMs);
+    const dueMs = clock.longWork.sharedClock.at(nowMs);
     let isSilent = false;
     let oldest = calls.get(calls.first);
     for (; oldest && oldest.deadlineMs <= dueMs; oldest = calls.get(calls.first)) {

@@ -2,17 +2,18 @@
  * The blocking commands on the calling end of one link. They have no timeout here, so both ends
  * rely on pings to notice that the other is gone.
  */
+
 import type { ForwardedWait, SentWait } from "../../api/forward-port.ts";
 import type { Wait } from "../../api/wait.ts";
-import type { Cancel, Clock } from "../../base/clock.ts";
+import type { Cancel } from "../../base/clock.ts";
 import type { ByteWriter } from "../../base/codec.ts";
 import type { Link } from "../../links/network.ts";
-import { LongWork } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { PINGS_MISSED_MAX, WAITS_MAX, type WaitReply, writeCancel, writeWait } from "./records.ts";
 
 export interface OutgoingWaitsOptions {
   readonly link: Link;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** How long either end may be silent. */
   readonly timeoutMs: number;
   /** Called when there are records to send. */
@@ -127,7 +128,7 @@ export class OutgoingWaits {
   #ping(): void {
     const { link, clock, timeoutMs } = this.#options;
     // The peer may not have said who it is yet. If it has failed, its successor ends the waits.
-    if (LongWork.of(clock).isAnyPeerWorking) this.#pingsMissed = 0;
+    if (clock.longWork.isAnyPeerWorking) this.#pingsMissed = 0;
     if (this.#waits.size === 0) {
       this.#stopPings?.();
       this.#stopPings = undefined;

@@ -2,21 +2,21 @@
  * Runs forwarded calls in the time that the scheduler has for clients. A call does not name its
  * client, so the time is charged to its script or command, and expensive ones go last.
  */
+
 import { kindOf, runsScript, type Transaction } from "../../api/transaction.ts";
-import type { Clock } from "../../base/clock.ts";
 import { refusal } from "../../base/errors.ts";
-import { sharedClockOf } from "../../scheduling/long-work.ts";
-import { Scheduler } from "../../scheduling/scheduler.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
+import type { Scheduler } from "../../scheduling/scheduler.ts";
 
 export class PacedCalls {
-  readonly #clock: Clock;
+  readonly #clock: ProcessClock;
   readonly #scheduler: Scheduler;
   readonly #waitMsMax: number;
 
   /** A call that has waited for `waitMsMax` is refused, because its caller is about to give up. */
-  constructor(clock: Clock, waitMsMax: number) {
+  constructor(clock: ProcessClock, waitMsMax: number) {
     this.#clock = clock;
-    this.#scheduler = Scheduler.of(clock);
+    this.#scheduler = clock.scheduler;
     this.#waitMsMax = waitMsMax;
   }
 
@@ -27,7 +27,7 @@ export class PacedCalls {
     const account = this.#scheduler.accountOf(kind);
     const isScript = runsScript(operations);
     const arrivedAtMs = this.#clock.nowMs();
-    const timeouts = sharedClockOf(this.#clock);
+    const timeouts = this.#clock.longWork.sharedClock;
     const deadlineMs = timeouts.at(arrivedAtMs) + this.#waitMsMax;
     let waiter: PromiseWithResolvers<unknown> | undefined;
     const attempt = (nowMs: number): unknown => {

@@ -4,12 +4,12 @@ import type { LeaderForward } from "../../api/forward-port.ts";
 import type { UsageStep } from "../../api/prefixes.ts";
 import type { KvService, ListPage } from "../../api/service.ts";
 import type { WatchOptions } from "../../api/watch.ts";
-import type { Clock } from "../../base/clock.ts";
 import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { isLeaving } from "../../entries/membership.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { cutOffError } from "../../replication/contact.ts";
 import type { Node } from "../../replication/node.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { checkRevertible } from "../lab-config.ts";
 import { listPage } from "../list-page.ts";
 import { measureUsage } from "../prefixes/usage.ts";
@@ -32,7 +32,7 @@ export function createGroupService(node: Node) {
 /** The service that forwards to the leader, and waits while there is none. */
 export function createForwardingService(
   node: Node,
-  { forward, clock }: { readonly forward: LeaderForward; readonly clock: Clock },
+  { forward, clock }: { readonly forward: LeaderForward; readonly clock: ProcessClock },
 ): KvService & Required<Pick<KvService, "here" | "watchOutages">> {
   const topology = new GroupTopology(node);
   const router = new Router({ node, topology, forward, clock });

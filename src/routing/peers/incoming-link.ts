@@ -1,10 +1,10 @@
 /** The receiving end of one topic link. It handles messages in order, and answers questions. */
 
 import type { PeerMessage } from "../../api/messages.ts";
-import type { Cancel, Clock } from "../../base/clock.ts";
+import type { Cancel } from "../../base/clock.ts";
 import { type ByteReader, type ByteWriter, FrameError } from "../../base/codec.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
-import { inOwnTurn, TimeSlice } from "../../scheduling/time-slice.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { SILENCE_MS } from "../calls/incoming-calls.ts";
 import { BACKLOG_BYTES_MAX, Backlog } from "./backlog.ts";
@@ -18,7 +18,7 @@ export interface IncomingLinkOptions {
   /** This node's identity. */
   readonly identity: Identity;
   readonly directory: Directory;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** Called when the sender has been accepted, before its first message. */
   admitted(): void;
   handle(message: Message): Answer["payload"];
@@ -102,14 +102,14 @@ export class IncomingLink implements LinkEvents {
 
   readonly #handleSome = (): void => {
     const { clock } = this.#options;
-    const slice = new TimeSlice(clock);
+    const slice = clock.scheduler.slice();
     while (!this.#closed && this.#unhandled.length > 0) {
       this.#handle(this.#unhandled.take() as Message);
       if (slice.over) break;
     }
     this.#behind = !this.#closed && this.#unhandled.length > 0;
     this.#stream.setPaused(this.#behind);
-    if (this.#behind) inOwnTurn(clock, this.#handleSome);
+    if (this.#behind) clock.scheduler.inOwnTurn(this.#handleSome);
   };
 
   #handle(message: Message): void {

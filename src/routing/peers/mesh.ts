@@ -2,13 +2,12 @@
 
 import type { HelloMessage } from "../../api/messages.ts";
 import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../api/peers.ts";
-import type { Clock } from "../../base/clock.ts";
 import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node.ts";
-import { LongWork, ownClockOf, sharedClockOf } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
 import { Destination, type DestinationParts } from "./destination.ts";
 import type { Directory } from "./directory.ts";
@@ -22,7 +21,7 @@ export interface MeshOptions {
   readonly node: Pick<Node, "hello" | "featureLevel" | "settings" | "acceptors" | "builds">;
   readonly directory: Directory;
   readonly network: Network;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly logger: Logger;
 }
 
@@ -88,7 +87,7 @@ export class Mesh implements Peers {
   /** Keeps `isolation` current if it is called every second. One node that responds is enough. */
   probe(): void {
     const { directory, clock } = this.#options;
-    const isInContact = directory.isInContact?.() || LongWork.of(clock).isAnyPeerWorking;
+    const isInContact = directory.isInContact?.() || clock.longWork.isAnyPeerWorking;
     const others = isInContact ? [] : [...this.#others()];
     const last = this.#destinations.get(this.#lastHeard);
     this.#unansweredProbes = others.length === 0 ? 0 : this.#unansweredProbes + 1;
@@ -119,8 +118,8 @@ export class Mesh implements Peers {
     const asked = [...this.#others()].filter((other) => other.send(message, onAnswer));
     if (asked.length === 0) return answers;
     // A caller with a timeout of its own prefers a partial result to a late one.
-    const clockOf = options.timeoutMs === undefined ? sharedClockOf : ownClockOf;
-    const cancel = clockOf(this.#options.clock).after(
+    const { sharedClock, ownClock } = this.#options.clock.longWork;
+    const cancel = (options.timeoutMs === undefined ? sharedClock : ownClock).after(
       options.timeoutMs ?? this.#parts.timeoutMs,
       resolve,
     );

@@ -5,11 +5,12 @@
 
 import type { HelloMessage } from "../../api/messages.ts";
 import { PROTOCOL } from "../../api/protocol.ts";
-import type { Cancel, Clock } from "../../base/clock.ts";
+import type { Cancel } from "../../base/clock.ts";
 import type { ByteReader, ByteWriter } from "../../base/codec.ts";
 import { dial, type LinkTraffic } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
-import { LongWork } from "../../scheduling/long-work.ts";
+import type { LongWork } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
 import { BACKLOG_BYTES_MAX } from "./backlog.ts";
@@ -24,7 +25,7 @@ export interface LinkParts {
   readonly hello: HelloMessage;
   readonly directory: Directory;
   readonly network: Network;
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** How long a node may take to respond. */
   readonly timeoutMs: number;
   /** Whether this process is the local one, or is already reached at another address. */
@@ -62,7 +63,7 @@ export class OutgoingLink {
     const { clock } = parts;
     this.#parts = parts;
     this.#events = events;
-    this.#work = LongWork.of(clock);
+    this.#work = clock.longWork;
     this.#quietSinceMs = this.#work.ownClock.nowMs();
     this.#link = dial(address, parts, {
       greeted: (peer) => {

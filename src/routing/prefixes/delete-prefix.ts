@@ -1,14 +1,15 @@
 /** Deletes all keys with a prefix, by asking each partition's leader for a batch at a time. */
+
 import type { DeletedBatch, DeletePrefixOptions, DeleteStep } from "../../api/prefixes.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import { count } from "../../base/words.ts";
-import { type SliceClock, TimeSlice } from "../../scheduling/time-slice.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 
 /** How many partitions have a batch in progress at a time. */
 const PARTITIONS_AT_ONCE = 8;
 
 export interface DeleteTarget {
-  readonly clock: SliceClock;
+  readonly clock: Pick<ProcessClock, "scheduler">;
   /** The partitions that may have keys with the prefix. */
   readonly partitions: readonly number[];
   deleteBatch(step: DeleteStep): Promise<DeletedBatch>;
@@ -19,7 +20,7 @@ export async function deletePrefix(
   { clock, partitions, deleteBatch }: DeleteTarget,
   { prefix, signal, onProgress }: DeletePrefixOptions,
 ): Promise<number> {
-  const slice = new TimeSlice(clock);
+  const slice = clock.scheduler.slice();
   const errors: unknown[] = [];
   let deleted = 0;
   let steps = partitions.map((partition): DeleteStep => ({ partition, prefix, cursor: null }));

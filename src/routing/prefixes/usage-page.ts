@@ -4,11 +4,12 @@
  * The replicas are not merged. Each offers a run of its next keys, and all are counted up to the
  * earliest end of a run, so that one key marks the position in all of them.
  */
+
 import { commonPrefixOf, type UsagePage, type UsageStep } from "../../api/prefixes.ts";
 import { compareKeys } from "../../entries/key-order.ts";
 import type { Sum } from "../../entries/store/key-run.ts";
 import type { Group } from "../../replication/group.ts";
-import { type SliceClock, TimeSlice } from "../../scheduling/time-slice.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 
 /** A page ends once it has this many prefixes, which bounds the memory of a scan. */
 export const PAGE_PREFIXES_MAX = 2_000;
@@ -16,7 +17,7 @@ export const PAGE_PREFIXES_MAX = 2_000;
 const RUN_KEYS = { total: 2_048, min: 32 };
 
 export interface UsageReplicas {
-  readonly clock: SliceClock;
+  readonly clock: Pick<ProcessClock, "scheduler">;
   /** The replicas of the step's partitions. */
   readonly replicas: readonly Pick<Group, "run">[];
   /** Whether entries that were inserted manually count. */
@@ -25,7 +26,7 @@ export interface UsageReplicas {
 
 export function usagePage(source: UsageReplicas, step: UsageStep): UsagePage {
   const { clock, replicas, countsManual } = source;
-  const slice = new TimeSlice(clock);
+  const slice = clock.scheduler.slice();
   const count = Math.max(RUN_KEYS.min, Math.floor(RUN_KEYS.total / (replicas.length || 1)));
   const sums = new Map<string, Sum & { readonly prefix: string }>();
   /** Starts with the keys that have no common prefix. */

@@ -5,14 +5,15 @@
  * scans have passed it, and is then kept only if it is among the largest. A scan that is far ahead
  * waits for the others, so few prefixes are incomplete at any time.
  */
+
 import type { PrefixUsage, Usage } from "../../api/answers.ts";
 import type { UsageOptions, UsagePage, UsageStep } from "../../api/prefixes.ts";
 import { compareKeys } from "../../entries/key-order.ts";
-import { type SliceClock, TimeSlice } from "../../scheduling/time-slice.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { PAGE_PREFIXES_MAX } from "./usage-page.ts";
 
 export interface UsageSource {
-  readonly clock: SliceClock;
+  readonly clock: Pick<ProcessClock, "scheduler">;
   readonly partitions: readonly number[];
   /** Returns pages that together cover each of the step's partitions once. */
   read(step: UsageStep): Promise<readonly UsagePage[]>;
@@ -23,7 +24,7 @@ type Scan = Pick<UsageStep, "partitions" | "after">;
 /** See KvService.usage. */
 export async function measureUsage(source: UsageSource, options: UsageOptions): Promise<Usage> {
   const { prefix, delimiters, limit, signal } = options;
-  const slice = new TimeSlice(source.clock);
+  const slice = source.clock.scheduler.slice();
   const sums = new PrefixSums(limit);
   let scans: Scan[] = [{ partitions: source.partitions, after: null }];
   while (scans.length > 0) {

@@ -1,5 +1,7 @@
 /** Notices from within a turn of the event loop that it has become long work. */
-import { LongWork, type TimeoutClock } from "../../scheduling/long-work.ts";
+
+import type { LongWork } from "../../scheduling/long-work.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 
 /** A turn is long once it has worked for this time. */
 const LONG_MS = 100;
@@ -17,7 +19,7 @@ export interface Reporter {
 }
 
 export class TurnWatch {
-  readonly #clock: TimeoutClock;
+  readonly #clock: ProcessClock;
   readonly #work: LongWork;
   readonly #reporter: Reporter;
   #steppedAtMs: number;
@@ -26,9 +28,9 @@ export class TurnWatch {
   #settledAtMs = 0;
   #transferSinceMs: number | undefined;
 
-  constructor(clock: TimeoutClock, reporter: Reporter) {
+  constructor(clock: ProcessClock, reporter: Reporter) {
     this.#clock = clock;
-    this.#work = LongWork.of(clock);
+    this.#work = clock.longWork;
     this.#reporter = reporter;
     this.#steppedAtMs = clock.nowMs();
   }

@@ -1,16 +1,17 @@
 /** The partitions that a cluster watch has not caught up on, and whether it is making progress. */
-import type { Cancel, Clock } from "../../base/clock.ts";
-import { sharedClockOf } from "../../scheduling/long-work.ts";
+
+import type { Cancel } from "../../base/clock.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 
 export class Lagging {
-  readonly #clock: Clock;
+  readonly #clock: ProcessClock;
   readonly #wake: () => void;
   readonly #partitions = new Set<number>();
   #progressAtMs = 0;
   #cancel: Cancel | undefined;
 
   /** `wake` is called when it is time to check `isStalled` again. */
-  constructor(clock: Clock, wake: () => void) {
+  constructor(clock: ProcessClock, wake: () => void) {
     this.#clock = clock;
     this.#wake = wake;
   }
@@ -21,7 +22,7 @@ export class Lagging {
 
   add(partition: number): void {
     if (this.#partitions.size === 0) {
-      this.#progressAtMs = sharedClockOf(this.#clock).nowMs();
+      this.#progressAtMs = this.#clock.longWork.sharedClock.nowMs();
     }
     this.#partitions.add(partition);
   }
@@ -29,7 +30,7 @@ export class Lagging {
   /** Records that changes from this partition have arrived. */
   advance(partition: number): void {
     if (this.#partitions.has(partition)) {
-      this.#progressAtMs = sharedClockOf(this.#clock).nowMs();
+      this.#progressAtMs = this.#clock.longWork.sharedClock.nowMs();
     }
   }
 
@@ -44,7 +45,7 @@ export class Lagging {
     if (this.#partitions.size === 0) {
       return false;
     }
-    const leftMs = this.#progressAtMs + limitMs - sharedClockOf(this.#clock).nowMs();
+    const leftMs = this.#progressAtMs + limitMs - this.#clock.longWork.sharedClock.nowMs();
     if (leftMs > 0) {
       this.#cancel ??= this.#clock.after(Math.min(leftMs + 1, CHECK_EVERY_MS), () => {
         this.#cancel = undefined;

@@ -2,16 +2,18 @@
  * Finds a worker to stream each watched partition: this one if it has a replica, and otherwise as
  * few others as possible, with one stream each. If a worker fails, its partitions move to the next.
  */
+
 import type {
   ReplicaEvent,
   ReplicaStart,
   ReplicasWatch,
   ReplicasWatchOptions,
 } from "../../api/watch.ts";
-import type { Cancel, Clock } from "../../base/clock.ts";
+import type { Cancel } from "../../base/clock.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 
 export interface SourcesOptions extends Omit<ReplicasWatchOptions, "after"> {
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   /** This worker's URL. */
   readonly address: string;
   /** The URLs of the known workers with a replica. It includes this one only if it is readable. */

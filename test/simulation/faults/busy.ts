@@ -6,9 +6,9 @@
 import type { Link } from "../../../src/links/network.ts";
 import { SILENCE_MAX_MS } from "../../../src/links/peer-connection.ts";
 import type { Node } from "../../../src/replication/node.ts";
-import { LongWork, REPORT_EVERY_MS } from "../../../src/scheduling/long-work.ts";
-import { Account, Scheduler } from "../../../src/scheduling/scheduler.ts";
-import { runInSlices, TimeSlice } from "../../../src/scheduling/time-slice.ts";
+import { REPORT_EVERY_MS } from "../../../src/scheduling/long-work.ts";
+import { Account } from "../../../src/scheduling/scheduler.ts";
+import { runInSlices } from "../../../src/scheduling/time-slice.ts";
 import { TurnWatch } from "../../../src/serving/progress/turn-watch.ts";
 import { between, chance, logUniform, pick } from "../draw.ts";
 import type { Host, LinkEnd } from "../world/faulty-link.ts";
@@ -53,7 +53,7 @@ export function busyFault<M extends NodeMachine>(
 export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
   const { gate, clock } = process;
   const { commandMs, clients, work = "reported", reconnects } = load;
-  const scheduler = Scheduler.of(clock);
+  const scheduler = clock.scheduler;
   const watch = new TurnWatch(clock, reporterOf(world, process, work === "reported"));
   const checkSilence = silenceCheck(world, process, commandMs);
   const busy = { commands: 0, isOver: false, end };
@@ -76,7 +76,7 @@ export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
     if (!scheduler.admits(() => send(account), account)) return;
     busy.commands += 1;
     const startedAtMs = clock.nowMs();
-    void runInSlices(steps(), new TimeSlice(clock)).then(() => {
+    void runInSlices(steps(), clock.scheduler.slice()).then(() => {
       if (repeats) clock.after(1, () => send(reconnects ? new Account() : account));
       else running -= 1;
     });
@@ -87,7 +87,7 @@ export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
   const stopTicking = clock.every(STEP_MS, () => {
     watch.tick();
     checkSilence();
-    busy.isOver = running === 0 && LongWork.of(clock).phase === "idle";
+    busy.isOver = running === 0 && clock.longWork.phase === "idle";
     if (busy.isOver) stopTicking();
   });
   for (let client = 0; client < running; client++) gate.run(() => send(new Account()));
@@ -109,7 +109,7 @@ function reporterOf(world: SimulatedWorld, from: Process, isOn: boolean) {
       unanswered.add(to);
       const arrive = () => {
         unanswered.delete(to);
-        LongWork.of(to.clock).reported(to.slot < machines.length ? instance : node);
+        to.clock.longWork.reported(to.slot < machines.length ? instance : node);
       };
       clock.after(network.delayMs(from.slot, to.slot), () => to.gate.run(arrive));
     }
@@ -140,8 +140,7 @@ function silenceCheck(world: SimulatedWorld, process: Process, commandMs: number
       const link = follower.leadership?.link as LinkEnd | undefined;
       if (link?.wire === undefined) continue;
       const { instance } = nodeOf(link.wire.to.host).hello;
-      const sign =
-        link.receivedBytes + Math.max(0, LongWork.of(process.clock).reportedAtMs(instance));
+      const sign = link.receivedBytes + Math.max(0, process.clock.longWork.reportedAtMs(instance));
       const last = heard.get(link);
       if (last?.sign !== sign) heard.set(link, { sign, atMs: nowMs });
       else if (nowMs - last.atMs > limitMs) {

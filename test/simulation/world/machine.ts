@@ -5,6 +5,7 @@
 
 import type { Storage } from "../../../src/api/storage.ts";
 import type { Random } from "../../../src/base/random.ts";
+import { type ProcessClock, withScheduling } from "../../../src/scheduling/process-clock.ts";
 import { createMemoryStorage } from "../../../src/storage/memory.ts";
 import { FrameEncoder } from "../../../src/transport/frames.ts";
 import type { VirtualClock } from "../../support/virtual-clock.ts";
@@ -22,7 +23,7 @@ export type Death = "process" | "machine";
 export interface Process extends Host {
   /** For example `node2.1`, the second start of node 2. */
   readonly name: string;
-  readonly clock: NodeClock;
+  readonly clock: NodeClock & ProcessClock;
   readonly random: Random;
   /** Callbacks for pending client requests. They are called if the process dies. */
   readonly unanswered: Set<() => void>;
@@ -99,13 +100,15 @@ export abstract class Machine<P extends Process = Process> {
       name,
       random,
       gate,
-      clock: new NodeClock({
-        shared: world.clock,
-        gate,
-        offsetMs: random.next() * 1_000_000,
-        rate: 1 + (random.next() * 2 - 1) * world.parameters.clockDrift,
-        wallAheadMs: () => world.skippedMs + this.wallErrorMs,
-      }),
+      clock: withScheduling(
+        new NodeClock({
+          shared: world.clock,
+          gate,
+          offsetMs: random.next() * 1_000_000,
+          rate: 1 + (random.next() * 2 - 1) * world.parameters.clockDrift,
+          wallAheadMs: () => world.skippedMs + this.wallErrorMs,
+        }),
+      ),
       encoder: new FrameEncoder(),
       machineUp: true,
       diedAtMs: Number.POSITIVE_INFINITY,

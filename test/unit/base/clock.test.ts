@@ -1,6 +1,6 @@
 /** The behavior of the real clock that callers rely on, apart from the time itself. */
 import { describe, expect, test } from "bun:test";
-import { systemClock } from "../../../src/base/clock.ts";
+import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 describe("a scheduled callback", () => {
@@ -26,7 +26,7 @@ describe("a scheduled callback", () => {
   });
 
   test("that is canceled does not keep the process alive", async () => {
-    const source = new URL("../../../src/base/clock.ts", import.meta.url).pathname;
+    const source = new URL("../../../src/scheduling/system-clock.ts", import.meta.url).pathname;
     const script = `
       import { systemClock } from ${JSON.stringify(source)};
       const deadlineMs = systemClock.nowMs() + 60_000;

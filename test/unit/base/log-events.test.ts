@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
 import type { NodeStatus } from "../../../src/api/status.ts";
-import { systemClock } from "../../../src/base/clock.ts";
 import { countingLogger, silentLogger } from "../../../src/base/log.ts";
 import { CLUSTER_EVENTS, eventsOf } from "../../../src/base/log-events.ts";
 import { systemRandom } from "../../../src/base/random.ts";
@@ -10,6 +9,7 @@ import { Controller } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
 import { ControllerMetrics } from "../../../src/http/metrics/controller.ts";
 import { Metrics } from "../../../src/http/metrics/metrics.ts";
+import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 

@@ -1,8 +1,8 @@
 /** The delay line on a virtual clock, where deadlines are met exactly, and on the real one. */
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { systemClock } from "../../../src/base/clock.ts";
 import { DelayLine } from "../../../src/replication/leader/delay-line.ts";
+import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

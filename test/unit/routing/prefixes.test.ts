@@ -1,7 +1,7 @@
 /** Listing by delimiter and usage, against the obvious computation on random keys. */
+
 import { describe, expect, test } from "bun:test";
 import { commonPrefixOf, type Grouping, type UsageStep } from "../../../src/api/prefixes.ts";
-import { systemClock } from "../../../src/base/clock.ts";
 import { randomBelow } from "../../../src/base/random.ts";
 import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
@@ -11,6 +11,8 @@ import { Replica } from "../../../src/entries/replica.ts";
 import { listPage, type Walk } from "../../../src/routing/list-page.ts";
 import { measureUsage } from "../../../src/routing/prefixes/usage.ts";
 import { usagePage } from "../../../src/routing/prefixes/usage-page.ts";
+import { withScheduling } from "../../../src/scheduling/process-clock.ts";
+import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { SEED } from "../../support/seed.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
@@ -109,7 +111,7 @@ async function read(step: UsageStep) {
       run: (range: KeyRange, count: number) => replicas[at]!.run(range, count, NOW_MS),
     }));
     let readings = 0;
-    const clock = { endOfTurn() {}, nowMs: () => 1_000 * ++readings };
+    const clock = withScheduling({ ...systemClock, nowMs: () => 1_000 * ++readings });
     return usagePage({ clock, replicas: runs, countsManual: true }, { ...step, partitions });
   });
 }

@@ -5,7 +5,7 @@ import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 function afterSlowJob() {
   let nowMs = 0;
   const timers: (() => void)[] = [];
-  const scheduler = Scheduler.of({
+  const scheduler = new Scheduler({
     nowMs: () => nowMs,
     endOfTurn() {},
     after(_, action) {

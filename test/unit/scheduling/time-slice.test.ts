@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { Account, Scheduler } from "../../../src/scheduling/scheduler.ts";
-import { runInSlices, SLICE_MS, TimeSlice } from "../../../src/scheduling/time-slice.ts";
+import { Account } from "../../../src/scheduling/scheduler.ts";
+import { runInSlices, SLICE_MS } from "../../../src/scheduling/time-slice.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
 function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
@@ -11,14 +11,14 @@ function* work(clock: TurnClock, stepsMs: readonly number[], done = () => {}) {
 
 test("work that fits in one slice never yields", async () => {
   const clock = new TurnClock();
-  expect(await runInSlices(work(clock, [1, 1, 1]), new TimeSlice(clock, 10))).toBe(3);
+  expect(await runInSlices(work(clock, [1, 1, 1]), clock.scheduler.slice(10))).toBe(3);
   expect(await clock.runTurns()).toEqual([]);
 });
 
 test("a slice ends by elapsed time, whatever the number of steps", async () => {
   const clock = new TurnClock();
   const stepsMs = [10, ...Array<number>(40).fill(0.25), 6, 6, 30, 1];
-  const result = runInSlices(work(clock, stepsMs), new TimeSlice(clock, 10));
+  const result = runInSlices(work(clock, stepsMs), clock.scheduler.slice(10));
   expect(await clock.runTurns()).toEqual([10, 12, 30, 1]);
   expect(await result).toBe(stepsMs.length);
 });
@@ -30,7 +30,7 @@ test("concurrent work takes turns, one slice in each", async () => {
     const stepsMs = Array<number>(steps).fill(10);
     void runInSlices(
       work(clock, stepsMs, () => ended.push(name)),
-      new TimeSlice(clock, 10),
+      clock.scheduler.slice(10),
     );
   }
   expect(Math.max(...(await clock.runTurns()))).toBe(10);
@@ -44,8 +44,8 @@ test("work that fails does not hold up other work", async () => {
     throw new Error("failed");
   }
   const results = Promise.allSettled([
-    runInSlices(failing(), new TimeSlice(clock, 10)),
-    runInSlices(work(clock, [10, 10]), new TimeSlice(clock, 10)),
+    runInSlices(failing(), clock.scheduler.slice(10)),
+    runInSlices(work(clock, [10, 10]), clock.scheduler.slice(10)),
   ]);
   await clock.runTurns();
   expect((await results).map(({ status }) => status)).toEqual(["rejected", "fulfilled"]);
@@ -60,7 +60,7 @@ test.each([
   const ran: number[] = [];
   for (const job of all) {
     const run = () => {
-      if (!Scheduler.of(clock).admits(run)) return;
+      if (!clock.scheduler.admits(run)) return;
       clock.spend(jobMs);
       ran.push(job);
     };
@@ -73,7 +73,7 @@ test.each([
 
 test("a cheap client goes before expensive ones, which pause after a slow job", async () => {
   const clock = new TurnClock();
-  const scheduler = Scheduler.of(clock);
+  const scheduler = clock.scheduler;
   const startedAtMs: Record<string, number> = {};
   const submit = (name: string, jobMs: number, usedMs: number) => {
     const account = new Account();

@@ -2,10 +2,11 @@
 import { describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Clock, systemClock } from "../../../src/base/clock.ts";
+import type { Clock } from "../../../src/base/clock.ts";
 import { silentLogger } from "../../../src/base/log.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import { securityWarnings } from "../../../src/config/security.ts";
+import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { AuthFailures } from "../../../src/security/auth-failures.ts";
 import { derive, mac } from "../../../src/security/peer-proof.ts";
 import { isOwnAddress, PeerSessions } from "../../../src/security/peer-sessions.ts";

@@ -1,7 +1,7 @@
 /** Long commands: when a node counts as working, and what that does to timeouts. */
 import { expect, test } from "bun:test";
 import { Writable } from "node:stream";
-import { EXCUSED_MS_MAX, LongWork } from "../../../src/scheduling/long-work.ts";
+import { EXCUSED_MS_MAX } from "../../../src/scheduling/long-work.ts";
 import { ProgressCheck } from "../../../src/serving/progress/progress-check.ts";
 import { TurnWatch } from "../../../src/serving/progress/turn-watch.ts";
 import { PIECE_BYTES, PieceWriter } from "../../../src/transport/piece-writer.ts";
@@ -19,7 +19,7 @@ function setUp() {
       step();
     }
   }
-  return { clock, calls, watch, during, work: LongWork.of(clock) };
+  return { clock, calls, watch, during, work: clock.longWork };
 }
 
 test("a long turn is reported, and a timeout continues after it", () => {

@@ -1,4 +1,4 @@
-import { systemClock } from "../../../src/base/clock.ts";
+import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { createMemoryNetwork } from "../../support/memory-network.ts";
 import { describeNetwork } from "./network-contract.ts";
 

@@ -6,7 +6,6 @@ import { collectionId, formatMetadata } from "../../../src/entries/collections/m
 import { toEntry, type Write } from "../../../src/entries/entry.ts";
 import { EVERY_DATABASE } from "../../../src/entries/internal-keys.ts";
 import { Replica } from "../../../src/entries/replica.ts";
-import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
@@ -24,7 +23,7 @@ class Store {
   readonly compactedTo = 0;
   readonly historyId = "life";
   readonly read = <T>(entries: Iterable<T>) => [...entries];
-  readonly feed = new Feed(this, Scheduler.of(new TurnClock()));
+  readonly feed = new Feed(this, new TurnClock().scheduler);
   /** The keys that the backup has so far. */
   readonly saved = new Set<string>();
   committed = 0;

@@ -1,7 +1,6 @@
 /** A watcher that resumes after being connected to a node that was ahead of this one. */
 import { expect, test } from "bun:test";
 import { Replica } from "../../../src/entries/replica.ts";
-import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
@@ -15,7 +14,7 @@ test("a watcher that is ahead of this node waits, then gets only new changes", a
   };
   const feed = new Feed(
     Object.assign(source, { read: <T>(entries: Iterable<T>) => [...entries] }),
-    Scheduler.of(new TurnClock()),
+    new TurnClock().scheduler,
   );
   take(1);
   const watch = feed.watch({ prefix: "", after: "life.2" });

@@ -4,7 +4,6 @@ import type { WatchEvent } from "../../../src/api/watch.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { firstSequence } from "../../../src/entries/epoch.ts";
 import { Replica } from "../../../src/entries/replica.ts";
-import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
@@ -35,10 +34,7 @@ test("tombstones that were purged before the watch started do not restart the sc
   // This is the state after a catch-up from scratch.
   replica.mayLack(KEYS.length);
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
-  const feed = new Feed(
-    { ...source, read: (entries) => [...entries] },
-    Scheduler.of(new TurnClock()),
-  );
+  const feed = new Feed({ ...source, read: (entries) => [...entries] }, new TurnClock().scheduler);
   const watch = feed.watch({ prefix: "", after: undefined });
   expect(await received(watch)).toEqual([...KEYS, "caught-up"]);
   watch.close();
@@ -47,10 +43,7 @@ test("tombstones that were purged before the watch started do not restart the sc
 test("a value that an uncommitted write replaces is sent, whichever page it was on", async () => {
   const replica = filled();
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
-  const feed = new Feed(
-    { ...source, read: (entries) => [...entries] },
-    Scheduler.of(new TurnClock()),
-  );
+  const feed = new Feed({ ...source, read: (entries) => [...entries] }, new TurnClock().scheduler);
   const watch = feed.watch({ prefix: "", after: undefined });
   replica.apply({ key: "a", value: "1", epoch: 1, sequence: KEYS.length + 1 });
   expect(await received(watch)).toEqual([...KEYS, "caught-up"]);
@@ -62,7 +55,7 @@ test("a write after the numbers that an empty restart skips is sent once it comm
   // A follower that has just synced does not know the commit watermark yet.
   const source = { replica, epoch: 1, committed: 0, compactedTo: 0, historyId: "life" };
   const live = { ...source, read: (entries: Iterable<Entry>) => [...entries] };
-  const feed = new Feed(live, Scheduler.of(new TurnClock()));
+  const feed = new Feed(live, new TurnClock().scheduler);
   const watch = feed.watch({ prefix: "", after: undefined });
   expect(await received(watch)).toEqual(["caught-up"]);
   const sequence = firstSequence(Date.UTC(2030, 0)) + 1;

@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import type { WatchEvent } from "../../../src/api/watch.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
-import { Scheduler } from "../../../src/scheduling/scheduler.ts";
 import { SLICE_MS } from "../../../src/scheduling/time-slice.ts";
 import { Feed } from "../../../src/watching/feed.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
@@ -27,7 +26,7 @@ function slowFeed() {
     historyId: "life",
     read: (entries: Iterable<Entry>) => [...entries],
   };
-  const feed = new Feed(source, Scheduler.of(clock));
+  const feed = new Feed(source, clock.scheduler);
   function write(key: string): void {
     source.committed += 1;
     const value = `"${"x".repeat(70_000)}"`;

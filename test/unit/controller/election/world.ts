@@ -13,6 +13,7 @@ import { silentLogger } from "../../../../src/base/log.ts";
 import type { Random } from "../../../../src/base/random.ts";
 import { ElectedController } from "../../../../src/controller/election/service.ts";
 import { fromRecords } from "../../../../src/controller/records.ts";
+import { type ProcessClock, withScheduling } from "../../../../src/scheduling/process-clock.ts";
 import { Decisions } from "../../../simulation/partitioned/invariants/decisions.ts";
 import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
@@ -24,7 +25,7 @@ const SETTINGS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkInterv
 
 /** A machine that can be suspended. Its clock then stands still, so its lease seems to last. */
 export class Machine {
-  readonly clock: Clock;
+  readonly clock: ProcessClock;
   readonly controller: ElectedController;
   frozen = false;
   #nowMs = 0;
@@ -38,14 +39,14 @@ export class Machine {
       this.#nowMs += 100;
       for (const run of this.#due.splice(0)) run();
     });
-    this.clock = {
+    this.clock = withScheduling({
       nowMs: () => this.#nowMs,
       timeOfDayMs: () => clock.timeOfDayMs(),
       after: (delayMs, run) => clock.after(delayMs, gated(run)),
       at: (deadlineMs, run) => clock.after(deadlineMs - this.#nowMs, gated(run)),
       every: (intervalMs, run) => clock.every(intervalMs, () => this.frozen || run()),
       endOfTurn: (run) => clock.endOfTurn(gated(run)),
-    };
+    });
     this.controller = new ElectedController({
       settings: { ...SETTINGS, nodeId },
       address: `http://${nodeId}:8000`,

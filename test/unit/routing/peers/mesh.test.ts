@@ -4,6 +4,7 @@ import type { Node } from "../../../../src/replication/node.ts";
 import { CONGESTED_BYTES, SILENT_BYTES_MAX } from "../../../../src/routing/peers/destination.ts";
 import { type Directory, groupDirectory } from "../../../../src/routing/peers/directory.ts";
 import { Mesh } from "../../../../src/routing/peers/mesh.ts";
+import { withScheduling } from "../../../../src/scheduling/process-clock.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
 import type { VirtualWorld } from "../../../support/virtual-world.ts";
@@ -186,11 +187,11 @@ describe("messages in a group", () => {
     const counts = { sent: 0, handled: 0, aheadMax: 0, inTurn: 0, inTurnMax: 0 };
     const { clock: real, network } = world;
     // Each message takes this node 10 ms, and a new turn 1 ms.
-    const clock = {
+    const clock = withScheduling({
       ...real.withWallClock(() => 0),
       nowMs: () => real.nowMs() + 10 * counts.handled,
       endOfTurn: (run: () => void) => void real.after(1, run),
-    };
+    });
     const directory = groupDirectory(node);
     new Mesh({ node, directory, network, clock, logger: silentLogger }).serve("publish", () => {
       counts.inTurnMax = Math.max(counts.inTurnMax, ++counts.inTurn);
