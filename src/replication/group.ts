@@ -18,7 +18,6 @@ import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import { storedKey } from "../entries/databases.ts";
 import { generationOf } from "../entries/epoch.ts";
-import { METADATA_KEY } from "../entries/group-metadata.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
 import { type ReadEntry, type ReadScope, readAll, readAt, readEntry } from "../entries/reading.ts";
@@ -145,12 +144,8 @@ export class Group implements Participant {
 
   /** Whether a read could see a partial batch or a partial state here until catch-up completes. */
   get showsHalf(): boolean {
-    const { leader, follower, replica } = this;
-    const { view, loading } = follower.core;
-    return (
-      leader === undefined &&
-      (loading || (view.showsHalf && replica.get(METADATA_KEY) !== undefined))
-    );
+    const { view, loading } = this.follower.core;
+    return this.leader === undefined && (loading || view.showsHalf);
   }
 
   /** A leader counts the writes of the current turn too. */

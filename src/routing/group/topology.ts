@@ -131,5 +131,5 @@ const NO_LEADER_YET =
 const NO_DATA =
   "This node has no data yet; read from another node, or try again when it has caught up.";
 const HALF_A_BATCH =
-  "This node was restarted during catch-up and may hold half of a batch; read from another " +
+  "This node is in the middle of a catch-up and may hold half of a batch; read from another " +
   "node, or try again when it has caught up.";

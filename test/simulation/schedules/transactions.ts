@@ -47,7 +47,10 @@ export function halfABatch(stage: Stage): void {
   stage.pass(200);
 }
 
-/** Like the above, but node 2 crashes between the pages and restarts cut off from the leader. */
+/**
+ * Like the above, but node 2 crashes between the pages and restarts cut off from the leader. The
+ * batch is the group's first, and the metadata entry that came with it is in the last page.
+ */
 export function halfOnDisk(stage: Stage): void {
   let hasFirst = false;
   stage.onceSent("page", 0, 2, () => {
@@ -55,7 +58,7 @@ export function halfOnDisk(stage: Stage): void {
       hasFirst = true;
     });
   });
-  catchUpInPages(stage);
+  catchUpInPages(stage, { isFirstBatch: true });
   stage.until("2 has the first page", () => hasFirst);
   stage.cut([0, 1], [2]);
   stage.kill(2);
@@ -105,12 +108,12 @@ function failBetweenPages(stage: Stage): void {
   stage.kill(0);
 }
 
-function catchUpInPages(stage: Stage): void {
+function catchUpInPages(stage: Stage, { isFirstBatch = false } = {}): void {
   const batch = (value: string) => {
     const operations = [...PAIR, MIXED].map((key) => put(key, value));
     stage.until("a batch is acknowledged", stage.transact(0, { operations }));
   };
-  batch('"first"');
+  if (!isFirstBatch) batch('"first"');
   stage.until("2 is synced", () => stage.isFollowed(0, [1, 2]));
   const apart = stage.cut([0], [2]);
   batch('"second"');
@@ -118,7 +121,12 @@ function catchUpInPages(stage: Stage): void {
     stage.until("the write is acknowledged", stage.ask(0, "write", key));
   }
   const operations = [put(MIXED, '"third"')];
-  stage.until("the key is overwritten", stage.transact(0, { operations, isPlain: true }));
+  if (isFirstBatch) {
+    // After a second, a batch also rewrites the metadata entry.
+    stage.pass(1_000);
+    operations.push(put(PLAIN, '"third"'));
+  }
+  stage.until("the key is overwritten", stage.transact(0, { operations, isPlain: !isFirstBatch }));
   stage.breakLink(0, 2);
   apart();
 }
