@@ -24,7 +24,6 @@ export function stepWallClock(world: World, random: Random): void {
   const errorMs = Math.round(logUniform(random, 1_000, 10 * YEAR_MS));
   const to1970Ms = -Math.floor(world.clock.timeOfDayMs() + world.skippedMs);
   member.wallErrorMs = pick(random, [errorMs, errorMs, errorMs, -errorMs, to1970Ms, 0]);
-  member.hadWrongClock ||= member.wallErrorMs !== 0;
   world.events.add(WRONG_CLOCK);
   world.trace.log(`node${member.slot}'s wall clock is off by ${member.wallErrorMs} ms`);
 }

@@ -48,7 +48,7 @@ export class GroupVictims extends Victims<Member> {
 
   mayLoseData(member: Member): boolean {
     // Empty, it would not be recognized, or would take the place of the node whose name it has.
-    if (member.moving || member.aliases > 0) return false;
+    if (member.moving || this.#world.isAliased(member)) return false;
     const others = this.#blank().filter((blank) => blank !== member);
     return !member.counts || others.length < this.#world.quorumMin;
   }

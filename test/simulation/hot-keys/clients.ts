@@ -128,6 +128,7 @@ export class HotKeyClients {
       epoch,
       transaction,
       arrivedAtMs: clock.nowMs(),
+      trustedAtMs: this.#world.wrongClockTrustedAtMs,
       expected:
         condition && (this.#values.get(`${condition.key} ${condition.version}`) ?? "absent"),
       end: undefined,

@@ -13,6 +13,8 @@ export interface Arrival {
   /** The value that the version in its precondition names. */
   readonly expected: string | undefined;
   readonly arrivedAtMs: number;
+  /** `World.wrongClockTrustedAtMs` at that time. If it changes, earlier TTLs may end early. */
+  readonly trustedAtMs: number;
   /** Undefined while its outcome is indeterminate. */
   end: End | undefined;
 }
@@ -32,6 +34,8 @@ interface KeyState {
   readonly held: Held;
   /** This leader's last write to the key was lost, so it cannot have let anything read the key. */
   readonly isLost: boolean;
+  /** `trustedAtMs` of the request that set the key's TTL, if it has one. */
+  readonly trustedAtMs?: number | undefined;
 }
 
 type State = Readonly<Record<string, KeyState>>;
@@ -70,7 +74,17 @@ export function findEarlyAnswer(arrivals: readonly Arrival[]): string | undefine
   return undefined;
 }
 
-function statesAfter(state: State, { transaction, expected, end }: Arrival): State[] {
+function statesAfter(state: State, arrival: Arrival): State[] {
+  let views = [state];
+  for (const key of HOT_KEYS) {
+    const mayHaveExpired = (state[key]?.trustedAtMs ?? arrival.trustedAtMs) < arrival.trustedAtMs;
+    if (mayHaveExpired) views = views.flatMap((view) => [view, { ...view, [key]: ABSENT }]);
+  }
+  return views.flatMap((view) => outcomesOf(view, arrival));
+}
+
+function outcomesOf(state: State, arrival: Arrival): State[] {
+  const { transaction, expected, end } = arrival;
   const [condition] = transaction.conditions;
   const found = condition && valueText(state[condition.key]?.held);
   const mayRun = !keysRead(transaction).some((key) => state[key]?.isLost);
@@ -78,7 +92,7 @@ function statesAfter(state: State, { transaction, expected, end }: Arrival): Sta
     return mayRun && found === end.found ? [state] : [];
   }
   const mayApply = mayRun && found === expected;
-  const { after, results } = evaluate(state, transaction);
+  const { after, results } = evaluate(state, arrival);
   if (end?.is === "ok") {
     return mayApply && results.join("\n") === end.results.join("\n") ? [after] : [];
   }
@@ -87,12 +101,13 @@ function statesAfter(state: State, { transaction, expected, end }: Arrival): Sta
   return mayApply ? [after, ...ends] : ends;
 }
 
-function evaluate(state: State, { operations }: Transaction) {
+function evaluate(state: State, arrival: Arrival) {
   const after = { ...state };
-  const results = operations.map((operation) => {
-    const before = (after[operation.key] ?? ABSENT).held;
-    const { held, result } = applyOperation(operation, before);
-    if (held !== before) after[operation.key] = { held, isLost: false };
+  const results = arrival.transaction.operations.map((operation) => {
+    const before = after[operation.key] ?? ABSENT;
+    const { held, result } = applyOperation(operation, before.held);
+    const { trustedAtMs } = "ttlMs" in operation ? arrival : held?.hasTtl ? before : ABSENT;
+    if (held !== before.held) after[operation.key] = { held, isLost: false, trustedAtMs };
     return result;
   });
   return { after, results };
@@ -106,7 +121,7 @@ function withoutWrites(state: State, after: State): State {
 }
 
 function forNextLeader(state: State): State {
-  return mapKeys(state, ({ held }) => ({ held, isLost: false }));
+  return mapKeys(state, (known) => ({ ...known, isLost: false }));
 }
 
 function mapKeys(state: State, change: (known: KeyState, key: string) => KeyState): State {
@@ -128,8 +143,9 @@ function answeredAtMs({ end }: Arrival): number {
 
 function stateText(state: State): string {
   return HOT_KEYS.map((key) => {
-    const { held, isLost } = state[key] ?? ABSENT;
-    return `${key} = ${heldText(held)}${isLost ? " after a lost write" : ""}`;
+    const { held, isLost, trustedAtMs = 0 } = state[key] ?? ABSENT;
+    const since = trustedAtMs > 0 ? ` set after ${trustedAtMs} ms` : "";
+    return `${key} = ${heldText(held)}${since}${isLost ? " after a lost write" : ""}`;
   }).join(", ");
 }
 

@@ -235,24 +235,32 @@ describe("the final state", () => {
   });
 });
 
-describe("the replay of hot keys, if a leader goes on after a later one was forgotten,", () => {
+describe("the replay of hot keys", () => {
   const request = (epoch: number, operation: Operation, result: string): Arrival => {
     const written = operation.do === "get" ? [] : ["h0"];
     const transaction = transactionOf(operation);
     const end = { is: "ok", results: [result], written, atMs: 0 } as const;
-    return { id: 0, epoch, transaction, expected: undefined, arrivedAtMs: 0, end };
+    return { id: 0, epoch, transaction, expected: undefined, arrivedAtMs: 0, trustedAtMs: 0, end };
   };
   const add = (epoch: number, sum: string) =>
     request(epoch, { do: "increment", key: "h0", by: "1" }, sum);
   const get = (value: string) => request(2, { do: "get", key: "h0" }, value);
 
-  test("checks the later one's reads against the state at that time", () => {
+  test("checks the reads of a forgotten leader against the state at that time", () => {
     expect(replay([add(1, "1"), get("1"), add(1, "2")])).toBeUndefined();
     expect(replay([add(1, "1"), get("2"), add(1, "2")])).toBeString();
     expect(replay([add(1, "1"), get("1"), add(1, "2"), get("1")])).toBeString();
   });
 
-  test("does not allow the later one's acknowledged writes to be lost", () => {
+  test("does not allow a leader that acknowledged a write to be forgotten", () => {
     expect(replay([add(1, "1"), add(2, "2"), add(1, "2")])).toBeString();
+  });
+
+  test("lets a key expire only if a wrong clock was trusted after its TTL was set", () => {
+    const put = request(1, { do: "put", key: "h0", value: "1", ttlMs: 1e9 }, "stored with a TTL");
+    const gone = { ...get("absent"), trustedAtMs: 1 };
+    expect(replay([put, gone])).toBeUndefined();
+    expect(replay([{ ...put, trustedAtMs: 1 }, gone])).toBeString();
+    expect(replay([add(1, "1"), gone])).toBeString();
   });
 });

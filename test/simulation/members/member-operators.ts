@@ -123,7 +123,7 @@ export class MemberOperators {
     const isForgotten = this.#allOthers(member, (process) => !lists(process, member));
     // An empty ROLE=leader may be looking for empty nodes to create a group with.
     const mayBootstrap = member.slot > 0 && world.machine(0).blank && !world.machine(0).recycled;
-    if (!isForgotten || mayBootstrap || member.aliases > 0) return;
+    if (!isForgotten || mayBootstrap || world.isAliased(member)) return;
     const isClean = member.blank && !member.counts;
     Object.assign(member, { counts: false, moving: false, recycled: true });
     if (!isClean) injector.wipe(member);

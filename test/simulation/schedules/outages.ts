@@ -36,7 +36,7 @@ export function onlyVoter(stage: Stage): void {
   stage.removeMember(0, 1);
   stage.pass(500);
   withSessions(stage, (sessions) => {
-    Object.assign(member, { wallErrorMs: -YEAR_MS, hadWrongClock: true });
+    member.wallErrorMs = -YEAR_MS;
     sessions.write(HOUR_MS);
     member.wallErrorMs = 0;
     outage(stage, 1_000);

@@ -63,6 +63,8 @@ export class FaultyNetwork implements Carrier {
   readonly #open = new Set<LinkEnd>();
   readonly #blockedWires = new Set<Wire>();
   readonly #narrowings = new Set<Narrowing>();
+  /** The slot that each unfinished dial of a misrouted name goes to. */
+  readonly #wrongDials = new Map<LinkEnd, number | undefined>();
   #blockedDials: (() => void)[] = [];
   /** The delay multiplier for each direction. */
   readonly #slowness: number[];
@@ -86,6 +88,11 @@ export class FaultyNetwork implements Carrier {
   listen(address: string, host: Host, accept: AcceptLink): void {
     this.#slots.set(address, host.slot);
     this.#listeners.set(address, { host, accept });
+  }
+
+  /** Whether a dial for another node may still reach this one, as after waiting at a cut. */
+  isDialedByMistake(slot: number): boolean {
+    return this.#wrongDials.entries().some(([near, to]) => to === slot && !near.closed);
   }
 
   /** Closes the links of a dead process. Its peers are notified if its machine is still up. */
@@ -208,12 +215,14 @@ export class FaultyNetwork implements Carrier {
     near.events = events;
     const address = this.names.resolve(name);
     const target = this.#slots.get(address);
+    if (address !== name) this.#wrongDials.set(near, target);
     const dial = () => {
       if (target === undefined) {
         host.gate.run(() => near.gone("no such address"));
       } else if (this.cuts.isCut(host.slot, target) || this.cuts.isCut(target, host.slot)) {
         this.#blockedDials.push(dial);
       } else {
+        this.#wrongDials.delete(near);
         this.#dialled(near, this.#listeners.get(address) as Listener, () => events.opened(near));
       }
     };

@@ -50,8 +50,8 @@ export class Member extends NodeMachine<SimulatedProcess> {
   moving = false;
   /** How many names of other nodes resolve to it. */
   aliases = 0;
-  /** Whether the fault `wrongWallClock` has hit it. */
-  hadWrongClock = false;
+  /** The lowest `wallErrorMs` that the reading on its disk may contain. */
+  storedWallErrorMs = 0;
 
   constructor(world: Surroundings, slot: number) {
     super(world, slot, `node${slot}`);

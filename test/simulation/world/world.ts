@@ -71,8 +71,8 @@ export class World extends SimulatedWorld<Member> {
   /** The names of the events that any node has logged. */
   readonly events = new Set<string>();
   /**
-   * The true time at which a single voter last measured its downtime with a clock that had been
-   * wrong. The guarantees allow the keys that were written before then to expire early.
+   * The true time at which a single voter last took a forward step of its wall clock for
+   * downtime. The guarantees allow the keys that were written before then to expire early.
    */
   wrongClockTrustedAtMs = Number.NEGATIVE_INFINITY;
   readonly #sabotage: Sabotage;
@@ -146,6 +146,12 @@ export class World extends SimulatedWorld<Member> {
     return this.machines.slice(0, this.parameters.nodes).some(({ recycled }) => recycled);
   }
 
+  /** Whether, if it were empty, it could be admitted in place of another member. */
+  isAliased({ aliases, slot }: Member): boolean {
+    if (this.parameters.membership === undefined) return false;
+    return aliases > 0 || this.network.isDialedByMistake(slot);
+  }
+
   /** The service that clients of this process call, including any sabotage. */
   serviceOf(process: SimulatedProcess): ClientService {
     return this.#sabotage.service?.(process.service, process.slot) ?? process.service;
@@ -156,6 +162,7 @@ export class World extends SimulatedWorld<Member> {
     const { node, service, slot } = process;
     const member = this.machine(slot);
     const { disk } = member;
+    member.storedWallErrorMs = Math.min(member.storedWallErrorMs, member.wallErrorMs);
     member.counts ||= !node.group.blank && node.group.roster.own?.role !== "read-only";
     if (node.group.rolledBack && disk?.isCopy !== true) {
       this.broken("rollback", `${process.name} believes that it was rolled back`);
@@ -178,12 +185,12 @@ export class World extends SimulatedWorld<Member> {
     }
   }
 
-  logged(event: string, { process, hadWrongClock }: Member): void {
+  logged(event: string, member: Member): void {
     this.events.add(event);
-    if (event === "clock.advanced" && hadWrongClock) {
-      const isOnlyVoter = process?.node.group.roster.voterAddresses.length === 1;
-      if (isOnlyVoter) this.wrongClockTrustedAtMs = this.trueMs;
-    }
+    if (event !== "clock.advanced") return;
+    if (member.process?.node.group.roster.voterAddresses.length !== 1) return;
+    if (member.wallErrorMs > member.storedWallErrorMs) this.wrongClockTrustedAtMs = this.trueMs;
+    member.storedWallErrorMs = member.wallErrorMs;
   }
 
   died({ slot }: Member): void {
