@@ -27,7 +27,7 @@ export class AbandonedWrites {
   /** Since when each process has been in each state, on its own clock. */
   readonly #outages = new Map<Port, Map<Outage, number>>();
   /** The unanswered commands of the connections that clients have closed. */
-  readonly #closed = new Map<TcpConnection, string>();
+  readonly #closed = new Map<TcpConnection, { commands: string; atMs: number }>();
   readonly #abandoned = new Map<string, Abandoned>();
   /** The writes that a leader has applied already. */
   readonly #applied = new Set<string>();
@@ -38,7 +38,7 @@ export class AbandonedWrites {
   }
 
   closed(connection: TcpConnection, commands: string): void {
-    this.#closed.set(connection, commands);
+    this.#closed.set(connection, { commands, atMs: connection.port.process.clock.nowMs() });
   }
 
   /** Called for each process several times a second. */
@@ -50,8 +50,11 @@ export class AbandonedWrites {
     const leaders = [...port.node.groups.values()].map(({ leader }) => leader);
     for (const [outage, sinceMs] of this.#outages.get(port) ?? []) {
       if (clock.nowMs() - sinceMs < OUTAGE_MS[outage]) continue;
-      for (const [connection, commands] of this.#closed) {
+      for (const [connection, { commands, atMs }] of this.#closed) {
         if (connection.port !== port || !this.#showsItsEnd(connection, outage)) continue;
+        // A worker notices a missing primary only while it tries to reach one.
+        const mustTry = outage === "leaderless" && port.service.partitioned;
+        if (mustTry && clock.nowMs() - atMs < OUTAGE_MS[outage]) continue;
         this.#closed.delete(connection);
         for (const name of commands.match(NAMES) ?? []) {
           this.#abandoned.set(name, { port, outage, leaders });
@@ -61,11 +64,9 @@ export class AbandonedWrites {
   }
 
   stepped(port: Port): void {
-    const { node, service } = port;
-    const hasLeader = service.partitioned ?? node.group.leader ?? node.group.follower.leadership;
     this.#track(port, "frozen", false);
-    this.#track(port, "leaderless", hasLeader === undefined);
-    for (const { leader } of node.groups.values()) {
+    this.#track(port, "leaderless", !this.#hasLeader(port));
+    for (const { leader } of port.node.groups.values()) {
       if (leader !== undefined) for (const key of this.#keys) this.#checkKey(key, leader, port);
     }
   }
@@ -74,6 +75,14 @@ export class AbandonedWrites {
     if (message.type !== "calls" || this.#abandoned.size === 0) return;
     const names = Buffer.from(message.bytes).toString("latin1").match(NAMES) ?? [];
     for (const name of names) this.#check(name, from, "forwards");
+  }
+
+  /** In a cluster, the clients' keys are in partition 0. */
+  #hasLeader({ node, service }: Port): boolean {
+    if (!service.partitioned) return !!(node.group.leader ?? node.group.follower.leadership);
+    return this.#outages
+      .keys()
+      .some((at) => at.process.gate.alive && at.node.groups.get(0)?.leader);
   }
 
   #checkKey(key: string, leader: GroupLeader, port: Port): void {
@@ -94,10 +103,10 @@ export class AbandonedWrites {
   }
 
   /** Whether the node can see the end of the connection before it acts on the commands. */
-  #showsItsEnd({ end, hasUnsentData }: TcpConnection, outage: Outage): boolean {
+  #showsItsEnd({ end, hasUnsentData, port }: TcpConnection, outage: Outage): boolean {
     if (outage === "frozen" && end === "buffered") return true;
     // A node expects retransmissions only for a while, which a jump of its clock cuts short.
-    const arrivesWhole = outage === "cut off" && !this.#world.parameters.rates.clockJump;
+    const arrivesWhole = outage === "cut off" && !port.process.clock.isDisturbed;
     return end === "read" || (arrivesWhole && hasUnsentData);
   }
 

@@ -22,6 +22,8 @@ export interface ClientParts {
 export class ConnectedClient {
   readonly key: string;
   isWorking = false;
+  /** Added to its timeout. */
+  slackMs = 0;
   /** When it sent its latest write that was acknowledged. */
   servedAtMs = Number.NEGATIVE_INFINITY;
   lastFailure = "";
@@ -127,8 +129,7 @@ export class ConnectedClient {
       else if (replies.endsWith("+PONG\r\n")) resolve(replies);
     };
     connection.send(`${commands}PING\r\n`);
-    return promise.finally(
-      this.#parts.world.clock.after(this.#timeoutMs, () => resolve(undefined)),
-    );
+    const timeoutMs = this.#timeoutMs + this.slackMs;
+    return promise.finally(this.#parts.world.clock.after(timeoutMs, () => resolve(undefined)));
   }
 }

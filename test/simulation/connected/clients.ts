@@ -52,6 +52,11 @@ export class ConnectedClients<M extends NodeMachine = NodeMachine> {
     for (const client of this.#clients) client.isWorking = false;
   }
 
+  /** Lengthens every client's timeout by this much. */
+  allowFor(slackMs: number): void {
+    for (const client of this.#clients) client.slackMs = slackMs;
+  }
+
   /**
    * Runs until each client has a new write acknowledged. The caller keeps a quorum connected, and
    * has done so since `sinceMs`. `situation` completes the sentence that reports a violation.

@@ -12,6 +12,8 @@ import type { ConnectedClients } from "./clients.ts";
 /** The fraction of rounds in which some node is also busy with slow requests. */
 const BUSY = 0.3;
 const ROUNDS = 2;
+/** The turns in which a node accepts, reads and answers a write. Each waits for slow requests. */
+const TURNS = 3;
 
 /** Each starts a fault, and returns the function that ends it. */
 const FAULTS: Record<string, (world: SimulatedWorld, victim: NodeMachine) => () => void> = {
@@ -52,10 +54,10 @@ export function playLastingFaults<M extends NodeMachine>(
       const [state, start] = pick(random, Object.entries(FAULTS));
       const sinceMs = world.clock.nowMs();
       world.trace.log(`${victim.id} ${state} until the clients are served`);
-      // A longer command would exceed the shortest timeout of a client.
       const load = { commandMs: logUniform(random, 120, 250), clients: 2 };
       const other = pick(random, world.processes);
       const busy = chance(random, BUSY) ? keepBusy(world, other, load) : undefined;
+      connected.allowFor(busy ? TURNS * load.clients * load.commandMs : 0);
       const heal = start(world, victim);
       world.runUntil(() => false, logUniform(random, 1_000, 6_000));
       connected.expectServed(`while only ${victim.id} ${state}`, { sinceMs });

@@ -9,6 +9,8 @@ import type { ProcessGate } from "./process-gate.ts";
 const SHORTEST_WAIT_MS = 1e-5;
 
 export class NodeClock implements Clock {
+  /** Whether it has jumped or changed its speed. */
+  isDisturbed = false;
   readonly #shared: VirtualClock;
   readonly #gate: ProcessGate;
   /** This clock read `zeroMs` when the process's shared time was `sinceMs`. */
@@ -44,10 +46,12 @@ export class NodeClock implements Clock {
 
   /** Moves the clock forward by `ms`. */
   jump(ms: number): void {
+    this.isDisturbed = true;
     this.#zeroMs += ms;
   }
 
   changeRate(rate: number): void {
+    this.isDisturbed = true;
     this.#zeroMs = this.nowMs();
     this.#sinceMs = this.#gate.nowMs;
     this.#rate = rate;
