@@ -33,6 +33,8 @@ interface Outage {
   inputUntilMs: number;
   /** The epochs that this node led before it, by partition. */
   readonly epochs: readonly (number | undefined)[];
+  /** Whether it began with the node's start. */
+  readonly isStart?: boolean;
 }
 
 const NONE: Outage = { endMs: NEVER, inputUntilMs: NEVER, epochs: [] };
@@ -159,11 +161,12 @@ export class Outages {
     if (this.#lost !== undefined && nowMs - this.#lost.atMs >= OUTAGE_MS) {
       const { atMs, epochs } = this.#lost;
       // What a client sent into a cut arrives at most as long after the cut as the cut has lasted.
-      const lateMs = epochs ? Math.min(nowMs - atMs, RETRANSMIT_MS_MAX) + BACKLOG_MS : 0;
+      const lateMs = Math.min(nowMs - atMs, RETRANSMIT_MS_MAX) + BACKLOG_MS;
       this.#isolation = {
         endMs: isConnected ? nowMs : ONGOING,
         inputUntilMs: Math.max(this.#isolation.inputUntilMs, nowMs + lateMs),
         epochs: epochs ?? [],
+        isStart: epochs === undefined,
       };
     }
     if (isConnected) this.#lost = undefined;
@@ -172,7 +175,9 @@ export class Outages {
 }
 
 function covers(outage: Outage, { origin, partition, epoch }: WriteAttempt): boolean {
-  const isLater = origin.openAtMs > outage.endMs || origin.waitsSinceMs > outage.inputUntilMs;
+  // After a start, a connection of unknown age is almost certainly new.
+  const untilMs = outage.isStart && origin.openAtMs === NEVER ? outage.endMs : outage.inputUntilMs;
+  const isLater = origin.openAtMs > outage.endMs || origin.waitsSinceMs > untilMs;
   if (isLater && outage.endMs !== ONGOING) return false;
   // A leader that keeps its epoch runs what it finds, as Redis does.
   return epoch === undefined || epoch !== outage.epochs[partition];

@@ -7,10 +7,10 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 type Parts = ConstructorParameters<typeof Outages>[0];
 
 /** A node that leads partition 0 in epoch 1, with a connection that was opened at the start. */
-function setUp() {
+function setUp({ isConnected = true } = {}) {
   const clock = new VirtualClock();
-  const state = { isConnected: true, hasEnded: false, isPaused: false, isClosing: false };
-  const node = { groups: new Map([[0, { leader: { epoch: 1 } }]]) };
+  const state = { isConnected, hasEnded: false, isPaused: false, isClosing: false };
+  const node = { groups: new Map(isConnected ? [[0, { leader: { epoch: 1 } }]] : []) };
   const topology = { isConnected: () => state.isConnected };
   const outages = new Outages({ clock, node, topology } as unknown as Parts);
   outages.watch();
@@ -48,6 +48,17 @@ test.each([
   clock.advanceNow(laterMs);
   state.hasEnded = true;
   expect(await forwards(1)).toBe(!isDropped);
+});
+
+test("a slow start affects late input, but only on connections known to be that old", async () => {
+  const { clock, state, outages, forwards } = setUp({ isConnected: false });
+  clock.advanceNow(3_000);
+  state.isConnected = true;
+  clock.advanceNow(1_000);
+  const origin = { openAtMs: -Infinity, waitsSinceMs: clock.nowMs() } as ConnectionOrigin;
+  expect(outages.affects({ origin, partition: 0 })).toBe(false);
+  state.hasEnded = true;
+  expect(await forwards(0)).toBe(false);
 });
 
 test("only a deposed leader drops writes for too much input, and then all later ones", async () => {
