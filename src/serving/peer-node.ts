@@ -28,7 +28,7 @@ import { Callee } from "../routing/calls/callee.ts";
 import { PacedCalls } from "../routing/calls/paced-calls.ts";
 import type { Directory } from "../routing/peers/directory.ts";
 import { Mesh } from "../routing/peers/mesh.ts";
-import { sharpenSleeps, systemClock } from "../scheduling/system-clock.ts";
+import { systemClock } from "../scheduling/system-clock.ts";
 import { filesIn } from "../storage/draft-file.ts";
 import type { LinkFaults } from "../transport/link-faults.ts";
 import {
@@ -43,6 +43,7 @@ import { loadStorage } from "./load-storage.ts";
 import { type ServeInput, serveProcess } from "./process.ts";
 import type { Recipient } from "./progress/thread.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
+import { sharpenSleeps } from "./timer-slack.ts";
 
 /** How long a stopping node waits for requests in progress. */
 export const DRAIN_MS = 1_500;
