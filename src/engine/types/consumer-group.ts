@@ -97,7 +97,7 @@ export class ConsumerGroup {
   /** Creates the consumer if it is absent. */
   setSeen(consumer: string, seenAtMs: number): void {
     const isNew = this.stream.set(RECORDS.consumers(this.name) + consumer, String(seenAtMs));
-    if (isNew) this.stream.events?.add("t xgroup-createconsumer", this.stream.key);
+    if (isNew) this.stream.view.events?.add("t xgroup-createconsumer", this.stream.key);
   }
 
   /** Also drops its pending entries, and returns their number. */

@@ -4,6 +4,7 @@
  */
 
 import type { CollectionType } from "../../base/collection-types.ts";
+import { prefixOf } from "../../entries/collections/member-entry.ts";
 import { fromSortable, toSortable } from "../../entries/collections/sortable.ts";
 import type { View } from "../view.ts";
 import { Collection, type End } from "./collection.ts";
@@ -27,8 +28,29 @@ export class List extends Collection {
     const edge = this.#edge(end);
     if (edge === undefined) return undefined;
     const member = this.at(edge);
-    this.remove(member);
+    this.delete(member.name, member);
     return member.value;
+  }
+
+  /** Yields the ranks of the elements with this value, among `searched` from one end. */
+  *ranksOf(value: string, from: End, searched = Number.POSITIVE_INFINITY): Generator<number> {
+    const { length } = this;
+    const steps = Math.min(length, searched);
+    for (let step = 0; step < steps; step++) {
+      step = this.#search(value, from, step, steps);
+      if (step < steps) yield from === "first" ? step : length - 1 - step;
+    }
+  }
+
+  /** Returns the first step at which it finds the value, or `end`. A generator would be slower. */
+  #search(value: string, from: End, start: number, end: number): number {
+    const order = this.view.orderOf(prefixOf(this.id));
+    for (let step = start; step < end; step++) {
+      const rank = from === "first" ? step : order.size - 1 - step;
+      this.view.work.readMember(this.id, rank);
+      if (order.hasValueAt(rank, value)) return step;
+    }
+    return end;
   }
 
   /** Inserts the element so that it has this index. */

@@ -1,7 +1,8 @@
 /** Streams: a member's name is its ID. The last ID is in the metadata, so it outlives its entry. */
 
 import type { CollectionType } from "../../base/collection-types.ts";
-import type { CollectionMember } from "../../entries/collections/member-entry.ts";
+import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import { type CollectionMember, prefixOf } from "../../entries/collections/member-entry.ts";
 import {
   compareIds,
   formatHistory,
@@ -27,12 +28,10 @@ export type Retention = { readonly maxLength: number } | { readonly minId: Strea
 const TRIMMED_BYTES_MAX = 1024 * 1024;
 
 export class Stream extends Collection {
-  readonly #view: View;
   #history: StreamHistory | undefined;
 
   constructor(view: View, key: string, type: CollectionType = "stream") {
     super(view, key, type);
-    this.#view = view;
   }
 
   get history(): StreamHistory {
@@ -47,7 +46,7 @@ export class Stream extends Collection {
   /** This creates an absent stream. */
   update(change: Partial<StreamHistory>): void {
     this.#history = { ...this.history, ...change };
-    this.extra = this.#view.featureLevel < 2 ? formatId(this.lastId) : formatHistory(this.#history);
+    this.extra = this.view.featureLevel < 2 ? formatId(this.lastId) : formatHistory(this.#history);
   }
 
   get firstId(): StreamId | undefined {
@@ -108,6 +107,26 @@ export class Stream extends Collection {
     return hasGaps || order > 0 ? undefined : entriesAdded - this.size + Number(order === 0);
   }
 
+  /** Like `rank`, among the group records. They count toward neither `size` nor `length`. */
+  recordRank(name: string): number {
+    return this.#records?.rank(prefixOf(this.id) + name) ?? 0;
+  }
+
+  recordAt(rank: number): CollectionMember {
+    return this.held(this.#records?.at(rank) as CollectionMember);
+  }
+
+  get #records() {
+    return this.id === "" ? undefined : this.view.orderOf(prefixOf(this.id) + GROUP_MARK);
+  }
+
+  /** Keeps the groups too. */
+  override replace(members: Iterable<CollectionMember>): void {
+    const length = this.#records?.size ?? 0;
+    this.view.work.expectReads(length);
+    super.replace([...members, ...Array.from({ length }, (_, rank) => this.recordAt(rank))]);
+  }
+
   /** How many group records have names that start like this. */
   countRecords(start: string): number {
     return this.recordRank(start + AFTER_ALL) - this.recordRank(start);
@@ -138,7 +157,7 @@ export class Stream extends Collection {
   /** Removes the oldest entries, and returns how many. */
   trim(retention: Retention): number {
     const excess = this.#excess(retention);
-    if (excess > 0) this.deleteSlice(0, excess);
+    if (excess > 0) this.deleteSlice(0, excess, this.#records?.size);
     return excess;
   }
 

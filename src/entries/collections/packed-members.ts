@@ -14,6 +14,9 @@ const LONG = 0x80;
 
 export class PackedMembers {
   text: string;
+  size: number;
+  bytes: number;
+  readonly #isScored: boolean;
   /** The member that was parsed last: its rank, its start, and the bounds of its two parts. */
   #rank = -1;
   #start = 0;
@@ -22,17 +25,15 @@ export class PackedMembers {
   #valueStart = 0;
   #end = 0;
 
-  constructor(text: string) {
+  /** Only changes need more than the text. */
+  constructor(text: string, size = 0, bytes = 0, isScored = false) {
     this.text = text;
+    this.size = size;
+    this.bytes = bytes;
+    this.#isScored = isScored;
   }
 
-  /** Whether a collection with this member may be packed. */
-  static fits(name: string, size: number, bytes: number): boolean {
-    return size <= PACKED_MAX.members && bytes <= PACKED_MAX.bytes && name.length <= INLINE_LENGTH;
-  }
-
-  /** Returns the member's value. `put` and `remove` then apply to this member. */
-  find(name: string): string | undefined {
+  get(name: string): string | undefined {
     const { text } = this;
     for (this.#rewind(); this.#next(); ) {
       const start = this.#nameStart;
@@ -45,23 +46,33 @@ export class PackedMembers {
     return undefined;
   }
 
-  /** Replaces the member that `find` has found, or else adds one. */
-  put(name: string, value: string, isScored: boolean): void {
-    if (isScored) {
-      this.remove();
+  /** Returns whether the member is new, or undefined if it does not fit. */
+  set(name: string, value: string): boolean | undefined {
+    const old = this.get(name);
+    if (!this.#grow(name, value, old)) return undefined;
+    if (this.#isScored) {
+      this.#splice("");
       this.rank(value + name);
       this.#end = this.#start;
     }
     this.#splice(lengthOf(name) + name + lengthOf(value) + value);
+    return old === undefined;
   }
 
-  /** Adds a member that is known to be new. Not for sorted sets. */
-  append(name: string, value: string): void {
-    this.text += lengthOf(name) + name + lengthOf(value) + value;
+  /** Like `set`, for a member that is known to be new. Not for sorted sets. */
+  append(name: string, value: string): boolean {
+    const fits = this.#grow(name, value, undefined);
+    if (fits) this.text += lengthOf(name) + name + lengthOf(value) + value;
+    return fits;
   }
 
-  remove(): void {
+  delete(name: string): boolean {
+    const old = this.get(name);
+    if (old === undefined) return false;
     this.#splice("");
+    this.size -= 1;
+    this.bytes -= name.length + old.length;
+    return true;
   }
 
   /** In a sorted set, how many members sort before this score and name. */
@@ -81,6 +92,17 @@ export class PackedMembers {
     const members: CollectionMember[] = [];
     for (this.#rewind(); this.#next(); ) members.push(this.at(this.#rank));
     return members;
+  }
+
+  /** Counts a member that replaces `old`, unless that would exceed a limit. */
+  #grow(name: string, value: string, old: string | undefined): boolean {
+    const size = this.size + (old === undefined ? 1 : 0);
+    const bytes = this.bytes + value.length + (old === undefined ? name.length : -old.length);
+    const isLong = name.length > INLINE_LENGTH;
+    if (isLong || size > PACKED_MAX.members || bytes > PACKED_MAX.bytes) return false;
+    this.size = size;
+    this.bytes = bytes;
+    return true;
   }
 
   #isBefore(position: string): boolean {

@@ -1,6 +1,8 @@
 /** Commands that move, copy or measure a key of any type. */
+import { hasIds } from "../../base/collection-types.ts";
 import { utf8Length } from "../../base/utf8.ts";
 import { Collection } from "../../engine/types/collection.ts";
+import { Stream } from "../../engine/types/streams.ts";
 import type { Item, View } from "../../engine/view.ts";
 import { bodyLength } from "../../entries/body.ts";
 import { memoryOfMembers } from "../../entries/collections/metadata.ts";
@@ -66,7 +68,7 @@ function copy(args: Args, session: Session, view: View): Reply {
     const members = new Collection(view, from, item.type).slice();
     // The copy starts from the same metadata and TTL, and then gets its own ID.
     view.put(to, item, item.expiresAtMs);
-    new Collection(view, to, item.type).replace(members);
+    new (hasIds(item.type) ? Stream : Collection)(view, to, item.type).replace(members);
   } else view.put(to, item, item.expiresAtMs);
   return integer(1);
 }

@@ -92,7 +92,7 @@ function pop(args: Args, session: Session, view: View): Reply {
   const members = randomMembers(set, count);
   const names = members.map(nameOf);
   if (names.length === set.length) set.replace([]);
-  else for (const member of members) set.remove(member);
+  else for (const member of members) set.delete(member.name, member);
   return args.length === 3 ? setOf(names, session) : bulkOrNil(names[0], session);
 }
 

@@ -1,0 +1,96 @@
+/** The members of a collection as one entry each. Collection writes the metadata. */
+
+import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import {
+  type CollectionMember,
+  isGroupRecord,
+  isNamedByKey,
+  isScored,
+  type MemberOutline,
+  memberKey,
+  memberOf,
+  prefixOf,
+  sortKeyOf,
+  storedValue,
+  valueLengthOf,
+} from "../../entries/collections/member-entry.ts";
+import { MEMBER_BYTES } from "../../entries/collections/metadata.ts";
+import type { View } from "../view.ts";
+
+export class SeparateMembers {
+  size: number;
+  bytes: number;
+  readonly #view: View;
+  readonly #id: string;
+  readonly #prefix: string;
+
+  constructor(view: View, id: string, size = 0, bytes = 0) {
+    this.size = size;
+    this.bytes = bytes;
+    this.#view = view;
+    this.#id = id;
+    this.#prefix = prefixOf(id);
+  }
+
+  get order() {
+    return this.#view.orderOf(this.#prefix);
+  }
+
+  get(name: string): string | undefined {
+    return this.read(memberKey(this.#prefix, name))?.value;
+  }
+
+  read(key: string): CollectionMember | undefined {
+    const stored = this.#view.getMember(key);
+    const member = stored === undefined ? undefined : memberOf(key, stored);
+    this.#view.countRead(this.#id, member);
+    return member;
+  }
+
+  /** The value is left out if the key says enough. */
+  outline(name: string, key = memberKey(this.#prefix, name)): MemberOutline | undefined {
+    if (!isNamedByKey(key)) return this.read(key);
+    const { value, valueBytes } = this.#view.outlineMember(key) ?? {};
+    const member = value === undefined ? undefined : { name, value, valueBytes };
+    this.#view.countRead(this.#id, member);
+    return member;
+  }
+
+  set(name: string, value: string): boolean {
+    const key = memberKey(this.#prefix, name);
+    const old = this.outline(name, key);
+    if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
+    const member = { name, value };
+    this.#view.putMember(key, storedValue(this.#prefix, member));
+    this.#record(key, member, member);
+    if (old === undefined && isGroupRecord(key)) this.bytes += MEMBER_BYTES;
+    else if (old === undefined) this.size += 1;
+    this.bytes += value.length + (old === undefined ? name.length : -valueLengthOf(old));
+    return old === undefined;
+  }
+
+  delete(name: string, known?: MemberOutline): boolean {
+    const key = memberKey(this.#prefix, name);
+    const old = known ?? this.outline(name, key);
+    if (old === undefined) return false;
+    this.#view.putMember(key, undefined);
+    this.#record(key, old, undefined);
+    if (isGroupRecord(key)) this.bytes -= MEMBER_BYTES;
+    else this.size = this.size > 1 ? this.size - 1 : this.order.size;
+    this.bytes = Math.max(0, this.bytes - name.length - valueLengthOf(old));
+    return true;
+  }
+
+  rank(position: string): number {
+    return this.order.rank(this.#prefix + position);
+  }
+
+  at(rank: number, values: boolean): CollectionMember {
+    return this.order.at(rank, values);
+  }
+
+  #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {
+    const prefix = isGroupRecord(key) ? this.#prefix + GROUP_MARK : this.#prefix;
+    this.#view.pending.record(prefix, { key, sortKey: sortKeyOf(key, place), member });
+  }
+}
