@@ -28,14 +28,6 @@ export const TOUCHED_BYTES_MAX = 80 * MIB;
 /** The same limit for every other transaction, which blocks the node while it is evaluated. */
 export const BATCH_TOUCHED_BYTES_MAX = 128 * MIB;
 
-/** How much one request may read for its reply on a node with these settings, in whole MiB. */
-export function replyBytesOf(settings: { maxMemoryBytes?: number; maxValueBytes: number }): number {
-  const { maxMemoryBytes = Number.POSITIVE_INFINITY, maxValueBytes } = settings;
-  // An overwrite that returns the old value touches two of the largest values.
-  const bytes = Math.max(maxMemoryBytes / 16, 16 * MIB, 2 * maxValueBytes);
-  return Math.ceil(bytes / MIB) * MIB;
-}
-
 export function touchesTooMuch(bytesMax: number, bytes: number): KvError {
   const limit = `${Math.floor(bytesMax / MIB)} MiB`;
   return refusal(

@@ -4,10 +4,12 @@
  * Decisions rest on an estimate from the live entries, never on resident memory. That falls long
  * after a delete, so a full node would stay full, and it would make the simulator nondeterministic.
  */
+
 import type { Eviction, Evictor, MemoryStatus } from "../api/memory.ts";
 import { roundBytes } from "../base/bytes.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
+import { workBytesOf } from "../memory/shares.ts";
 
 const MIB = 1024 ** 2;
 /** The runtime, the code and the buffers of a busy process without data. */
@@ -20,8 +22,6 @@ const SLACK = { share: 0.2, bytesMax: 32 * MIB };
 const MARGIN_SHARE = 1 / 16;
 /** The overdraft ends at this multiple of the limit. The rest up to 1.25 is left for requests. */
 const OVERDRAFT_FACTOR = 1.1;
-/** What a request may use beyond the free memory, so that a full node can be emptied. */
-const WORK = { share: 1 / 8, bytesMin: 64 * MIB };
 /** Limits this close count as equal, because the defaults of similar machines differ a little. */
 const SIMILAR_SHARE = 1 / 20;
 
@@ -102,8 +102,7 @@ export class Memory {
 
   /** The memory that one request may use while it runs. */
   get workBytesMax(): number {
-    const freeBytes = Math.max(0, this.limitBytes - this.usedBytes);
-    return Math.max(WORK.bytesMin, freeBytes + WORK.share * this.limitBytes);
+    return workBytesOf(this.limitBytes, Math.max(0, this.limitBytes - this.usedBytes));
   }
 
   get status(): MemoryStatus {

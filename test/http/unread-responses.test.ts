@@ -61,7 +61,7 @@ test.each(["resume", "destroy"] as const)(
 function createMemory() {
   const clock = new VirtualClock();
   const connections = { isUnderWay: () => true, shortenTimeout: mock(), disableTimeout: mock() };
-  const limits = { maxMemoryBytes: 256 * MIB, maxValueBytes: MIB, connections };
+  const limits = { maxMemoryBytes: 256 * MIB, maxValueBytes: MIB, pendingBytes: MIB, connections };
   return { clock, connections, memory: new ResponseMemory(limits, clock) };
 }
 

@@ -4,7 +4,6 @@ import type { DatabaseList } from "../../api/answers.ts";
 import { databaseService } from "../../api/database-service.ts";
 import { list, object, optional, whole } from "../../api/schema.ts";
 import type { KeyService, ListPage } from "../../api/service.ts";
-import { replyBytesOf } from "../../api/transaction.ts";
 import {
   EMPTY_KEY,
   fromKeyCursor,
@@ -23,6 +22,7 @@ import type { ReadEntry } from "../../entries/reading.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
+import { sharesOf } from "../../memory/shares.ts";
 import { systemClock } from "../../scheduling/system-clock.ts";
 import { scopeService } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
@@ -48,7 +48,7 @@ import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
 const PAGE_TEXT = { max: 8 * 1024 * 1024, min: 256 * 1024 };
 
 export function listKeys(parts: HttpParts) {
-  const replyBytes = replyBytesOf(parts);
+  const replyBytes = sharesOf(parts).replies;
   return route("GET /kv", LIST_DOC, async (request, query) => {
     const { service } = rangesFor(request, parts);
     const isBase64 = usesBase64(query);

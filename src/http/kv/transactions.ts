@@ -5,12 +5,12 @@ import type { Writes } from "../../api/service.ts";
 import {
   BATCH_BYTES_MAX,
   BATCH_TOUCHED_BYTES_MAX,
-  replyBytesOf,
   type TransactionAnswer,
 } from "../../api/transaction.ts";
 import { KvError } from "../../base/errors.ts";
 import { invariant } from "../../base/invariant.ts";
 import { storedJson } from "../../entries/value.ts";
+import { sharesOf } from "../../memory/shares.ts";
 import { countWrites, type HttpParts, keysFor, partsFor } from "../parts.ts";
 import { batchLimits, readBatch, wholeNumber } from "../request/batch-body.ts";
 import {
@@ -135,7 +135,7 @@ export function transactions(parts: HttpParts) {
  */
 function withRoomForResults(request: Request, parts: HttpParts, bodyBytes: number): Writes {
   const { service } = keysFor(request, parts, databaseIn(request.url));
-  const mostBytes = Math.min(replyBytesOf(parts) + BATCH_BYTES_MAX, BATCH_TOUCHED_BYTES_MAX);
+  const mostBytes = Math.min(sharesOf(parts).replies + BATCH_BYTES_MAX, BATCH_TOUCHED_BYTES_MAX);
   const writes: Writes = {
     async execute(transaction, timing) {
       let bytesMax = bodyBytes + SMALL_RESPONSE_BYTES;

@@ -3,8 +3,8 @@
  * A request gets room while the total is below the budget, so at most one response exceeds it.
  */
 
-import { replyBytesOf } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
+import { type ShareSettings, sharesOf } from "../../memory/shares.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { systemClock } from "../../scheduling/system-clock.ts";
 import { errorAnswer, heldBytesOf, READS, STREAMED } from "./answers.ts";
@@ -19,9 +19,7 @@ const STREAM_CHUNKS = 3;
 
 type Handle = (request: Request) => Response | Promise<Response>;
 
-interface Options {
-  readonly maxMemoryBytes?: number;
-  readonly maxValueBytes: number;
+interface Options extends ShareSettings {
   readonly connections?: {
     isUnderWay(request: Request): boolean;
     shortenTimeout(request: Request): void;
@@ -52,7 +50,7 @@ export class ResponseMemory {
   #isPolling = false;
 
   constructor(options: Options, clock: ProcessClock = systemClock) {
-    this.#budgetBytes = replyBytesOf(options);
+    this.#budgetBytes = sharesOf(options).replies;
     this.#streamBytes = Math.min(STREAM_CHUNKS * options.maxValueBytes, this.#budgetBytes / 4);
     this.#connections = options.connections;
     this.#clock = clock;

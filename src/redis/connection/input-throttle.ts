@@ -2,11 +2,13 @@
  * Pauses reading from a connection while enough of its input is buffered. Many libraries send a
  * whole pipeline before they read any reply, so those may buffer more, up to a shared budget.
  */
+
 import type { Socket } from "bun";
+import { sharesOf } from "../../memory/shares.ts";
 import { systemClock } from "../../scheduling/system-clock.ts";
 import type { Parser } from "../resp/parser.ts";
 import type { Client } from "../session/client.ts";
-import { backlogBudgetOf, type Receiver } from "../session/input-memory.ts";
+import type { Receiver } from "../session/input-memory.ts";
 import { Overflow } from "./overflow.ts";
 
 /** This much input may always be buffered. */
@@ -70,7 +72,7 @@ export class InputThrottle implements Receiver {
     this.#hold(waitingBytes - backlogBytes + takenBytes, backlogBytes);
     // A paused socket would not report that a waiting client has disconnected.
     const isHeldUp = isBlocked || client.unblock !== undefined || client.controls.origin.isReading;
-    const hasBudget = server.counts.backlogBytes < backlogBudgetOf(server);
+    const hasBudget = server.counts.backlogBytes < sharesOf(server).input;
     const mayBorrow = isHeldUp && client.admitted && hasBudget;
     const refusesAll = this.overflow !== undefined;
     const pauses = backlogBytes > 0 && !mayBorrow && (isBusy || !refusesAll);

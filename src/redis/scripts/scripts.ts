@@ -1,22 +1,21 @@
 /** A node's scripts and its Lua state, which all its connections and partitions share. */
 
 import type { Peers } from "../../api/peers.ts";
-import { replyBytesOf, TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
+import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { formatBytes } from "../../base/bytes.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
+import { type ShareSettings, sharesOf } from "../../memory/shares.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Scheduler } from "../../scheduling/scheduler.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { ScriptCache } from "./cache.ts";
 
-export interface ScriptsParts {
+export interface ScriptsParts extends ShareSettings {
   readonly scriptTimeoutMs: number;
   readonly scriptMemoryBytes: number;
-  readonly maxMemoryBytes: number;
-  readonly maxValueBytes: number;
   readonly peers: Peers;
   readonly clock: ProcessClock;
   readonly logger: Logger;
@@ -35,7 +34,7 @@ export class Scripts {
     this.lua = new Lua({ memoryBytes: parts.scriptMemoryBytes });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
     this.scheduler = parts.clock.scheduler;
-    this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, replyBytesOf(parts));
+    this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, sharesOf(parts).replies);
   }
 
   /** Returns the error reply if the script does not compile. */

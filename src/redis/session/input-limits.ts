@@ -1,8 +1,9 @@
 /** The limits on the size of a command or MULTI, which is held in memory and applied whole. */
+
 import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
+import { sharesOf } from "../../memory/shares.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { type Client, notAdmitted, type Server } from "./client.ts";
-import { backlogBudgetOf } from "./input-memory.ts";
 
 const MIB = 1024 * 1024;
 /** The maximum allows a MULTI of a million commands such as `HSET key field value`. */
@@ -33,7 +34,7 @@ export function refuseSize(client: Client, bytes: number, args: number): ReplyEr
 function hasRoom(server: Server, ownBytes: number): boolean {
   const { counts, pendingBytes, clients } = server;
   // A paused connection keeps its last read, and does not notice that its client has left.
-  if (counts.backlogBytes > 2 * backlogBudgetOf(server)) return false;
+  if (counts.backlogBytes > 2 * sharesOf(server).input) return false;
   const excessBytes = counts.heldBytes - pendingBytes;
   if (excessBytes <= ownBytes) return true;
   // One very large transaction does not count, or no other client could send a large command.

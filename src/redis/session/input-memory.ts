@@ -7,13 +7,6 @@ import { systemClock } from "../../scheduling/system-clock.ts";
 
 /** Reservations end when none is released for this long, so a stalled client blocks nobody. */
 const STUCK_MS = 2_000;
-/** The share of MAX_MEMORY for the input of all clients that do not read their replies yet. */
-const BACKLOG = { share: 1 / 16, bytesMax: 512 * 1024 * 1024 };
-
-export function backlogBudgetOf(limits: { maxMemoryBytes: number; pendingBytes: number }): number {
-  const bytes = Math.min(BACKLOG.bytesMax, BACKLOG.share * limits.maxMemoryBytes);
-  return Math.max(bytes, limits.pendingBytes / 2);
-}
 
 export interface Receiver {
   /** Set by InputMemory. */

@@ -4,8 +4,9 @@
  * a reservation, and runs again. It keeps the reservation until its reply has been sent.
  */
 
-import { replyBytesOf, TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
+import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
+import { sharesOf } from "../../memory/shares.ts";
 import { type Account, claimOf, type Wait } from "../../scheduling/scheduler.ts";
 import { systemClock } from "../../scheduling/system-clock.ts";
 import type { RedisParts } from "./parts.ts";
@@ -40,7 +41,7 @@ export class ReplyMemory {
 
   constructor(parts: RedisParts, clients: { readonly size: number }) {
     this.#clients = clients;
-    this.#budgetBytes = replyBytesOf(parts);
+    this.#budgetBytes = sharesOf(parts).replies;
     this.reservationBytes = Math.min(TOUCHED_BYTES_MAX, this.#budgetBytes);
   }
 

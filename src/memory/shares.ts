@@ -1,0 +1,27 @@
+/** How much memory requests may hold besides the data. See DESIGN.md. */
+
+const MIB = 1024 ** 2;
+
+export interface ShareSettings {
+  /** Unlimited by default. */
+  readonly maxMemoryBytes?: number | undefined;
+  readonly maxValueBytes: number;
+  /** By default a sixteenth of MAX_MEMORY, and at most 64 MiB. */
+  readonly pendingBytes: number;
+}
+
+/** The shares in bytes. */
+export function sharesOf(settings: ShareSettings) {
+  const { maxMemoryBytes = Number.POSITIVE_INFINITY, maxValueBytes, pendingBytes } = settings;
+  const sixteenth = maxMemoryBytes / 16;
+  return {
+    input: Math.max(Math.min(sixteenth, 512 * MIB), pendingBytes / 2),
+    // An overwrite that returns the old value touches two of the largest values.
+    replies: MIB * Math.ceil(Math.max(sixteenth, 16 * MIB, 2 * maxValueBytes) / MIB),
+  };
+}
+
+/** What the one request that is running may use. Even a full node needs some to be emptied. */
+export function workBytesOf(maxMemoryBytes: number, freeBytes: number): number {
+  return Math.max(64 * MIB, freeBytes + maxMemoryBytes / 8);
+}
