@@ -16,7 +16,7 @@ import type { Waiters } from "./blocking/waiters.ts";
 import type { ByKey } from "./by-key.ts";
 import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
-import type { KeyEvents } from "./key-events.ts";
+import type { KeyEvents, RequestEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { checkOldFeatures, checkOldKeys, isUpgradeFirst } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
@@ -121,8 +121,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    * it turned out to need other keys, for which it must wait. That evaluation has no effect.
    */
   add(request: Request): boolean {
-    const view = this.#newView();
-    view.events = this.#parts.events.begin();
+    const view = this.#newView(request.isSilent ? undefined : this.#parts.events.begin());
     const { expensive } = request;
     const startedAtMs = expensive ? this.#leader.monotonicMs() : 0;
     let error: KvError | undefined;
@@ -161,10 +160,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (levelPending && isUpgradeFirst(error)) throw levelPending;
   }
 
-  #newView(): View {
+  #newView(events?: RequestEvents): View {
     // An earlier evaluation may have left changes without joining the batch.
     this.#pending?.endRequest(false);
-    return new View(this.#leader, this.#parts.interpreter, this);
+    return new View(this.#leader, this.#parts.interpreter, this, events);
   }
 
   #refuse(request: Request, error: KvError): void {
@@ -190,9 +189,9 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     }
     request.timing?.startQuorum(this.#leader);
     this.#participants.push({ request, wrote, error });
-    const { writtenBytes, membersRead } = view.work;
+    const { touchedBytes, writtenBytes, membersRead } = view.work;
     const bytes =
-      Math.max(view.touchedBytes, writtenBytes) +
+      Math.max(touchedBytes, writtenBytes) +
       READ_BYTES * membersRead +
       KEY_BYTES * (view.writes.items.length || 1);
     const isLast = request.versioned && INJECTED_BUG !== "version-shared";

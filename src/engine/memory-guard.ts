@@ -90,11 +90,12 @@ export class MemoryGuard {
     return dataBytes + recordBytes > freeBytes;
   }
 
-  #hasRoom({ addsFirst, removedPacked, writes }: View, { dataBytes }: Growth): boolean {
+  #hasRoom({ work, writes }: View, { dataBytes }: Growth): boolean {
     const { memory } = this.#leader;
     const { creditBytes } = this.#receipts;
     if (memory.fits(-creditBytes, 0)) return true;
-    const hasRemoved = removedPacked || writes.items.some(({ value }) => value === undefined);
+    const { addsFirst, hasRemovedPacked } = work.removals;
+    const hasRemoved = hasRemovedPacked || writes.items.some(({ value }) => value === undefined);
     const share = hasRemoved ? 1 : UNEARNED_SHARE;
     return !addsFirst && memory.fits(dataBytes - creditBytes, share);
   }

@@ -31,6 +31,8 @@ export interface Request {
   readonly mayJoin: boolean;
   /** Whether its client learns versions, so that no later request may share its batch. */
   readonly versioned: boolean;
+  /** Whether it sends no keyspace events. */
+  readonly isSilent?: boolean;
   /** Whether release 0.1 could store what it writes. */
   isPlain(): boolean;
   /** Runs it against the view. Throws a refusal if it must not be applied. */

@@ -87,7 +87,7 @@ export function putSlot(key: string, record: SlotRecord, view: View, leader: Pro
   const expiresAtMs = 1_000 * seconds + REMEMBERED_MS;
   // It is no key of the client, so it does not count toward the limits of the request.
   view.writes.set({ key, value, type: "bytes", expiresAtMs, clientVersion: undefined });
-  view.touchedBytes += value.length;
+  view.work.touched(value.length);
 }
 
 /** Its code is one that the router does not retry. */

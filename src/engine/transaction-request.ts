@@ -134,8 +134,7 @@ export class TransactionRequest implements Request {
       return;
     }
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
-    if (bytesMax !== undefined) view.touchedBytesMax = bytesMax;
-    if (this.#transaction.silent) view.events = undefined;
+    if (bytesMax !== undefined) view.work.limitTouched(bytesMax);
     const results = runOperations(operations, view);
     const collection = valuesOnly && results.find(({ type }) => isCollection(type));
     if (collection) throw wrongType(collection.key);
@@ -154,6 +153,10 @@ export class TransactionRequest implements Request {
     if (!this.isInDoubt || error.details.recorded) return error;
     if (INJECTED_BUG !== "failure-unrecorded") this.#record(encodeError(error), view);
     return asRecorded(error);
+  }
+
+  get isSilent(): boolean {
+    return this.#transaction.silent === true;
   }
 
   get isInDoubt(): boolean {

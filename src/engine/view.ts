@@ -7,7 +7,6 @@
 import { checkWritable } from "../api/keys.ts";
 import type { Operation, RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
-import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import { madeProgress } from "../base/progress.ts";
 import { type TextBytes, utf8Length } from "../base/utf8.ts";
@@ -89,6 +88,8 @@ const DISCOVERED_KEPT = 1_000;
 export class View {
   readonly interpreter: Interpreter;
   readonly work: Work;
+  /** Undefined while keyspace notifications are off. */
+  readonly events: RequestEvents | undefined;
   readonly #source: ReadSource;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
@@ -97,33 +98,20 @@ export class View {
   #read: ByKey<Entry> | undefined;
   #drafts: Map<string, Draft> | undefined;
   #clockMs: number | undefined;
-  /** The bytes of the values that were read or written, which is a measure of the work done. */
-  touchedBytes = 0;
-  touchedBytesMax = BATCH_TOUCHED_BYTES_MAX;
-  /** How long its scripts have run. */
-  scriptMs = 0;
-  /** The keys that its scripts used without declaring them. They may be uncommitted. */
-  discovered: Set<string> | undefined;
-  /** Collections under these keys appear not to exist. */
-  hidden: ReadonlySet<string> | undefined;
-  /** How many digits of decimal numbers were added. */
-  addedDigits = 0;
-  /** How many of the following operations are skipped. */
-  skipped = 0;
-  /** Set while a command or script runs that has started with a removal; see MemoryGuard. */
-  isRemoving = false;
-  /** Whether a value was stored while `isRemoving` was not set. */
-  addsFirst = false;
-  /** Whether a member was removed without leaving a tombstone among the writes. */
-  removedPacked = false;
-  /** Undefined while keyspace notifications are off. */
-  events: RequestEvents | undefined;
+  #discovered: Set<string> | undefined;
+  #hidden: ReadonlySet<string> | undefined;
 
-  constructor(source: ReadSource, interpreter = NO_INTERPRETER, batch = noBatch()) {
+  constructor(
+    source: ReadSource,
+    interpreter = NO_INTERPRETER,
+    batch = noBatch(),
+    events?: RequestEvents,
+  ) {
     this.#batch = batch;
     this.#source = source;
     this.work = new Work(source);
     this.interpreter = interpreter;
+    this.events = events;
     this.#earlier = batch.writes;
   }
 
@@ -156,12 +144,26 @@ export class View {
     return this.live(this.outline(key)) !== undefined;
   }
 
+  /** The keys that its scripts used without declaring them. They may be uncommitted. */
+  get discovered(): ReadonlySet<string> | undefined {
+    return this.#discovered;
+  }
+
   /** Must be called before a key is used that the request did not declare. */
   discover(key: string): void {
-    this.discovered ??= new Set();
-    if (this.discovered.size < DISCOVERED_KEPT || !this.#batch.isFree?.(key)) {
-      this.discovered.add(key);
+    this.#discovered ??= new Set();
+    if (this.#discovered.size < DISCOVERED_KEPT || !this.#batch.isFree?.(key)) {
+      this.#discovered.add(key);
     }
+  }
+
+  /** Makes the collections under these keys appear not to exist. */
+  hide(keys: readonly string[]): void {
+    this.#hidden = new Set(keys);
+  }
+
+  hides(key: string): boolean {
+    return this.#hidden?.has(key) === true;
   }
 
   /**
@@ -194,7 +196,7 @@ export class View {
    * metadata may be empty, because decoding thousands of large ones would block the node.
    */
   outline(key: string): Outline | undefined {
-    if (this.hidden?.has(key)) return undefined;
+    if (this.hides(key)) return undefined;
     return this.written(key) ?? this.#asRead(this.#source.replica.outline(key));
   }
 
@@ -203,7 +205,7 @@ export class View {
     if (item.valueBytes === undefined) return bytesOf(item);
     const plain = plainBytesIn(this.#source.replica.peek(item.key) as BodyBytes);
     if (plain !== undefined) return plain;
-    this.touchedBytes += item.valueBytes;
+    this.work.touched(item.valueBytes);
     return bytesOf(this.get(item.key) ?? {});
   }
 
@@ -213,7 +215,7 @@ export class View {
     if (drafted !== undefined) return drafted;
     const item = this.live(this.outline(key));
     if (isCollection(item?.type)) throw wrongType(key);
-    this.checkTouched();
+    this.work.checkTouched();
     return item && this.bytesOf(item);
   }
 
@@ -222,7 +224,7 @@ export class View {
    * change the returned bytes until the key is used again.
    */
   edit(key: string, least = 0): TextBytes {
-    this.addsFirst ||= !this.isRemoving;
+    this.work.stored();
     const earlier = this.#drafts?.get(key);
     const drafted = earlier?.bytes(least);
     if (drafted !== undefined) {
@@ -231,8 +233,8 @@ export class View {
     }
     const old = this.string(key) ?? "";
     const length = Math.max(least, old.length);
-    this.touchedBytes += length;
-    this.checkTouched();
+    this.work.touched(length);
+    this.work.checkTouched();
     const { expiresAtMs } = earlier?.write ?? this.live(this.outline(key)) ?? {};
     const draft = createDraft(key, old, length, expiresAtMs);
     this.work.wrote("keys", this.#write(draft.write), key.length + length);
@@ -258,20 +260,14 @@ export class View {
     const item = { key, value, type, expiresAtMs, clientVersion };
     this.work.wrote("keys", this.#write(item), key.length + value.length);
     this.touch(item);
-    this.addsFirst ||= !this.isRemoving;
+    this.work.stored();
     return item;
   }
 
   /** Counts a value that was read or written. */
   touch({ value, type }: PresentValue): void {
     const isMeasured = type === undefined && value.length > MEASURED_ABOVE;
-    this.touchedBytes += isMeasured ? utf8Length(value) : value.length;
-  }
-
-  /** Throws `too_large` if the request has read and written too much. */
-  checkTouched(): void {
-    const { touchedBytes, touchedBytesMax } = this;
-    if (touchedBytes > touchedBytesMax) throw touchesTooMuch(touchedBytesMax, touchedBytes);
+    this.work.touched(isMeasured ? utf8Length(value) : value.length);
   }
 
   delete(key: string): void {
@@ -328,15 +324,15 @@ export class View {
   putMember(key: string, value: string | undefined): void {
     const write: Write = value === undefined ? { key, value } : { key, value, type: "bytes" };
     this.work.wrote("members", this.#write(write), key.length + (value?.length ?? 0));
-    this.addsFirst ||= value !== undefined && !this.isRemoving;
+    if (value !== undefined) this.work.stored();
   }
 
   /** Counts the change of a member that has no entry of its own. */
   countPacked(id: string, name: string, value: string | undefined): void {
     this.work.readMember(id, name);
     this.work.writtenBytes += name.length + (value?.length ?? 0);
-    this.addsFirst ||= value !== undefined && !this.isRemoving;
-    this.removedPacked ||= value === undefined;
+    if (value === undefined) this.work.removedPacked();
+    else this.work.stored();
   }
 
   /** Unlike `put`, it counts only once, because it is repeated for each member. */
@@ -347,15 +343,14 @@ export class View {
   /** Counts a lookup in the collection with this ID. */
   countRead(id: string, member: CollectionMember | undefined): void {
     this.work.readMember(id, member?.name);
-    if (member !== undefined) this.touchedBytes += member.name.length + member.value.length;
-    this.checkTouched();
+    if (member !== undefined) this.work.touched(member.name.length + member.value.length);
+    this.work.checkTouched();
   }
 
-  /** Called after each command of a script, which keeps what it needs in Lua's own memory. */
-  forgetReads(): void {
-    this.touchedBytes = 0;
-    this.work.membersHeld = 0;
+  /** Runs a command of a script, which keeps what it needs in Lua's own memory. */
+  forScript<Result>(command: () => Result, bytesMax: number): Result {
     this.#read = undefined;
+    return this.work.unheld(command, bytesMax);
   }
 
   /** The expiry time for this TTL; undefined for none. With a TTL of 0, it has passed. */

@@ -3,6 +3,7 @@
  * its node does nothing else meanwhile, and holds all of its writes in memory and in one frame.
  */
 import type { ReadSource } from "../api/proposer.ts";
+import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../api/transaction.ts";
 import { roundBytes } from "../base/bytes.ts";
 import { type KvError, refusal } from "../base/errors.ts";
 import { madeProgress, STEP_BYTES } from "../base/progress.ts";
@@ -35,6 +36,19 @@ const FRAMING_BYTES = 24;
 const MEMORY = { perRead: 160, perMember: 1_024, perKey: 640, perWrittenByte: 3 };
 /** Memory is checked after this many steps. */
 const STEPS = 256;
+/** Limits the digits that one request adds. `1e4000` is short to send but long to add. */
+const DECIMAL_DIGITS_MAX = 1_000_000;
+
+/** What the scripts of a request have found and earned; see redis/interpreter/allowance.ts. */
+export class ScriptTally {
+  /** The distinct keys and members, after the first few steps. */
+  keys = 0;
+  members = 0;
+  /** How long they have run, beyond the time that they were granted. */
+  spentMs = 0;
+  earnedMs = 0;
+  grantedMs = 0;
+}
 
 export class Work {
   /** The size of the keys and values that were written, however often they were replaced. */
@@ -42,14 +56,20 @@ export class Work {
   membersRead = 0;
   /** How many of those the current command may still hold. */
   membersHeld = 0;
-  /** Set by a script. Only distinct keys and members count then, after the first few steps. */
-  found: { keys: number; members: number } | undefined;
   readonly #source: ReadSource;
   #membersWritten = 0;
   #keysWritten = 0;
   #membersChanged = 0;
   #scannedBytes = 0;
+  #touchedBytes = 0;
+  #touchedBytesMax = BATCH_TOUCHED_BYTES_MAX;
+  #digits = 0;
+  /** Set while a command or script runs that has started with a removal. */
+  #isRemoving = false;
+  #addsFirst = false;
+  #hasRemovedPacked = false;
   #steps = 0;
+  #scripts: ScriptTally | undefined;
   #seen: SeenSet | undefined;
 
   constructor(source: ReadSource) {
@@ -58,6 +78,77 @@ export class Work {
 
   get mayBeLong(): boolean {
     return (this.#source.featureLevel ?? 2) >= 2;
+  }
+
+  /** Distinct keys and members are counted from the first call on. */
+  scriptTally(): ScriptTally {
+    this.#scripts ??= new ScriptTally();
+    return this.#scripts;
+  }
+
+  /** The bytes of the values that were read or written, which bound the size of the reply. */
+  get touchedBytes(): number {
+    return this.#touchedBytes;
+  }
+
+  touched(bytes: number): void {
+    this.#touchedBytes += bytes;
+  }
+
+  limitTouched(bytesMax: number): void {
+    this.#touchedBytesMax = bytesMax;
+  }
+
+  /** Throws `too_large` if the request has read and written too much. */
+  checkTouched(): void {
+    const bytesMax = this.#touchedBytesMax;
+    if (this.#touchedBytes > bytesMax) throw touchesTooMuch(bytesMax, this.#touchedBytes);
+  }
+
+  /** Runs a read whose values are no part of the reply, so that it has a limit of its own. */
+  unheld<Result>(read: () => Result, bytesMax = this.#touchedBytesMax): Result {
+    const touchedBytes = this.#touchedBytes;
+    const outerMax = this.#touchedBytesMax;
+    const { membersHeld } = this;
+    this.#touchedBytes = 0;
+    this.#touchedBytesMax = bytesMax;
+    try {
+      return read();
+    } finally {
+      this.#touchedBytes = touchedBytes;
+      this.#touchedBytesMax = outerMax;
+      this.membersHeld = membersHeld;
+    }
+  }
+
+  /** What the current command or script stores from now on may use the overdraft (MemoryGuard). */
+  startRemoval(): void {
+    this.#isRemoving = true;
+  }
+
+  endCommand(): void {
+    this.#isRemoving = false;
+    this.membersHeld = 0;
+  }
+
+  stored(): void {
+    this.#addsFirst ||= !this.#isRemoving;
+  }
+
+  /** Counts a removal that leaves no tombstone among the writes. */
+  removedPacked(): void {
+    this.#hasRemovedPacked = true;
+  }
+
+  get removals() {
+    return { addsFirst: this.#addsFirst, hasRemovedPacked: this.#hasRemovedPacked };
+  }
+
+  addedDigits(count: number): void {
+    this.#digits += count;
+    if (this.#digits <= DECIMAL_DIGITS_MAX) return;
+    const size = `${this.#digits} digits, and the limit is ${DECIMAL_DIGITS_MAX}`;
+    throw refusal("too_large", `These numbers have at least ${size}; add fewer at once.`);
   }
 
   /** Throws `too_large` unless this many further members may be read and held. */
@@ -134,12 +225,12 @@ export class Work {
   #step(): boolean {
     madeProgress();
     if (++this.#steps % STEPS === 0) this.checkMemory();
-    return this.#steps > 8 * STEPS && this.found !== undefined;
+    return this.#steps > 8 * STEPS && this.#scripts !== undefined;
   }
 
   #see(what: "members" | "keys", id: string, name: string | number): void {
     this.#seen ??= SeenSet.take();
-    if (this.#seen.add(id, name) && this.found) this.found[what] += 1;
+    if (this.#seen.add(id, name)) this.scriptTally()[what] += 1;
   }
 }
 

@@ -97,7 +97,7 @@ export class WaitRequest implements Request, Waiting {
 
   evaluate(view: View): void {
     if (this.#state === "ended") return;
-    view.touchedBytesMax = TOUCHED_BYTES_MAX;
+    view.work.limitTouched(TOUCHED_BYTES_MAX);
     try {
       this.#evaluate(view);
     } catch (error) {
@@ -179,13 +179,13 @@ export class WaitRequest implements Request, Waiting {
   #try(view: View): string | undefined {
     const { call, awaited, type, attempt } = this.wait;
     if (this.readyKey !== undefined) {
-      if (awaited.length > 1) view.hidden = new Set(awaited.filter((key) => key !== this.readyKey));
+      if (awaited.length > 1) view.hide(awaited.filter((key) => key !== this.readyKey));
     } else if (attempt?.resumes && !readsGroup(this.wait)) {
-      view.hidden = new Set(awaited.filter((key) => view.live(view.outline(key))?.type !== type));
+      view.hide(awaited.filter((key) => view.live(view.outline(key))?.type !== type));
     }
     const { reply, isNil, group } = view.interpreter.run(call, view);
     this.group = group;
-    view.touchedBytes += reply.length;
+    view.work.touched(reply.length);
     return isNil ? undefined : reply;
   }
 

@@ -52,16 +52,17 @@ const SCRIPT = optional<CalledScript>({
 export const CALL_HANDLERS: Handlers<RedisCall> = {
   call: {
     run(call, view) {
-      const touchedBefore = view.touchedBytes;
+      const { work } = view;
+      const touchedBefore = work.touchedBytes;
       const { reply, messages } = view.interpreter.run(call, view);
-      view.work.membersHeld = 0;
+      work.endCommand();
       // The key tells the caller which partition has the write.
       const result = absent(call.key || (view.discovered?.values().next().value ?? ""));
       result.value = reply;
       result.type = "string";
       result.messages = messages;
       // Most replies consist of what the command has read, which is counted already.
-      view.touchedBytes = Math.max(view.touchedBytes, touchedBefore + reply.length);
+      work.touched(Math.max(0, touchedBefore + reply.length - work.touchedBytes));
       return result;
     },
     codec: {

@@ -12,9 +12,6 @@ import { failed, shown } from "../results.ts";
 import { type View, wrongType } from "../view.ts";
 import { type Handlers, KEY, TTL } from "./handler.ts";
 
-/** Limits the digits that one transaction adds. `1e4000` is short to send but long to add. */
-const DECIMAL_DIGITS_MAX = 1_000_000;
-
 /** An integer as Redis accepts it. */
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 const JSON_INTEGER = /^-?\d{1,19}$/;
@@ -89,12 +86,8 @@ export const COUNTER_HANDLERS: Handlers<CounterOperation> = {
 };
 
 export function decimalSum(current: string, by: string, view: View): { total: string } | Failure {
-  view.touchedBytes += current.length;
-  view.addedDigits += digitsOf(current) + digitsOf(by);
-  if (view.addedDigits > DECIMAL_DIGITS_MAX) {
-    const size = `${view.addedDigits} digits, and the limit is ${DECIMAL_DIGITS_MAX}`;
-    throw refusal("too_large", `These numbers have at least ${size}; add fewer at once.`);
-  }
+  view.work.touched(current.length);
+  view.work.addedDigits(digitsOf(current) + digitsOf(by));
   const total = addDecimals(current, by);
   if (total !== undefined) return { total };
   return isDecimal(current) && isDecimal(by) ? "overflow" : "no number";
@@ -107,7 +100,7 @@ export function sum(
   view: View,
 ): number | bigint | Failure {
   if (isCollection(item?.type)) return "wrong type";
-  view.touchedBytes += item?.value.length ?? 0;
+  view.work.touched(item?.value.length ?? 0);
   const current = item === undefined ? "0" : integerIn(item);
   if (current === undefined) return "no number";
   if (current.length <= EXACT_LENGTH_MAX && by.length <= EXACT_LENGTH_MAX) {

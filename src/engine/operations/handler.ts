@@ -15,6 +15,8 @@ export interface Handler<Own extends Operation> {
   isBlind?(operation: Own): boolean;
   /** Runs at the leader. Throws a refusal to abort the whole transaction. */
   run(operation: Own, view: View): DraftResult;
+  /** How many of the following operations are skipped after this result. */
+  skips?(operation: Own, result: DraftResult): number;
   /** Encodes the operation for forwarding, without its name. */
   readonly codec: Codec<Own>;
 }

@@ -19,7 +19,7 @@ export const INSPECT_HANDLERS: Handlers<Inspect> = {
       if (isCollection(item.type)) return result;
       result.value = factOf(inspect, item, () => view.bytesOf(item));
       result.type = "string";
-      view.touchedBytes += result.value.length;
+      view.work.touched(result.value.length);
       return result;
     },
     codec: fields({

@@ -52,12 +52,12 @@ export const KEY_HANDLERS: Handlers<KeyOperation> = {
   },
   test: {
     readOnly: true,
+    skips: ({ guards }, result) => (result.failed ? guards : 0),
     run(test, view) {
       const item = view.live(view.outline(test.key));
       if (item === undefined ? test.is === "absent" : passes(test, item, view.clockMs)) {
         return item === undefined ? absent(test.key) : described(item, view);
       }
-      view.skipped = test.guards;
       return failed(test.key, "skipped");
     },
     codec: fields({

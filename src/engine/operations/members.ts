@@ -111,12 +111,13 @@ function pageOf({ order, ...rows }: Rows, asked: PageRead, view: View) {
   const { length } = order;
   const start = Math.min(length, order.rank(asked.position) + asked.skip);
   const offset = reverse ? length - start : start;
-  const touchedMax = view.touchedBytes + PAGE_BYTES_MAX;
+  const { work } = view;
+  const touchedMax = work.touchedBytes + PAGE_BYTES_MAX;
   const members = [];
   let next: string | null = null;
   for (let step = 0; offset + step < length && next === null; step++) {
     const index = reverse ? start - step - 1 : start + step;
-    if (members.length < asked.limit && step < SEARCHED_MAX && view.touchedBytes < touchedMax) {
+    if (members.length < asked.limit && step < SEARCHED_MAX && work.touchedBytes < touchedMax) {
       const row = order.at(index);
       if (contains && !rows.textsOf(row).some((text) => text.includes(contains))) continue;
       members.push(browse ? { index, ...rows.toJson(row) } : rows.toJson(row));

@@ -9,10 +9,10 @@ import { type Handlers, KEY, TTL, VALUE } from "./handler.ts";
 export const STRING_HANDLERS: Handlers<StringOperation> = {
   get: {
     readOnly: true,
-    run({ key, guards = 0 }, view) {
+    skips: ({ guards = 0 }, { type }) => (isCollection(type) ? guards : 0),
+    run({ key }, view) {
       const item = view.get(key);
       if (item === undefined) return absent(key);
-      if (isCollection(item.type)) view.skipped = guards;
       view.touch(item);
       return shown(item, view);
     },

@@ -58,16 +58,20 @@ export function readsKey(operation: Operation): boolean {
 /** Applies the operations in order, and returns a result for each. */
 export function runOperations(operations: readonly Operation[], view: View): DraftResult[] {
   const results: DraftResult[] = [];
+  let skipped = 0;
   for (const operation of operations) {
     madeProgress();
-    if (view.skipped > 0) {
-      view.skipped -= 1;
+    if (skipped > 0) {
+      skipped -= 1;
       results.push(failed(operation.key, "skipped"));
       continue;
     }
-    results.push(handlerOf(operation.do).run(operation, view));
+    const handler = handlerOf(operation.do);
+    const result = handler.run(operation, view);
+    results.push(result);
+    skipped = handler.skips?.(operation, result) ?? 0;
     view.events?.ran(operation);
-    view.checkTouched();
+    view.work.checkTouched();
   }
   return results;
 }

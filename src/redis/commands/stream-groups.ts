@@ -138,7 +138,7 @@ function read(args: Args, session: Session, view: View): Reply {
   // All arguments are checked before anything is delivered. A key may be named twice.
   const groups = new Map<string, ConsumerGroup>();
   const sources = names.flatMap((name, at) => {
-    if (view.hidden?.has(toKey(name, session))) return [];
+    if (view.hides(toKey(name, session))) return [];
     const group =
       groups.get(name) ?? new ConsumerGroup(openStream(name, session, view), toName(reading.group));
     if (!group.exists) throw noKeyOrGroup(name, group.name, " in XREADGROUP with GROUP option");

@@ -65,19 +65,18 @@ function list(args: Args, session: Session, view: View): Reply {
   if (limit === undefined) throw syntaxError();
   const [count, start, end] = [toInteger(limit), toStart(first), toEnd(last)];
   const rows: Reply[] = [];
-  let { touchedBytes } = view;
-  for (const entry of open(args, session, view).pending(start, owner && toName(owner))) {
-    const { id, consumer, deliveredAtMs, deliveries } = entry;
-    if (rows.length >= count || compareIds(id, end.id) >= (end.isExclusive ? 0 : 1)) break;
+  const pending = open(args, session, view).pending(start, owner && toName(owner));
+  while (rows.length < count) {
+    // Only the rows count toward the reply, and not the entries that IDLE leaves out.
+    const entry = view.work.unheld(() => pending.next());
+    if (entry.done || compareIds(entry.value.id, end.id) >= (end.isExclusive ? 0 : 1)) break;
+    const { id, consumer, deliveredAtMs, deliveries } = entry.value;
     const idleMs = msSince(deliveredAtMs);
-    if (idleMs < idleMsMin) {
-      // It is no part of the reply, so it must not use up the room for that.
-      view.touchedBytes = touchedBytes;
-      view.work.membersHeld -= 1;
-      continue;
-    }
-    touchedBytes = view.touchedBytes;
-    rows.push(array([idBulk(id), echoed(consumer), integer(idleMs), integer(deliveries)]));
+    if (idleMs < idleMsMin) continue;
+    const row = array([idBulk(id), echoed(consumer), integer(idleMs), integer(deliveries)]);
+    rows.push(row);
+    view.work.touched(row.length);
+    view.work.checkTouched();
   }
   return array(rows);
 }

@@ -8,18 +8,17 @@ import type { View } from "../../engine/view.ts";
 const MS = { perMember: 0.02, perKey: 0.2, perWrite: 0.2 };
 const TOTAL_MS_MAX = 60_000;
 
-const granted = new WeakMap<View, { earnedMs: number; totalMs: number }>();
-
 /** Returns what was earned since the last call. `lateMs` is how long ago the deadline passed. */
 export function takeAllowanceMs(view: View, timeoutMs: number, lateMs: number): number {
   if (!view.work.mayBeLong) return 0;
-  const { keys = 0, members = 0 } = view.work.found ?? {};
+  const tally = view.work.scriptTally();
+  const { keys, members } = tally;
   const writes = view.writes.items.length;
-  const before = granted.get(view) ?? { earnedMs: 0, totalMs: 0 };
   const earnedMs = MS.perMember * members + MS.perKey * keys + MS.perWrite * writes;
   // A script can't save up more than it needs to go through all of its data once more.
   const savedMsMax = lateMs + timeoutMs + MS.perMember * (members + keys + writes);
-  const ms = Math.min(earnedMs - before.earnedMs, savedMsMax, TOTAL_MS_MAX - before.totalMs);
-  granted.set(view, { earnedMs, totalMs: before.totalMs + ms });
+  const ms = Math.min(earnedMs - tally.earnedMs, savedMsMax, TOTAL_MS_MAX - tally.grantedMs);
+  tally.earnedMs = earnedMs;
+  tally.grantedMs += ms;
   return ms;
 }

@@ -33,11 +33,7 @@ export function createInterpreter(parts: InterpreterParts): Interpreter {
       const { scheduler } = parts.server.scripts;
       if (spentMs > SLICE_MS) scheduler.ran(kindOf(operations), spentMs);
     },
-    run(call, view) {
-      const result = call.script ? runScript(call, view, parts) : evaluate(call, view, parts);
-      view.isRemoving = false;
-      return result;
-    },
+    run: (call, view) => (call.script ? runScript : evaluate)(call, view, parts),
   };
 }
 
@@ -55,7 +51,7 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
       const pinned = command.blocking?.pinned?.(args, session, view) ?? args;
       return { reply: JSON.stringify(pinned), messages: undefined };
     }
-    view.isRemoving = REMOVALS.has(command.typed);
+    if (REMOVALS.has(command.typed)) view.work.startRemoval();
     reply = command.evaluate(args, session, view);
     addEvents(command.typed, args, view);
     if (command.kind === "view" && isNil(reply)) group = command.blocking?.group?.(args);
@@ -72,13 +68,10 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   const script = find(call.script as CalledScript, scripts);
   const startedAtMs = performance.now();
   // The scripts of one MULTI share the budget, because nothing can run between them.
-  const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - view.scriptMs;
+  const tally = view.work.scriptTally();
+  const deadlineMs = startedAtMs + scripts.parts.scriptTimeoutMs - tally.spentMs;
   const host = new ScriptSession({ call, view, script, deadlineMs }, parts);
-  view.isRemoving = hasFlag(script.source, "allow-oom");
-  view.work.found ??= { keys: 0, members: 0 };
-  // Only the script's own reply waits for the client, so its commands may each read more.
-  const { touchedBytes, touchedBytesMax } = view;
-  view.touchedBytesMax = scripts.readBytesMax;
+  if (hasFlag(script.source, "allow-oom")) view.work.startRemoval();
   const keysEnd = 1 + Number(call.args[0]);
   const [keys, args] = [call.args.slice(1, keysEnd), call.args.slice(keysEnd)];
   try {
@@ -94,9 +87,7 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
       ? scripts.stopped(script, error.budget, host.allowanceMs)
       : error;
   } finally {
-    view.scriptMs += performance.now() - startedAtMs - host.allowanceMs;
-    view.touchedBytes = touchedBytes;
-    view.touchedBytesMax = touchedBytesMax;
+    tally.spentMs += performance.now() - startedAtMs - host.allowanceMs;
   }
 }
 

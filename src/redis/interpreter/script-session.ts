@@ -70,12 +70,14 @@ export class ScriptSession implements InScript, ScriptHost {
     this.protocol = protocol;
     let reply: Reply;
     try {
-      reply = this.#execute(this.#admit(args), args);
+      const command = this.#admit(args);
+      // Only the script's own reply waits for the client, so its commands may each read more.
+      const { readBytesMax } = this.server.scripts;
+      reply = this.view.forScript(() => this.#execute(command, args), readBytesMax);
     } catch (error) {
       if (!failsOneCommand(error)) throw error;
       reply = errorReply(error);
     }
-    this.view.forgetReads();
     if (this.view.work.writtenBytes > SMALL_BYTES) this.#checkWrites();
     const bytes = toBytes(reply);
     if (bytes.startsWith("-")) {
@@ -162,7 +164,7 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 
   #execute(command: NamedCommand, args: Args): Reply {
-    this.view.isRemoving ||= REMOVALS.has(command.typed);
+    if (REMOVALS.has(command.typed)) this.view.work.startRemoval();
     switch (command.kind) {
       case "view": {
         for (const key of keysUsedBy(command, args, this)) this.#use(key);

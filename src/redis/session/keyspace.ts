@@ -119,7 +119,7 @@ export class Keyspace {
     const source = this.service.readSource?.(keys);
     if (source === undefined) return undefined;
     const view = new View(source);
-    view.touchedBytesMax = this.#room.bytesMax;
+    view.work.limitTouched(this.#room.bytesMax);
     return view;
   }
 

@@ -13,7 +13,7 @@ test.each(["list", "set", "zset"] as const)(
       let bytes = 0;
       await leader.run("key", (view) => {
         work(new Collection(view, "key", type));
-        bytes = view.touchedBytes;
+        bytes = view.work.touchedBytes;
       });
       return bytes;
     }

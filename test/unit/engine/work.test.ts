@@ -58,7 +58,7 @@ test.each<[string, (view: View) => unknown]>([
     for (const key of ELEMENTS) view.put(key, { value: "1" });
   });
   const view = new View(leader);
-  view.work.found = { keys: 0, members: 0 };
+  view.work.scriptTally();
   const earned = times(3, () => {
     work(view);
     return takeAllowanceMs(view, 500, 0);
@@ -68,9 +68,10 @@ test.each<[string, (view: View) => unknown]>([
 
 test.each([3_000, 30_000])("%d keys count again in the next request", (count) => {
   const [first, second] = times(2, () => {
-    const work = Object.assign(new Work(new ViewLeader()), { found: { keys: 0, members: 0 } });
+    const work = new Work(new ViewLeader());
+    const tally = work.scriptTally();
     for (let key = 0; key < count; key++) work.foundKey(`${count}:${key}`);
-    return work.found.keys;
+    return tally.keys;
   });
   expect([first! > 0, second]).toEqual([true, first]);
 });
