@@ -22,6 +22,7 @@ import { invariant } from "../base/invariant.ts";
 import type { Logger } from "../base/log.ts";
 import { randomId } from "../base/random.ts";
 import { Builds, instanceOf } from "../links/builds.ts";
+import { CrashProber } from "../links/crash-prober.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
@@ -33,7 +34,6 @@ import { Group } from "./group.ts";
 import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
 import { Journal, type Participant } from "./journal.ts";
 import { type Follower, Leaderless } from "./leaderless.ts";
-import { LostLeader } from "./lost-leader.ts";
 import { type Probed, probe } from "./membership/probe.ts";
 import { REMOVED } from "./membership/roster.ts";
 import { Memory } from "./memory.ts";
@@ -94,7 +94,9 @@ export class Node {
   secondGroup: string | undefined;
   /** Called with the address of each node that opens a link to this one. */
   dialed: (address: string) => void = () => {};
-  readonly #lostLeader: LostLeader;
+  readonly #prober: CrashProber;
+  /** The address of the leader or candidate whose link closed last. */
+  #lost = "";
   readonly #leaderless = new Leaderless();
   readonly #urgency: Urgency;
   /** On `ownClock`, which leaves out the stalls that LongWork knows about. */
@@ -161,9 +163,12 @@ export class Node {
       failoverMs: settings.failoverMs,
       aliveAtMs: (link) => this.#inbound.aliveAtMs(link),
     });
-    const hasLeader = () => (this.group.leader ?? this.group.follower.leadership) !== undefined;
-    const crashed = (peer: string) => this.group.peerCrashed(peer);
-    this.#lostLeader = new LostLeader({ ...linkParts, hasLeader, crashed });
+    this.#prober = new CrashProber({
+      ...linkParts,
+      timeoutMs: SILENCE_MAX_MS,
+      awaited: () => ((this.group.leader ?? this.group.follower.leadership) ? [] : [this.#lost]),
+      crashed: (peer) => this.group.peerCrashed(peer),
+    });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
     this.#pace = new Pace(parts.clock, rebalanceBytesPerSecond);
     if (role !== "worker") {
@@ -363,7 +368,7 @@ export class Node {
       group.stop();
     }
     this.#pool.stop();
-    this.#lostLeader.stop();
+    this.#prober.stop();
     this.journal.stop();
     this.#inbound.stop();
   }
@@ -386,7 +391,10 @@ export class Node {
   }
 
   #checkForCrash(address: string): void {
-    if (!this.#stopping && this.settings.role !== "worker") this.#lostLeader.dial(address);
+    if (this.#stopping || this.settings.role === "worker") return;
+    this.#lost = address;
+    this.#prober.stop();
+    this.#prober.check();
   }
 
   /** Returns the state that the warning about a missing leader depends on. Not for workers. */

@@ -26,18 +26,19 @@ import { KvError } from "../base/errors.ts";
 import { randomId } from "../base/random.ts";
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/epoch.ts";
+import { CrashProber } from "../links/crash-prober.ts";
 import type { Group } from "../replication/group.ts";
 import { Node, type NodeParts } from "../replication/node.ts";
 import type { NodeSettings } from "../replication/options.ts";
 import { WorkerDirectory } from "./directory.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { checkCluster } from "./other-cluster.ts";
-import { PrimaryProbes } from "./primary-probes.ts";
 import { createWorkerService, type WorkerService } from "./service.ts";
 import { MAP_GROUP, WorkerMap } from "./worker-map.ts";
 
 const POLL_INTERVAL_MS = 10;
 const LINGER_MS = 300;
+const PROBE_TIMEOUT_MS = 1_000;
 
 type OfGroupOnly = "role" | "followers" | "members" | "defaultQuorum" | "failoverMs" | "readLevel";
 
@@ -67,7 +68,7 @@ export class Worker {
   readonly heartbeats: Readonly<Heartbeats>;
   readonly #parts: WorkerParts;
   readonly #forward: ForwardPort;
-  readonly #probes: PrimaryProbes;
+  readonly #prober: CrashProber;
   readonly #instance: string;
   #leaving = false;
   /** Whether another worker could replace this one; see HeartbeatAnswer. */
@@ -100,7 +101,12 @@ export class Worker {
       orphaned: () => this.#hasOrphan(),
       onResponse: (answer) => this.#onResponse(answer),
     });
-    this.#probes = new PrimaryProbes({ ...parts, onRefused: () => this.heartbeats.sendNow() });
+    this.#prober = new CrashProber({
+      ...parts,
+      timeoutMs: PROBE_TIMEOUT_MS,
+      awaited: () => this.#missingPrimaries().map(({ address }) => address),
+      crashed: (_, isNews) => isNews && this.heartbeats.sendNow(),
+    });
     this.node.leaderDisconnected = () => this.heartbeats.sendNow();
     this.service = createWorkerService({
       node: this.node,
@@ -153,7 +159,7 @@ export class Worker {
   /** Closes every link and stops writing to storage. */
   stop(): void {
     this.heartbeats.stop();
-    this.#probes.stop();
+    this.#prober.stop();
     this.service.stop();
     this.node.stop();
     this.#forward.close();
@@ -193,7 +199,9 @@ export class Worker {
 
   #describeWorker(): Omit<Heartbeat, "protocol" | "copies" | "complete"> {
     const { nodeId, address, cluster, partitions, replicas, writeQuorum } = this.#parts.settings;
-    const refusing = this.#probes.check(this.#missingPrimaries());
+    const addresses = this.#prober.check();
+    const crashed = this.#missingPrimaries().filter((primary) => addresses.has(primary.address));
+    const refusing = [...new Set(crashed.map(({ worker }) => worker))];
     return {
       build: WORKER_BUILD,
       peerProtocol: PROTOCOL,
