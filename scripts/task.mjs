@@ -47,50 +47,28 @@ const TASKS = {
     return printTotals(parts);
   },
   "test:upgrade": (args) => test("all", ["./test/upgrade/", ...args]),
-  bench: (args) => runMeasurement("quorum", args),
-  "bench:durability": (args) => runMeasurement("durability", args),
-  "bench:disk": (args) => runMeasurement("disk", args),
-  "bench:partitioned": (args) => runMeasurement("partitioned", args),
-  "bench:soak": (args) => runMeasurement("soak", args),
-  // This benchmark builds the executables that it compares.
+  bench: (args) => runBenchmark("quorum", args),
+  // These two need no executable of the working tree.
   "bench:guard": (args) => runInForeground(BUN, ["bench/main.ts", "guard", ...args]),
-  "bench:growth": (args) => runMeasurement("growth", args),
-  "bench:limit": (args) => runMeasurement("limit", args),
-  "bench:peers": (args) => runMeasurement("peers", args),
-  "bench:collections": (args) => runMeasurement("collections", args),
-  "bench:queue": (args) => runMeasurement("queue", args),
-  "bench:remote": (args) => runMeasurement("remote", args),
-  "bench:watchers": (args) => runMeasurement("watchers", args),
-  "bench:backup": (args) => runMeasurement("backup", args),
-  "bench:backlog": (args) => runMeasurement("backlog", args),
+  "bench:micro": (args) => runInForeground(BUN, ["bench/micro/main.ts", ...args]),
   model: () => runInForeground(BUN, ["test/model/main.ts"]),
   simulate: (args) => runInForeground(BUN, ["test/simulation/main.ts", ...args]),
   stories: (args) => runInForeground(BUN, ["test/simulation/stories/main.ts", ...args]),
-  async fuzz(args) {
-    const built = await buildIfStale();
-    if (built !== 0) return built;
-    return await runInForeground(BUN, ["test/fuzz/main.ts", ...args], {
-      KVNODE_BINARY: EXECUTABLE,
-    });
-  },
-  async torture(args) {
-    const built = await buildIfStale();
-    if (built !== 0) return built;
-    return await runInForeground(BUN, ["test/process/torture/main.ts", ...args], {
-      KVNODE_BINARY: EXECUTABLE,
-    });
-  },
-  "bench:micro": (args) => runInForeground(BUN, ["bench/micro/main.ts", ...args]),
+  fuzz: (args) => runAfterBuild(["test/fuzz/main.ts", ...args]),
+  torture: (args) => runAfterBuild(["test/process/torture/main.ts", ...args]),
 };
 
 /**
- * Runs a benchmark against an up-to-date executable.
- *
- * @param {string} question a folder of bench
+ * @param {string} name a row of the table in bench/main.ts, which `bench:NAME` runs
  * @param {string[]} args
  */
-async function runMeasurement(question, args) {
-  return (await buildIfStale()) || runInForeground(BUN, ["bench/main.ts", question, ...args]);
+async function runBenchmark(name, args) {
+  return (await buildIfStale()) || runInForeground(BUN, ["bench/main.ts", name, ...args]);
+}
+
+/** @param {string[]} args a program that starts nodes, and its arguments */
+async function runAfterBuild(args) {
+  return (await buildIfStale()) || runInForeground(BUN, args, { KVNODE_BINARY: EXECUTABLE });
 }
 
 /**
@@ -139,7 +117,8 @@ function changedAt(path) {
 async function main() {
   process.chdir(fileURLToPath(new URL("..", import.meta.url)));
   const [name = "", ...args] = process.argv.slice(2);
-  const task = TASKS[name];
+  const [, benchmark] = name.match(/^bench:(.+)/) ?? [];
+  const task = TASKS[name] ?? (benchmark ? () => runBenchmark(benchmark, args) : undefined);
   if (task === undefined) {
     throw new Error(`unknown task "${name}"; use one of: ${Object.keys(TASKS).join(", ")}`);
   }
