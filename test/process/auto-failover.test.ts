@@ -3,11 +3,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { type AutoFailoverCluster, startAutoFailover } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
 import { freePorts } from "../support/free-port.ts";
 import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { addressesToOpen } from "../support/lab-cluster.ts";
+import { type AutoFailoverCluster, startAutoFailover } from "../support/local-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 

@@ -1,10 +1,10 @@
 /** Upgrades from release 0.1, which has only plain values, and no Redis port. */
 import { describe, expect, test } from "bun:test";
 import { untilSettled } from "../process/etcd/etcd-cluster.ts";
-import { startAutoFailover } from "../support/auto-failover.ts";
 import { call } from "../support/call.ts";
 import { HAS_ETCD, startEtcd } from "../support/etcd.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
+import { startAutoFailover } from "../support/local-cluster.ts";
 import { changeMembers } from "./changing-members.ts";
 import { clusterOf, groupOf, newDirectory, releaseOf } from "./deployments.ts";
 import type { Place } from "./fleet.ts";
