@@ -175,8 +175,7 @@ describe("the quorum benchmark", () => {
     const stopped = startBench(["--quorums", "2", "--out", bench.out, ...target]);
     const isWarmingUp = async () => ((await config()) as { writeQuorum: number }).writeQuorum === 2;
     await waitUntil(isWarmingUp, { what: "the warm-up", timeoutMs: 30_000 });
-    stopped.kill("SIGINT");
-    expect((await stopped.finished).code).toBe(130);
+    expect((await stopped.stop("SIGINT")).code).toBe(130);
     expect(await config()).toEqual(before);
     expect(await Bun.file(join(bench.out, "summary.md")).text()).toBe(summary);
     await group.stop();

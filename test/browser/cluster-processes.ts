@@ -61,8 +61,7 @@ export async function startCluster(options: {
     url,
     ids,
     async kill(id) {
-      nodeOf(id).kill("SIGKILL");
-      await nodeOf(id).finished;
+      await nodeOf(id).stop("SIGKILL");
     },
     restart(id) {
       nodes.set(id, startNode(nodeOf(id).env));

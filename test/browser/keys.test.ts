@@ -374,8 +374,7 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     });
     await createKey(page, { key: "f", value: "kept" });
     await cardOf(page, "New key").getByText("Refused.").waitFor();
-    leader.kill("SIGKILL");
-    await leader.finished;
+    await leader.stop("SIGKILL");
     await button(page, "Save").click();
     await page.getByText("Outcome unknown.").waitFor();
     expect(await editor(page).inputValue()).toBe("kept");

@@ -11,7 +11,7 @@ import {
   pressByKeyboard,
 } from "../support/console.ts";
 import { Credentials, type Holder } from "../support/credentials.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -46,7 +46,7 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
   beforeAll(async () => {
     nodes = new GuardedNodes(new Credentials(makeDirectory()));
     group = await nodes.group({ ...nodes.credentials.access, MIN_DELAY: "0ms", MAX_DELAY: "0ms" });
-    await untilLogged(group[0], "upgrade.complete");
+    await group[0].untilPrinted("upgrade.complete");
   });
 
   afterEach(() => patch(USUAL));
@@ -142,7 +142,7 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     const { body } = await patch({ revertAfter: "1ms" }, 1);
     expect(body).toMatchObject({ writeQuorum: 2, revert: { writeQuorum: 1 } });
     await untilUsual();
-    await untilLogged(group[0], '"cause":"timeout"');
+    await group[0].untilPrinted('"cause":"timeout"');
     expect(logged(group[0], "config.reverted").at(-1)).toMatchObject({ writeQuorum: 1 });
   });
 

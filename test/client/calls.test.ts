@@ -1,17 +1,12 @@
 /** Tests each client method against a real group. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-let group: HttpGroup;
-let kv: ReturnType<typeof connect>;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-  kv = connect(group.followers.map(({ url }) => url));
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
+const kv = connect(group.followers.map(({ url }) => url));
 afterAll(() => group.stop());
 
 describe("a client", () => {

@@ -8,7 +8,7 @@ import { join, resolve } from "node:path";
 import type { Subprocess } from "bun";
 import { buildClient, CLIENT_MANIFEST } from "../../scripts/client.ts";
 import { connect } from "../../src/client/connect.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -20,11 +20,8 @@ const PAGE = readFileSync(join(ROOT, "docs/http/client.md"), "utf8");
 
 const newDirectory = temporaryDirectories();
 const running = new Set<Subprocess>();
-let group: HttpGroup;
 
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
 afterEach(async () => {
   for (const child of running) child.kill("SIGKILL");
   await Promise.all([...running].map((child) => child.exited));

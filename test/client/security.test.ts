@@ -1,11 +1,11 @@
 /** Tests the client against real nodes with TLS and tokens, on each installed runtime. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
 import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
@@ -17,29 +17,26 @@ const token = credentials.tokens.app;
 const tls = { ca: credentials.authority.cert };
 const CLIENT = join(directory, "client.mjs");
 const WORKS = /^1,1,true$/;
-let at: Record<"leader" | "follower" | "plain" | "mutual" | "controller", string>;
 
-beforeAll(async () => {
-  const { env } = credentials;
-  const plain = nodes.start({ WRITE_QUORUM: "0" });
-  const mutual = nodes.start({ ...env, WRITE_QUORUM: "0", TLS_CLIENT_CA: credentials.tls.TLS_CA });
-  const controller = nodes.start({ ...env, ROLE: "controller", DATA_DIR: join(directory, "data") });
-  // Without FAILOVER_TIMEOUT, a follower redirects to its leader instead of forwarding.
-  const follower = nodes.start({ ...env, ROLE: "follower" });
-  const leader = nodes.start({ ...env, FOLLOWERS: follower.url, WRITE_QUORUM: "1" });
-  await nodes.ready(leader, follower, plain);
-  for (const node of [mutual, controller]) await untilLogged(node, "node.started");
-  at = {
-    leader: leader.url,
-    follower: follower.url,
-    plain: plain.url,
-    mutual: mutual.url,
-    controller: controller.url,
-  };
-  const entrypoints = [join(import.meta.dir, "../../src/client/connect.ts")];
-  const { outputs } = await Bun.build({ entrypoints, target: "browser" });
-  writeFileSync(CLIENT, await outputs[0]!.text());
-});
+const { env } = credentials;
+const plain = nodes.start({ WRITE_QUORUM: "0" });
+const mutual = nodes.start({ ...env, WRITE_QUORUM: "0", TLS_CLIENT_CA: credentials.tls.TLS_CA });
+const controller = nodes.start({ ...env, ROLE: "controller", DATA_DIR: join(directory, "data") });
+// Without FAILOVER_TIMEOUT, a follower redirects to its leader instead of forwarding.
+const follower = nodes.start({ ...env, ROLE: "follower" });
+const leader = nodes.start({ ...env, FOLLOWERS: follower.url, WRITE_QUORUM: "1" });
+await nodes.ready(leader, follower, plain);
+for (const node of [mutual, controller]) await node.untilPrinted("node.started");
+const at = {
+  leader: leader.url,
+  follower: follower.url,
+  plain: plain.url,
+  mutual: mutual.url,
+  controller: controller.url,
+};
+const entrypoints = [join(import.meta.dir, "../../src/client/connect.ts")];
+const { outputs } = await Bun.build({ entrypoints, target: "browser" });
+writeFileSync(CLIENT, await outputs[0]!.text());
 afterAll(() => stack.disposeAsync());
 
 /** Starts a server with a certificate or response that no real node would have. */

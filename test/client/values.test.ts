@@ -2,20 +2,15 @@
  * Values that JSON would lose are rejected before sending, and long durations don't overflow
  * timers.
  */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { runInNewContext } from "node:vm";
 import { connect } from "../../src/client/connect.ts";
 import { errorOf } from "../support/client-error.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
 
-let group: HttpGroup;
-let kv: ReturnType<typeof connect>;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-  kv = connect(group.leader.url);
-});
+const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+const kv = connect(group.leader.url);
 afterAll(() => group.stop());
 
 class Point {

@@ -5,16 +5,11 @@ import { SILENCE_MS } from "../../src/client/event-stream.ts";
 import { Nodes } from "../../src/client/nodes.ts";
 import { watchKeys } from "../../src/client/watch.ts";
 import { errorOf } from "../support/client-error.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
 
-let group: HttpGroup;
-let kv: ReturnType<typeof connect>;
-
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
-  kv = connect(group.leader.url);
-});
+const group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
+const kv = connect(group.leader.url);
 afterAll(() => group.stop());
 
 async function nextOf(watch: AsyncGenerator<WatchEvent, void>): Promise<WatchEvent> {

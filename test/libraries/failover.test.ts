@@ -34,8 +34,7 @@ async function startGroup(open: Connections) {
     for (const { options } of clients) {
       if (options.port === portOf(leader)) options.port = portOf(survivor);
     }
-    leader.kill("SIGKILL");
-    await leader.finished;
+    await leader.stop("SIGKILL");
   };
   /** The leader's port comes first. */
   const findPorts = async () => {

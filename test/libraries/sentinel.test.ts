@@ -156,8 +156,7 @@ test("every library finds the leader, and another node after it is killed", asyn
   await goRedis.oneByOne(["HELLO 3", GET_MASTER, "SUBSCRIBE +switch-master +replica-reconf-done"]);
   expect(await goRedis.reply()).toEndWith(":2\r\n");
 
-  group[0].kill("SIGKILL");
-  await group[0].finished;
+  await group[0].stop("SIGKILL");
   for (const write of writers) expect(survivors).toContain(await write());
   for (const { finished } of programs) {
     const { stdout, stderr } = await finished;

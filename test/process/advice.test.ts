@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
 import { runShell } from "../support/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
@@ -48,7 +48,7 @@ test("a node that adds itself to MEMBERS reports that it is not a member", async
     nodes.start({ ...shared, PORT: `${first}`, MEMBERS: `127.0.0.1:${first},${MEMBERS}` }),
   ];
   for (const outsider of outsiders) {
-    await untilLogged(outsider, "is not a member of the group");
+    await outsider.untilPrinted("is not a member of the group");
     const notes = await notesOf(outsider);
     expect(notes).toContain("is not a member of the group");
     expect(notes).not.toContain("no leader");

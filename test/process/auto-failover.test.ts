@@ -4,27 +4,28 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
-import { freePorts } from "../support/free-port.ts";
-import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { runKvnode } from "../support/kvnode-process.ts";
 import { addressesToOpen } from "../support/lab-cluster.ts";
-import { type AutoFailoverCluster, startAutoFailover } from "../support/local-cluster.ts";
+import { type LocalCluster, startLocalCluster } from "../support/local-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const makeDirectory = temporaryDirectories();
 
 describe("a cluster with --auto-failover", () => {
-  let cluster: AutoFailoverCluster;
+  let cluster: LocalCluster;
+  /** The name of the leader at the time when all nodes were ready. */
+  const firstLeader = () => /^(worker\d) .* leader$/m.exec(cluster.stdout())?.[1] ?? "none";
 
   beforeAll(async () => {
     const flags = ["--heartbeat-interval", "250ms", "--heartbeat-timeout", "1s"];
-    cluster = await startAutoFailover([...flags, "--check-interval", "100ms"]);
+    cluster = await startLocalCluster(["--auto-failover", ...flags, "--check-interval", "100ms"]);
   });
 
-  afterAll(() => cluster.stop());
+  afterAll(() => cluster.stop("SIGINT"));
 
   test("lists six nodes on the usual ports and no controller", () => {
-    const output = cluster.process.stdout();
+    const output = cluster.stdout();
     expect(output).toContain("one leader and 5 followers");
     expect(addressesToOpen(output)).toHaveLength(1);
     expect(output.match(/^worker\d +http\S+ +\d+ +(leader|follower)$/gm)).toHaveLength(6);
@@ -45,7 +46,7 @@ describe("a cluster with --auto-failover", () => {
     const { url } = cluster;
     const { body: status } = await call("GET", `${url}/status`);
     expect(status.workers).toHaveLength(6);
-    expect(status.partitions).toMatchObject([{ primary: cluster.leader, state: "ok" }]);
+    expect(status.partitions).toMatchObject([{ primary: firstLeader(), state: "ok" }]);
     const { body: workers } = await call("GET", `${url}/workers`);
     expect(workers.workers[1]).toMatchObject({ id: "worker2", status: "up" });
     const { body: place } = await call("GET", `${url}/map?key=a`);
@@ -77,12 +78,12 @@ describe("a cluster with --auto-failover", () => {
   });
 
   test("reports the new leader and the write downtime when the leader is killed", async () => {
-    const { leader } = cluster;
+    const leader = firstLeader();
     const other = cluster.worker(leader === "worker1" ? 2 : 1);
     expect((await call("PUT", `${other}/kv/kept`, { value: 1 })).status).toBe(200);
     process.kill(cluster.pidOf(leader), "SIGKILL");
     const output = () => /^(worker\d) is now the leader .*: [\d.]+ s without writes.*$/m;
-    const line = await waitUntil(() => output().exec(cluster.process.stdout()) ?? undefined, {
+    const line = await waitUntil(() => output().exec(cluster.stdout()) ?? undefined, {
       what: "the time without writes",
       timeoutMs: 30_000,
     });
@@ -111,35 +112,28 @@ describe("a cluster with --auto-failover", () => {
 describe("the data of a cluster with --auto-failover", () => {
   test("survives a restart, even on different ports", async () => {
     const directory = makeDirectory();
-    const first = await startAutoFailover(["--data-dir", directory]);
+    const first = await startLocalCluster(["--auto-failover", "--data-dir", directory]);
     expect((await call("PUT", `${first.worker(1)}/kv/kept`, { value: 1 })).status).toBe(200);
-    expect((await first.stop()).code).toBe(0);
-    const again = await startAutoFailover(["--data-dir", directory]);
+    expect((await first.stop("SIGINT")).code).toBe(0);
+    const again = await startLocalCluster(["--auto-failover", "--data-dir", directory]);
     expect((await call("GET", `${again.worker(5)}/kv/kept`)).body.value).toBe(1);
-    expect((await again.stop()).code).toBe(0);
+    expect((await again.stop("SIGINT")).code).toBe(0);
     expect(existsSync(join(directory, "controller"))).toBe(false);
   });
 
   test("keeps using a controller if it was created with one", async () => {
     const directory = makeDirectory();
     // This is what --auto-failover started when a controller assigned the leader.
-    const [port = 0] = freePorts(8);
     const flags = ["--workers", "6", "--replicas", "6", "--partitions", "1", "--write-quorum", "4"];
-    const args = ["cluster", "--partitioned", ...flags, "--port", String(port)];
-    const before = startKvnode([...args, "--data-dir", directory]);
-    await waitUntil(() => before.stdout().includes("Ctrl-C stops"), {
-      what: "the cluster to be ready",
-      timeoutMs: 60_000,
-    });
-    const put = await call("PUT", `http://127.0.0.1:${port + 1}/kv/kept`, { value: 1 });
-    expect(put.status).toBe(200);
-    before.kill("SIGINT");
-    await before.finished;
+    const before = await startLocalCluster(["--partitioned", ...flags, "--data-dir", directory]);
+    expect((await call("PUT", `${before.worker(1)}/kv/kept`, { value: 1 })).status).toBe(200);
+    await before.stop("SIGINT");
+    const { port } = before;
 
-    const cluster = await startAutoFailover(["--data-dir", directory], { port });
-    expect(cluster.process.stdout()).toMatch(/^controller +http.* controller$/m);
+    const cluster = await startLocalCluster(["--auto-failover", "--data-dir", directory], { port });
+    expect(cluster.stdout()).toMatch(/^controller +http.* controller$/m);
     expect((await call("GET", `${cluster.worker(3)}/kv/kept`)).body.value).toBe(1);
-    expect((await cluster.stop()).code).toBe(0);
+    expect((await cluster.stop("SIGINT")).code).toBe(0);
     expect(existsSync(join(directory, "group"))).toBe(false);
   });
 });

@@ -1,9 +1,9 @@
 /** Where backup and export write, and how commands exit when their output fails. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
 import { runShell } from "../support/shell.ts";
 import { startStallingNode } from "../support/stalling-node.ts";
@@ -12,15 +12,12 @@ import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 const stalling = startStallingNode();
-let group: HttpGroup;
 
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-  // Store more than fits in a pipe buffer.
-  for (let index = 0; index < 8; index++) {
-    await call("PUT", `${group.leader.url}/kv/k${index}`, { value: "x".repeat(60_000) });
-  }
-});
+const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+// Store more than fits in a pipe buffer.
+for (let index = 0; index < 8; index++) {
+  await call("PUT", `${group.leader.url}/kv/k${index}`, { value: "x".repeat(60_000) });
+}
 afterAll(() => Promise.all([group.stop(), stalling.stop()]));
 
 async function run(script: string) {

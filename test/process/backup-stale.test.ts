@@ -1,11 +1,12 @@
 /** Backup and export through one node, with and without a leader. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { freePorts } from "../support/free-port.ts";
 import { startHttpGroup, waitUntilEqual } from "../support/http-group.ts";
 import { startHttpWorkers } from "../support/http-workers.ts";
-import { runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
+import { runKvnode } from "../support/kvnode-process.ts";
+import { processFleet } from "../support/process-fleet.ts";
 
+const { startThree } = processFleet();
 const stores: { stop(): Promise<void> }[] = [];
 afterAll(() => Promise.all(stores.map((store) => store.stop())));
 
@@ -31,12 +32,7 @@ async function exportFrom(url: string, ...flags: string[]) {
 }
 
 test("with automatic failover, every node serves /backup and /restore", async () => {
-  const ports = freePorts(3);
-  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join(",");
-  const env = { HOST: "127.0.0.1", FAILOVER_TIMEOUT: "2s", MEMBERS };
-  const nodes = ports.map((port) => startNode({ ...env, NODE_ID: `n${port}`, PORT: `${port}` }));
-  stores.push(...nodes.map((node) => ({ stop: async () => node.kill("SIGKILL") })));
-  await Promise.all(nodes.map(waitUntilReady));
+  const nodes = await startThree(["group", "memory"]);
   for (const { url } of nodes) expect((await call("POST", `${url}/restore`)).status).toBe(200);
   await call("PUT", `${nodes[0]!.url}/kv/a`, { value: 1 });
   for (const { url } of nodes) {

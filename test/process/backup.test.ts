@@ -1,5 +1,5 @@
 /** `kvnode backup` and `kvnode restore`, from one running store into another. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
 import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
@@ -9,7 +9,6 @@ import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const stores: { stop(): Promise<void> }[] = [];
-let from: HttpGroup;
 
 async function newGroup(): Promise<HttpGroup> {
   const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
@@ -23,9 +22,7 @@ async function newCluster(): Promise<HttpCluster> {
   return cluster;
 }
 
-beforeAll(async () => {
-  from = await newGroup();
-});
+const from = await newGroup();
 afterAll(() => Promise.all(stores.map((store) => store.stop())));
 
 /** Returns all entries without their versions, with TTLs rounded up to hours. */

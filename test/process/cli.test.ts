@@ -1,36 +1,29 @@
 /** The CLI commands as a user or script runs them, against real processes. */
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
 import { freePort, freePorts } from "../support/free-port.ts";
+import { logged } from "../support/guarded-nodes.ts";
 import {
   type Group,
-  KVNODE_COMMAND,
+  isGone,
   type KvnodeProcess,
   runKvnode,
   startGroup,
   startKvnode,
   startNode,
+  stopAll,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
 import { addressesToOpen } from "../support/lab-cluster.ts";
+import { startLocalCluster } from "../support/local-cluster.ts";
+import { startAlone } from "../support/long-command.ts";
 import { startScriptedNode, statusOf } from "../support/scripted-node.ts";
+import { runShell } from "../support/shell.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 const REFUSED = /^kvnode: [^\n]+\n$/;
-
-/** Whether the process has exited. A zombie counts as exited. */
-function isGone(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-  } catch {
-    return true;
-  }
-  const record = `/proc/${pid}/stat`;
-  return existsSync(record) && /\) [ZX] /.test(readFileSync(record, "utf8"));
-}
 
 describe("the command line", () => {
   test("prints its version", async () => {
@@ -88,30 +81,21 @@ describe("the command line", () => {
   });
 
   test("refuses a key that is not valid UTF-8 instead of using a different key", async () => {
-    const script = 'exec "$@" "$(printf "caf\\351")"';
-    const { exitCode, stderr } = Bun.spawnSync([
-      "sh",
-      "-c",
-      script,
-      "sh",
-      ...KVNODE_COMMAND,
-      "get",
-    ]);
-    expect(exitCode).toBe(2);
-    expect(stderr.toString()).toContain('The argument "caf\ufffd" is not valid UTF-8');
+    const script = 'kvnode get "$(printf "caf\\351")"';
+    const { code, stderr } = await runShell(script);
+    expect(code).toBe(2);
+    expect(stderr).toContain('The argument "caf\ufffd" is not valid UTF-8');
     // This is how the npm launcher passes the same bytes.
     const env = { KVNODE_CALLED: "npx kvnode" };
     expect(await runKvnode(["get", "caf\ufffd"], { env })).toMatchObject({ code: 2 });
   });
 
   test("refuses a node URL with an API path, which would address different keys", async () => {
-    const node = startNode({ PORT: String(freePort()), NODE_ID: "alone", WRITE_QUORUM: "0" });
-    await waitUntilReady(node);
+    const node = await startAlone();
     const put = await runKvnode(["put", "k", "1", "--node", `${node.url}/kv`]);
     expect(put).toMatchObject({ code: 2, stdout: "" });
     expect(put.stderr).toContain('remove "/kv"');
-    node.kill("SIGTERM");
-    await node.finished;
+    await node.stop();
   });
 
   test("refuses an invalid setting in the environment before it listens", async () => {
@@ -122,23 +106,27 @@ describe("the command line", () => {
     );
   });
 
-  test.each([["get"], ["put"], ["delete"], ["list"], ["status"], ["check"]])(
-    "kvnode %s reports an unreachable node in one sentence, with exit code 3",
-    async (command) => {
-      const values: Record<string, string[]> = {
-        get: ["a"],
-        put: ["a", "1"],
-        delete: ["a"],
-        check: ["--wait", "0s"],
-      };
-      const node = `http://127.0.0.1:${freePort()}`;
-      const args = [command, ...(values[command] ?? []), "--node", node];
-      const { code, stdout, stderr } = await runKvnode(args);
-      expect({ code, stdout }).toEqual({ code: 3, stdout: "" });
-      expect(stderr).toMatch(REFUSED);
-      expect(stderr).toContain(`Can't connect to ${node}`);
-    },
-  );
+  test.each([
+    "get a",
+    "put a 1",
+    "delete a",
+    "list",
+    "status",
+    "check --wait 0s",
+    "promote",
+    "prove",
+    "watch",
+    "lock a -- echo ran",
+  ])("kvnode %s reports an unreachable node in one sentence, with exit code 3", async (line) => {
+    const node = `http://127.0.0.1:${freePort()}`;
+    const advice = "start the node, or use --node URL to select another.";
+    const [command = "", ...args] = line.split(" ");
+    expect(await runKvnode([command, "--node", node, ...args])).toEqual({
+      code: 3,
+      stdout: "",
+      stderr: `kvnode: Can't connect to ${node}: ${advice}\n`,
+    });
+  });
 
   test("check waits for a node that is not up yet", async () => {
     const port = freePort();
@@ -154,8 +142,7 @@ describe("the command line", () => {
     before.stop(true);
     const node = startNode({ PORT: String(port), NODE_ID: "late", WRITE_QUORUM: "0" });
     const { code, stdout } = await check;
-    node.kill("SIGTERM");
-    await node.finished;
+    await node.stop();
     expect({ code, output: stdout.trimEnd().split("\n").at(-1) }).toEqual({
       code: 0,
       output: "The only node has 0 keys.",
@@ -355,8 +342,7 @@ describe("the commands with a group of three", () => {
 
   test("writes are refused while a follower is down, and status and check show why", async () => {
     const [gone] = group.followers;
-    gone!.kill("SIGKILL");
-    await gone!.finished;
+    await gone!.stop("SIGKILL");
     const put = await waitUntil(
       async () => {
         const tried = await run(["put", "late", "1", "--timeout", "5s"]);
@@ -381,28 +367,16 @@ describe("the commands with a group of three", () => {
 });
 
 describe("kvnode serve", () => {
-  test("stops on SIGTERM with exit code 0", async () => {
-    const node = startNode({ PORT: String(freePort()), NODE_ID: "alone", LOG_FORMAT: "json" });
-    await waitUntilReady(node);
-    node.kill("SIGTERM");
-    expect((await node.finished).code).toBe(0);
-  });
-
   test("logs the parsed value of every setting", async () => {
     const port = String(freePort());
     const node = startNode({ PORT: port, NODE_ID: "a", LOG_FORMAT: "json", REPL_TIMEOUT: "1.5" });
     await waitUntilReady(node);
-    const line = node
-      .stdout()
-      .split("\n")
-      .find((text) => text.includes("node.started"));
-    expect(JSON.parse(line ?? "{}")).toMatchObject({
+    expect(logged(node, "node.started")[0]).toMatchObject({
       PORT: port,
       REPLICATION_TIMEOUT: "1.5s",
       DATA_DIR: "none: in memory",
     });
-    node.kill("SIGTERM");
-    await node.finished;
+    await node.stop();
   });
 
   test("reports a wrong ADDRESS in the follower's log and to the writing client", async () => {
@@ -419,18 +393,7 @@ describe("kvnode serve", () => {
     expect(put.code).toBe(1);
     expect(put.stderr).toContain("set ADDRESS on the leader");
     expect(follower.stdout()).toContain("address.misleading");
-    for (const node of [leader, follower]) node.kill("SIGTERM");
-    await Promise.all([leader.finished, follower.finished]);
-  });
-
-  test("reports a port in use in one sentence", async () => {
-    const port = freePort();
-    const other = Bun.listen({ hostname: "0.0.0.0", port, socket: { data() {} } });
-    const { code, stderr } = await runKvnode(["serve", "--port", String(port)]);
-    other.stop(true);
-    expect(code).toBe(2);
-    expect(stderr).toMatch(REFUSED);
-    expect(stderr).toContain(String(port));
+    await stopAll([leader, follower]);
   });
 
   test("does not share its port with another node", async () => {
@@ -438,23 +401,18 @@ describe("kvnode serve", () => {
     const first = startNode({ NODE_ID: "first", PORT: port, WRITE_QUORUM: "0" });
     await waitUntilReady(first);
     const { code, stderr } = await runKvnode(["serve", "--port", port]);
-    first.kill("SIGTERM");
-    await first.finished;
+    await first.stop();
     expect(code).toBe(2);
+    expect(stderr).toMatch(REFUSED);
     expect(stderr).toContain(port);
   });
 });
 
 describe("kvnode cluster", () => {
-  /** Starts a leader and two followers, and waits until the cluster has printed their addresses. */
+  /** Starts a leader and two followers. */
   async function startCluster(args: readonly string[] = []) {
-    const [port = 0] = freePorts(3);
-    const places = ["--port", String(port), "--followers", "2"];
-    const cluster = startKvnode(["cluster", ...places, ...args]);
-    await waitUntil(() => cluster.stdout().includes("Ctrl-C stops all nodes."), {
-      what: "the cluster to be ready",
-    });
-    return { cluster, port, url: `http://127.0.0.1:${port}`, pids: pidsOf(cluster) };
+    const cluster = await startLocalCluster(["--followers", "2", ...args]);
+    return { cluster, port: cluster.port, url: cluster.url, pids: pidsOf(cluster) };
   }
 
   function pidsOf(cluster: KvnodeProcess): number[] {
@@ -473,21 +431,18 @@ describe("kvnode cluster", () => {
       },
       { what: "the first write", intervalMs: 5 },
     );
-    await waitUntil(() => cluster.stdout().includes("Ctrl-C"), { what: "the welcome message" });
+    await cluster.untilPrinted("Ctrl-C");
     const pids = pidsOf(cluster);
     expect(pids).toHaveLength(6);
     expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
-    cluster.kill("SIGINT");
-    expect((await cluster.finished).code).toBe(0);
+    expect((await cluster.stop("SIGINT")).code).toBe(0);
     expect(pids.map(isGone)).not.toContain(false);
   });
 
   test("reports a node's exit and how to restart it, and keeps running", async () => {
     const { cluster, port, url, pids } = await startCluster(["--write-quorum", "1"]);
     process.kill(pids[1]!, "SIGKILL");
-    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), {
-      what: "the exit message",
-    });
+    await cluster.untilPrinted("exited on SIGKILL");
     expect(cluster.stderr()).toContain(`follower1 (process ${pids[1]}) exited`);
     expect(cluster.stderr()).toContain("NODE_ID=follower1");
     // The node ID is on the command line so that `pkill -f` can find the restarted node.
@@ -495,15 +450,13 @@ describe("kvnode cluster", () => {
     expect(cluster.stderr()).toContain(`PORT=${port + 1}`);
     const put = await runKvnode(["put", "a", "1", "--node", url]);
     expect(put.code).toBe(0);
-    cluster.kill("SIGTERM");
-    expect((await cluster.finished).code).toBe(0);
+    expect((await cluster.stop()).code).toBe(0);
     expect(pids.map(isGone)).not.toContain(false);
   });
 
   test("leaves no node running after SIGKILL", async () => {
     const { cluster, pids } = await startCluster();
-    cluster.kill("SIGKILL");
-    await cluster.finished;
+    await cluster.stop("SIGKILL");
     await waitUntil(() => pids.every(isGone), { what: "every node to exit", timeoutMs: 5_000 });
   });
 
@@ -523,8 +476,7 @@ describe("kvnode cluster", () => {
     const node = startNode({ NODE_ID: "one", PORT: port, HOST: "127.0.0.1", WRITE_QUORUM: "0" });
     await waitUntilReady(node);
     const { code, stderr } = await runKvnode(["cluster", "--port", port, "--followers", "0"]);
-    node.kill("SIGTERM");
-    await node.finished;
+    await node.stop();
     expect(code).toBe(2);
     expect(stderr).toContain(`process ${node.pid} (`);
   });
@@ -532,40 +484,32 @@ describe("kvnode cluster", () => {
   test("reports on exit that a manually started node is still running", async () => {
     const { cluster, port, pids } = await startCluster();
     process.kill(pids[2]!, "SIGKILL");
-    await waitUntil(() => cluster.stderr().includes("exited on SIGKILL"), {
-      what: "the exit message",
-    });
+    await cluster.untilPrinted("exited on SIGKILL");
     const env = { HOST: "127.0.0.1", PORT: String(port + 2), ROLE: "follower", NODE_ID: "again" };
     const again = startNode(env);
     await waitUntil(async () => (await fetch(`${again.url}/health`)).ok, {
       what: "the node to listen",
     });
-    cluster.kill("SIGINT");
-    const { stderr } = await cluster.finished;
+    const { stderr } = await cluster.stop("SIGINT");
     expect(stderr).not.toContain("all nodes are stopped");
     expect(stderr).toContain(`process ${again.pid} (`);
     expect(stderr).toContain(`on port ${port + 2}. To stop it too: kill ${again.pid}\n`);
-    again.kill("SIGTERM");
-    await again.finished;
+    await again.stop();
   });
 
   test("restarts on different ports with its data and original number of followers", async () => {
     const directory = newDirectory();
     const first = await startCluster(["--data-dir", directory]);
     expect((await runKvnode(["put", "a", "1", "--node", first.url])).code).toBe(0);
-    first.cluster.kill("SIGTERM");
-    await first.cluster.finished;
-    const [port = 0] = freePorts(6);
-    const again = startKvnode(["cluster", "--port", String(port), "--data-dir", directory]);
-    await waitUntil(() => again.stdout().includes("Ctrl-C"), { what: "the cluster to be ready" });
-    const node = `http://127.0.0.1:${port}`;
+    await first.cluster.stop();
+    const again = await startLocalCluster(["--data-dir", directory]);
+    const node = again.url;
     expect((await runKvnode(["put", "b", "2", "--node", node])).code).toBe(0);
     expect((await runKvnode(["get", "a", "--node", node])).stdout).toBe("1\n");
     expect(pidsOf(again)).toHaveLength(3);
     expect(again.stderr()).toContain("starting a leader and 2 followers");
     expect(again.stderr()).not.toContain("warn");
-    again.kill("SIGTERM");
-    await again.finished;
+    await again.stop();
   });
 
   test("describes the stored members after a restart", async () => {
@@ -573,8 +517,7 @@ describe("kvnode cluster", () => {
     const first = await startCluster(flags);
     const remove = () => fetch(`${first.url}/members/follower2`, { method: "DELETE" });
     await waitUntil(async () => (await remove()).ok, { what: "the removal" });
-    first.cluster.kill("SIGTERM");
-    await first.cluster.finished;
+    await first.cluster.stop();
     const { cluster, port } = await startCluster(flags);
     const [table = "", examples] = cluster.stdout().split("Try from");
     expect(table).toMatch(/write quorum 1 of 1.*Removed from the group: follower2/s);
@@ -582,8 +525,7 @@ describe("kvnode cluster", () => {
     expect(examples).toContain("# stops follower1");
     expect(examples).toMatch(/^Start here .*\nFaults page: \S+$/m);
     expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
-    cluster.kill("SIGTERM");
-    await cluster.finished;
+    await cluster.stop();
   });
 
   test("exits with 1 when every node has exited", async () => {
@@ -597,7 +539,6 @@ describe("kvnode cluster", () => {
   test("shows all log lines with --verbose", async () => {
     const { cluster } = await startCluster(["--verbose"]);
     expect(cluster.stderr()).toMatch(/^leader \| info node\.started /m);
-    cluster.kill("SIGTERM");
-    await cluster.finished;
+    await cluster.stop();
   });
 });

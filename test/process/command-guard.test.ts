@@ -43,8 +43,7 @@ describe.skipIf(notLinux)("no process of a command outlives its lock", () => {
     process.kill(sign * kvnode.pid, signal);
     await untilFree(signal);
     expect(family.running()).toEqual([]);
-    kvnode.kill("SIGCONT");
-    expect((await kvnode.finished).code).toBe(signal === "SIGKILL" ? 137 : 4);
+    expect((await kvnode.stop("SIGCONT")).code).toBe(signal === "SIGKILL" ? 137 : 4);
   });
 
   test("when the launcher of the npm package is killed", async () => {

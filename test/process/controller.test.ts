@@ -62,16 +62,14 @@ describe("a controller", () => {
     await place(first.url, workers);
     const { cluster } = (await call("GET", `${first.url}/status`)).body;
     const map = (await call("GET", `${first.url}/map`)).body;
-    first.kill("SIGKILL");
-    await first.finished;
+    await first.stop("SIGKILL");
     const second = await startIn(directory);
     const status = (await call("GET", `${second.url}/status`)).body;
     expect(status.cluster).toEqual(cluster);
     expect(status.mapVersion).toBe(map.mapVersion);
     await place(second.url, workers);
     expect((await call("GET", `${second.url}/map`)).body).toEqual(map);
-    second.kill("SIGTERM");
-    const { code, stdout } = await second.finished;
+    const { code, stdout } = await second.stop();
     expect(code).toBe(0);
     expect(stdout).toContain("node.stopped");
   });
@@ -82,8 +80,7 @@ describe("a controller", () => {
     await beat(first.url, [new ScriptedWorker("w1")]);
     const twice = await refusalIn(directory);
     expectRefusal(twice, `is in use by the node controller (process ${first.pid})`);
-    first.kill("SIGTERM");
-    await first.finished;
+    await first.stop();
     for (const [env, expectedMessage] of [
       [{ PARTITIONS: "9" }, `PARTITIONS="9" is not allowed: this cluster was created with 8`],
       [{ REPLICAS: "4" }, `REPLICAS="4" is not allowed: this cluster was created with 3`],
@@ -94,8 +91,7 @@ describe("a controller", () => {
     }
     const same = { PARTITIONS: String(SETTINGS.partitions), REPLICAS: "3", WRITE_QUORUM: "2" };
     const again = await startIn(directory, same);
-    again.kill("SIGTERM");
-    await again.finished;
+    await again.stop();
     truncateSync(join(directory, "kvnode.db"), 4_096);
     const damaged = await refusalIn(directory);
     expectRefusal(damaged, "restore the latest copy of its directory");

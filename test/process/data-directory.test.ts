@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { chmodSync, copyFileSync, truncateSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { freePort } from "../support/free-port.ts";
+import { logged } from "../support/guarded-nodes.ts";
 import { KVNODE_COMMAND, runKvnode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -19,43 +20,28 @@ function serveIn(directory: string) {
   return runKvnode(["serve", "--port", String(freePort()), "--data-dir", directory]);
 }
 
-test("the startup log line includes the data directory", async () => {
-  const directory = newDirectory();
-  const node = startIn(directory);
-  await waitUntilReady(node);
-  const line = node
-    .stdout()
-    .split("\n")
-    .find((text) => text.includes("node.started"));
-  expect(JSON.parse(line ?? "{}")).toMatchObject({ DATA_DIR: directory });
-  node.kill("SIGTERM");
-  expect(await node.finished).toMatchObject({ code: 0 });
-});
-
 test("a directory in use is refused, naming its node, until that node is killed", async () => {
   const directory = newDirectory();
   const node = startIn(directory);
   await waitUntilReady(node);
+  expect(logged(node, "node.started")).toMatchObject([{ DATA_DIR: directory }]);
   const second = await serveIn(directory);
   expect(second.code).toBe(2);
   expect(second.stderr).toMatch(ONE_LINE);
   expect(second.stderr).toContain(
     `The directory ${directory} is in use by the node first (process ${node.pid})`,
   );
-  node.kill("SIGKILL");
-  await node.finished;
+  await node.stop("SIGKILL");
   const third = startIn(directory);
   await waitUntilReady(third);
-  third.kill("SIGTERM");
-  await third.finished;
+  await third.stop();
 });
 
 test("a damaged file or an invalid directory fails startup with a one-line error", async () => {
   const directory = newDirectory();
   const node = startIn(directory);
   await waitUntilReady(node);
-  node.kill("SIGTERM");
-  await node.finished;
+  await node.stop();
   truncateSync(join(directory, "kvnode.db"), 0);
   const empty = await serveIn(directory);
   expect(empty.code).toBe(2);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { call } from "../support/call.ts";
 import { logged } from "../support/guarded-nodes.ts";
-import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
+import { type GroupNode, runKvnode, stopAll } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -56,8 +56,7 @@ async function expectSessionsGone(node: GroupNode): Promise<void> {
 }
 
 async function stop(all: readonly GroupNode[]): Promise<void> {
-  for (const node of all) node.kill("SIGKILL");
-  await Promise.all(all.map(({ finished }) => finished));
+  await stopAll(all, "SIGKILL");
 }
 
 test("sessions that expire while a single node is down do not come back", async () => {

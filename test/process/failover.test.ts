@@ -2,31 +2,18 @@
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
 import { Credentials } from "../support/credentials.ts";
-import { freePorts } from "../support/free-port.ts";
 import { GuardedNodes } from "../support/guarded-nodes.ts";
-import { type GroupNode, startNode, waitUntilReady } from "../support/kvnode-process.ts";
-import { temporaryDirectories } from "../support/temporary-directory.ts";
+import type { GroupNode } from "../support/kvnode-process.ts";
+import { processFleet } from "../support/process-fleet.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 /** A FAILOVER_TIMEOUT that no test outlasts, so only a detected crash can start an election. */
 const NEVER = "600s";
-const makeDirectory = temporaryDirectories();
+const fleet = processFleet();
 
-/**
- * The nodes have the same settings except for their ports. The first member is the first leader.
- */
-async function startThree(failoverTimeout = "2s"): Promise<[GroupNode, GroupNode, GroupNode]> {
-  const ports = freePorts(3);
-  const common = {
-    HOST: "127.0.0.1",
-    LOG_FORMAT: "json",
-    FAILOVER_TIMEOUT: failoverTimeout,
-    MEMBERS: ports.map((port) => `127.0.0.1:${port}`).join(","),
-  };
-  const nodes = ports.map((port) => startNode({ ...common, PORT: String(port) }));
-  await Promise.all(nodes.map(waitUntilReady));
-  return nodes as [GroupNode, GroupNode, GroupNode];
-}
+/** The first node is the first leader. */
+const startThree = (FAILOVER_TIMEOUT = "2s") =>
+  fleet.startThree(["group", "memory"], { FAILOVER_TIMEOUT });
 
 /** Writes twenty keys, expects all to be acknowledged, and returns them. */
 async function writeSome(node: GroupNode): Promise<string[]> {
@@ -60,11 +47,6 @@ async function expectAll(node: GroupNode, keys: readonly string[]): Promise<void
   expect(body.items.map(({ key }: { key: string }) => key).toSorted()).toEqual(keys.toSorted());
 }
 
-async function stop(...nodes: readonly GroupNode[]): Promise<void> {
-  for (const node of nodes) node.kill("SIGTERM");
-  await Promise.all(nodes.map(({ finished }) => finished));
-}
-
 describe("with automatic failover, a leader", () => {
   test("is replaced after it is killed, and no acknowledged write is lost", async () => {
     const [leader, ...others] = await startThree(NEVER);
@@ -72,17 +54,15 @@ describe("with automatic failover, a leader", () => {
     leader.kill("SIGKILL");
     const next = await nextLeader(others);
     await expectAll(next, keys);
-    await stop(...others);
   });
 
   test("is replaced without the timeout after it is killed, also with TLS", async () => {
-    await using nodes = new GuardedNodes(new Credentials(makeDirectory()));
+    await using nodes = new GuardedNodes(new Credentials(fleet.newDirectory()));
     const [leader, other] = await nodes.group({
       ...nodes.credentials.env,
       FAILOVER_TIMEOUT: NEVER,
     });
-    leader.kill("SIGKILL");
-    await leader.finished;
+    await leader.stop("SIGKILL");
     const write = () => nodes.ask(other, "PUT /kv/after", { as: "admin", body: { value: 1 } });
     await waitUntil(async () => (await write()).status === 200, { what: "a write to succeed" });
   });
@@ -98,7 +78,6 @@ describe("with automatic failover, a leader", () => {
       async () => (await call("GET", `${leader.url}/status?data=false`)).body.leader === next.url,
       { what: "the old leader to follow", timeoutMs: 20_000 },
     );
-    await stop(leader, ...others);
   });
 
   test("hands over leadership on SIGTERM without failing any write", async () => {
@@ -114,15 +93,13 @@ describe("with automatic failover, a leader", () => {
       }
     });
     await waitUntil(() => written > 50, { what: "writes before the handover" });
-    leader.kill("SIGTERM");
-    expect((await leader.finished).code).toBe(0);
+    expect((await leader.stop()).code).toBe(0);
     const before = written;
     await waitUntil(() => written > before + 50, { what: "writes after the handover" });
     stopped = true;
     await Promise.all(writing);
     expect(failures).toEqual([]);
     expect(leader.stderr() + leader.stdout()).toContain("leader.handed_over");
-    await stop(...others);
   });
 });
 
@@ -140,7 +117,6 @@ describe("with automatic failover, any node", () => {
     expect((await call("GET", `${leader.url}/config`)).body.writeQuorum).toBe(2);
     const removed = await call("DELETE", `${follower.url}/kv/a`);
     expect(removed.body).toMatchObject({ existed: true, node: "node1" });
-    await stop(leader, follower, other);
   });
 
   test("holds a write for REPLICATION_TIMEOUT if there is no leader, then refuses it", async () => {
@@ -151,6 +127,5 @@ describe("with automatic failover, any node", () => {
     await Promise.all([leader.finished, other.finished]);
     const lone = await call("PUT", `${follower.url}/kv/a`, { value: 1 });
     expect(lone).toMatchObject({ status: 503, body: { error: "recovering", outcome: "refused" } });
-    await stop(follower);
   });
 });

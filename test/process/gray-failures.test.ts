@@ -8,11 +8,11 @@ import type { ControllerStatus, StatusAnswer } from "../../src/api/status.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { untilLogged } from "../support/guarded-nodes.ts";
 import {
   type GroupNode,
   startKvnode,
   startNode,
+  stopAll,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
@@ -32,8 +32,7 @@ const MISSED_WRITES = 40;
 let running: GroupNode[] = [];
 
 afterEach(async () => {
-  for (const node of running) node.kill("SIGKILL");
-  await Promise.all(running.map(({ finished }) => finished));
+  await stopAll(running, "SIGKILL");
   running = [];
 });
 
@@ -122,8 +121,7 @@ async function writeUntil({ url }: GroupNode, done: Promise<unknown>): Promise<u
 }
 
 async function kill(node: GroupNode): Promise<void> {
-  node.kill("SIGKILL");
-  await node.finished;
+  await node.stop("SIGKILL");
 }
 
 describe("a follower that lags", () => {
@@ -180,7 +178,7 @@ describe("a slow disk", () => {
       { REDIS_PORT: String(second) },
       {},
     );
-    await untilLogged(leader, `"featureLevel":${FEATURE_LEVEL_MAX}`);
+    await leader.untilPrinted(`"featureLevel":${FEATURE_LEVEL_MAX}`);
     using atLeader = new Wire(first);
     using atFollower = new Wire(second);
     await atLeader.ask("SET before 1");

@@ -1,19 +1,16 @@
 /** `kvnode import` of the output of real programs into a real node. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
+import { startEtcd } from "../support/etcd.ts";
 import { freePort } from "../support/free-port.ts";
-import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
+import { MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-let group: HttpGroup;
 
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-});
+const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
 afterAll(() => group.stop());
 
 function importText(stdin: string, ...flags: string[]) {
@@ -29,14 +26,7 @@ test("selected columns are stored, and kvnode list --json output can be imported
   const columns = ["--key-column", "id", "--value-column", "name"];
   const first = await importText("Users\nid,name,city,ttl\nold/1,Ada,Rome,600\n", ...columns);
   expect(first.stderr).toMatch(/Skipped line 1.*\nIgnored the columns "city"/);
-  const listing = await runKvnode([
-    "list",
-    "--json",
-    "--prefix",
-    "old/",
-    "--node",
-    group.leader.url,
-  ]);
+  const listing = await runKvnode(["list", "--json", "--prefix=old/", "--node", group.leader.url]);
   expect((await importText(listing.stdout.replace("old/", "new/"))).code).toBe(0);
   expect(await stored("new/")).toEqual([{ key: "new/1", value: "Ada", ttl: expect.any(String) }]);
 });
@@ -69,47 +59,29 @@ test("a dry run applies the node's limits, and writes nothing", async () => {
 });
 
 test.if(has("etcd") && has("etcdctl"))("etcdctl get -w json", async () => {
-  const [url, peer] = [`http://127.0.0.1:${freePort()}`, `http://127.0.0.1:${freePort()}`];
-  const etcd = Bun.spawn(
-    [
-      ...["etcd", "--listen-client-urls", url, "--advertise-client-urls", url],
-      ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ...[
-        "--initial-cluster",
-        `default=${peer}`,
-        "--heartbeat-interval=10",
-        "--election-timeout=100",
-      ],
-    ],
-    { cwd: newDirectory(), stdout: "ignore", stderr: "ignore" },
-  );
+  await using etcd = await startEtcd(newDirectory());
+  const { url } = etcd;
   const etcdctl = (...args: string[]) => Bun.$`etcdctl --endpoints ${url} ${args}`.text();
   const get = (...flags: string[]) => etcdctl("get", "", "--prefix", "-w", "json", ...flags);
-  try {
-    await waitUntil(async () => (await fetch(`${url}/health`)).ok, { what: "etcd to start" });
-    const lease = (await etcdctl("lease", "grant", "600")).split(" ")[1];
-    await etcdctl("put", "etcd/lock", "me", `--lease=${lease}`);
-    await etcdctl("put", "etcd/empty", "--", "");
-    await Bun.$`etcdctl --endpoints ${url} put etcd/bytes < ${Buffer.from([255, 0])}`.quiet();
-    const refusals = await Promise.all([
-      importText(await get()),
-      importText(await get("--limit=1")),
-      importText(await get("--keys-only"), "--lease-ttl", "600"),
-    ]);
-    expect(refusals.map(({ code, stderr }) => [code, stderr])).toEqual([
-      [2, expect.stringContaining("--lease-ttl")],
-      [2, expect.stringContaining("incomplete")],
-      [2, expect.stringContaining("--keys-only")],
-    ]);
-    expect(await stored("etcd/")).toEqual([]);
-    await importText(await get("--hex"), "--lease-ttl", "600");
-    expect(await stored("etcd/")).toEqual([
-      { key: "etcd/bytes", base64: "/wA=" },
-      { key: "etcd/empty", value: "" },
-      { key: "etcd/lock", value: "me", ttl: expect.any(String) },
-    ]);
-  } finally {
-    etcd.kill("SIGKILL");
-    await etcd.exited;
-  }
+  const lease = (await etcdctl("lease", "grant", "600")).split(" ")[1];
+  await etcdctl("put", "etcd/lock", "me", `--lease=${lease}`);
+  await etcdctl("put", "etcd/empty", "--", "");
+  await Bun.$`etcdctl --endpoints ${url} put etcd/bytes < ${Buffer.from([255, 0])}`.quiet();
+  const refusals = await Promise.all([
+    importText(await get()),
+    importText(await get("--limit=1")),
+    importText(await get("--keys-only"), "--lease-ttl", "600"),
+  ]);
+  expect(refusals.map(({ code, stderr }) => [code, stderr])).toEqual([
+    [2, expect.stringContaining("--lease-ttl")],
+    [2, expect.stringContaining("incomplete")],
+    [2, expect.stringContaining("--keys-only")],
+  ]);
+  expect(await stored("etcd/")).toEqual([]);
+  await importText(await get("--hex"), "--lease-ttl", "600");
+  expect(await stored("etcd/")).toEqual([
+    { key: "etcd/bytes", base64: "/wA=" },
+    { key: "etcd/empty", value: "" },
+    { key: "etcd/lock", value: "me", ttl: expect.any(String) },
+  ]);
 });

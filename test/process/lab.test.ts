@@ -1,6 +1,7 @@
 /** The faults page of `kvnode cluster` injects faults into real processes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { isGone } from "../support/kvnode-process.ts";
 import { type LabCluster, startLabCluster } from "../support/lab-cluster.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -16,16 +17,6 @@ async function allHold(key: string, value: string): Promise<void> {
     async () => Object.values(await lab.see(key)).every(({ held }) => held?.value === value),
     { what: `every node to hold ${value}`, timeoutMs: 20_000 },
   );
-}
-
-/** Whether the process has exited. */
-function isGone(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return false;
-  } catch {
-    return true;
-  }
 }
 
 /** Returns the leader's view of follower1. */

@@ -1,12 +1,7 @@
-/** What happens to a group of real nodes when its leader stops or is killed. */
+/** What happens to a group of real nodes when its leader stops. */
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import {
-  type GroupNode,
-  startGroup,
-  startNode,
-  waitUntilReady,
-} from "../support/kvnode-process.ts";
+import { type GroupNode, startGroup } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 describe("a leader that receives SIGTERM", () => {
@@ -41,32 +36,6 @@ describe("a leader that receives SIGTERM", () => {
     expect(answer.body).toMatchObject({ error: "quorum_unreachable", outcome: "indeterminate" });
     expect((await group.leader.finished).code).toBe(0);
     follower.kill("SIGCONT");
-    await group.stop();
-  });
-});
-
-describe("a leader that is killed", () => {
-  test("leaves followers serving reads, and recovers its data from them on restart", async () => {
-    const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
-    const { epoch } = (await call("GET", `${group.leader.url}/status`)).body;
-    await call("PUT", `${group.leader.url}/kv/kept`, { value: "by the followers" });
-    group.leader.kill("SIGKILL");
-    await group.leader.finished;
-    for (const { url } of group.followers) {
-      await waitUntil(async () => (await call("GET", `${url}/kv/kept`)).status === 200, {
-        what: "the follower to have the last write",
-      });
-    }
-
-    const back = startNode(group.leader.env);
-    await waitUntilReady(back);
-    const read = await call("GET", `${back.url}/kv/kept?level=linearizable`);
-    expect(read.body).toMatchObject({ value: "by the followers" });
-    const written = await call("PUT", `${back.url}/kv/kept`, { value: "anew" });
-    expect(written.status).toBe(200);
-    expect((await call("GET", `${back.url}/status`)).body.epoch).toBeGreaterThan(epoch);
-    back.kill("SIGTERM");
-    expect((await back.finished).code).toBe(0);
     await group.stop();
   });
 });

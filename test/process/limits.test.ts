@@ -3,13 +3,13 @@ import { describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { call } from "../support/call.ts";
-import { freePort } from "../support/free-port.ts";
 import {
   type GroupNode,
   startGroup,
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { startAlone } from "../support/long-command.ts";
 import { openSlowClients } from "../support/slow-clients.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -37,9 +37,7 @@ async function writeMegabytes(node: GroupNode, key: string, count: number): Prom
 test.if(FULL_SUITE)(
   "a watcher that stops reading uses bounded memory and still gets the newest value",
   async () => {
-    const env = { HOST: "127.0.0.1", PORT: String(freePort()), WRITE_QUORUM: "0" };
-    const node = startNode({ ...env, ROLE: "leader", NODE_ID: "alone" });
-    await waitUntilReady(node);
+    const node = await startAlone();
     await writeMegabytes(node, "watched", 100);
     const watcher = connect(portOf(node), "127.0.0.1");
     watcher.write("GET /watch?after=now HTTP/1.1\r\nHost: node\r\n\r\n");
@@ -56,8 +54,7 @@ test.if(FULL_SUITE)(
     });
     watcher.resume();
     await once(watcher, "close");
-    node.kill("SIGTERM");
-    await node.finished;
+    await node.stop();
   },
 );
 
@@ -79,8 +76,7 @@ describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
 
     // A restarted follower reconnects to its leader despite the slow clients.
     const slowAtFollower = await openSlowClients(portOf(other), 500, () => PARTIAL_HEADERS);
-    follower.kill("SIGKILL");
-    await follower.finished;
+    await follower.stop("SIGKILL");
     const again = startNode(follower.env);
     await waitUntilReady(again);
     await waitUntilReady(other);
@@ -94,8 +90,7 @@ describe.if(FULL_SUITE)("a node with 2,000 slow clients", () => {
     clearInterval(dribble);
     slowAtFollower.close();
     expect((await call("GET", `${group.leader.url}/kv?prefix=slow`)).body.items).toEqual([]);
-    again.kill("SIGTERM");
-    await again.finished;
+    await again.stop();
     await group.stop();
   });
 });
@@ -147,15 +142,6 @@ describe("one connection", () => {
     const client = await openSlowClients(portOf(group.leader), 1, () => write("a") + write("b"));
     await waitUntil(() => client.open() === 0, { what: "the connection to be closed" });
     expect((await call("GET", `${group.leader.url}/kv/b`)).status).toBe(404);
-    await group.stop();
-  });
-
-  test("with more than 64 KiB of headers is refused with 431", async () => {
-    const group = await startGroup({ followers: 0 });
-    const head = `GET / HTTP/1.1\r\nHost: node\r\nX: ${"y".repeat(66_000)}\r\n\r\n`;
-    const client = await openSlowClients(portOf(group.leader), 1, () => head);
-    await waitUntil(() => client.open() === 0, { what: "the connection to close" });
-    expect(client.received[0]).toStartWith("HTTP/1.1 431");
     await group.stop();
   });
 });

@@ -48,8 +48,7 @@ describe("a real group's history (N=6, W=3)", () => {
     await progress(recording, OPERATIONS * 0.1);
     follower(1).kill("SIGSTOP");
     await progress(recording, OPERATIONS * 0.25);
-    follower(2).kill("SIGKILL");
-    await follower(2).finished;
+    await follower(2).stop("SIGKILL");
     await progress(recording, OPERATIONS * 0.4);
     follower(1).kill("SIGCONT");
     group.followers[1] = startNode(follower(2).env);

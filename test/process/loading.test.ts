@@ -35,8 +35,7 @@ async function expectAllKeys(node: GroupNode): Promise<void> {
 beforeAll(async () => {
   const node = await nodes.alone({ DATA_DIR: crashed });
   await fill(node);
-  node.kill("SIGKILL");
-  await node.finished;
+  await node.stop("SIGKILL");
 });
 
 function copy(): string {
@@ -80,8 +79,7 @@ test("SIGTERM ends the load, and loses nothing", async () => {
     const node = nodes.start(env);
     const isInPhase = async () => (await nodes.ask(node, "GET /ready")).text.includes(phase);
     await waitUntil(isInPhase, { what: phase, intervalMs: 1 });
-    node.kill("SIGTERM");
-    expect(await node.finished).toMatchObject({ code: 0, stderr: "" });
+    expect(await node.stop()).toMatchObject({ code: 0, stderr: "" });
     expect(logged(node, "node.started")).toEqual([]);
     expect(logged(node, "node.stopped")).toHaveLength(1);
   }
@@ -92,8 +90,7 @@ test("a large damaged database ends the process with the usual advice", async ()
   const DATA_DIR = copy();
   // After a crash, the pages may still be in the WAL. A clean stop moves them into the file.
   const node = await nodes.alone({ DATA_DIR });
-  node.kill("SIGTERM");
-  await node.finished;
+  await node.stop();
   const file = openSync(join(DATA_DIR, "kvnode.db"), "r+");
   const zeros = Buffer.alloc(64 * 4_096);
   // Without a length, Bun ignores the position, and would overwrite the header.
@@ -116,8 +113,7 @@ test("a worker answers while it loads its partitions", async () => {
   const first = nodes.start({ ...shared, NODE_ID: "w1", PORT, CONTROLLER, DATA_DIR: directory() });
   await nodes.ready(first);
   await fill(first);
-  first.kill("SIGKILL");
-  await first.finished;
+  await first.stop("SIGKILL");
 
   const again = nodes.start(first.env);
   const [health] = (await askWhileLoading(again, ["GET /health"]))("GET /health");

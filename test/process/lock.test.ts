@@ -21,6 +21,8 @@ const lock = command.start.bind(command);
 const WORK =
   "mkdir busy || exit 99; echo $1 >> log; until [ -e go ]; do sleep 0.02; done; rmdir busy";
 
+const working = (name: string) => ["--", "sh", "-c", WORK, "sh", name];
+
 function linesOf(file: string): string[] {
   return existsSync(file) ? readFileSync(file, "utf8").trim().split("\n") : [];
 }
@@ -34,15 +36,9 @@ describe("kvnode lock", () => {
   }
 
   test("exits with the command's exit code and releases the lock", async () => {
-    const { code, stdout, stderr } = await lock([
-      "code",
-      "--",
-      "sh",
-      "-c",
-      'echo "$KVNODE_LOCK_TOKEN" "$1"; exit 7',
-      "sh",
-      "--ttl",
-    ]).finished;
+    const script = 'echo "$KVNODE_LOCK_TOKEN" "$1"; exit 7';
+    const { code, stdout, stderr } = await lock(["code", "--", "sh", "-c", script, "sh", "--ttl"])
+      .finished;
     expect({ code, stderr }).toEqual({ code: 7, stderr: "" });
     expect(stdout).toMatch(/^\d+\.\d+ --ttl\n$/);
     expect(await holding("code")).toBeUndefined();
@@ -61,7 +57,7 @@ describe("kvnode lock", () => {
     const { leader, followers } = command.group;
     const started = names.map((name, index) => {
       const { url } = index % 2 === 0 ? leader : followers[0]!;
-      return lock(["job", "--node", url, "--", "sh", "-c", WORK, "sh", name], cwd);
+      return lock(["job", "--node", url, ...working(name)], cwd);
     });
     const isWaiting = ({ stderr }: KvnodeProcess) => stderr().includes("Waiting for the lock job");
     await waitUntil(() => started.filter(isWaiting).length === names.length - 1, {
@@ -76,7 +72,7 @@ describe("kvnode lock", () => {
 
   test("passes the lock on with a higher token when its holder is killed", async () => {
     const cwd = newDirectory();
-    const killed = lock(["killed", "--ttl", "2s", "--", "sh", "-c", WORK, "sh", "a"], cwd);
+    const killed = lock(["killed", "--ttl", "2s", ...working("a")], cwd);
     const first = await waitUntil(() => holding("killed"), { what: "the lock to be taken" });
     await waitUntil(() => existsSync(join(cwd, "log")), { what: "the command to run" });
     killed.kill("SIGKILL");
@@ -89,7 +85,7 @@ describe("kvnode lock", () => {
 
   test("renews the lock for as long as the command runs", async () => {
     const cwd = newDirectory();
-    const holder = lock(["renewed", "--ttl", "2s", "--", "sh", "-c", WORK, "sh", "a"], cwd);
+    const holder = lock(["renewed", "--ttl", "2s", ...working("a")], cwd);
     const first = await waitUntil(() => holding("renewed"), { what: "the lock to be taken" });
     const other = await lock(["renewed", "--wait", "3s", "--", "true"]).finished;
     expect(other.code).toBe(1);
@@ -115,7 +111,7 @@ describe("kvnode lock", () => {
 
   test("reports a lock that was lost just before the command exited", async () => {
     const cwd = newDirectory();
-    const holder = lock(["late", "--ttl", "1h", "--", "sh", "-c", WORK, "sh", "a"], cwd);
+    const holder = lock(["late", "--ttl", "1h", ...working("a")], cwd);
     await waitUntil(() => existsSync(join(cwd, "log")), { what: "the command to run" });
     expect(await runKvnode(["delete", "late"], command)).toMatchObject({ code: 0 });
     writeFileSync(join(cwd, "go"), "");
@@ -130,20 +126,16 @@ describe("kvnode lock", () => {
     const holder = lock(["signal", "--", "sh", "-c", script], cwd);
     await waitUntil(() => existsSync(join(cwd, "ready")), { what: "the command to run" });
     const waiting = lock(["signal", "--", "touch", "never"], cwd);
-    await waitUntil(() => waiting.stderr().includes("Waiting"), {
-      what: "the second client to wait",
-    });
-    waiting.kill("SIGINT");
-    expect(await waiting.finished).toMatchObject({ code: 130 });
-    holder.kill("SIGINT");
-    expect(await holder.finished).toMatchObject({ code: 5, stderr: "" });
+    await waiting.untilPrinted("Waiting");
+    expect(await waiting.stop("SIGINT")).toMatchObject({ code: 130 });
+    expect(await holder.stop("SIGINT")).toMatchObject({ code: 5, stderr: "" });
     expect(await holding("signal")).toBeUndefined();
     expect(existsSync(join(cwd, "never"))).toBe(false);
   });
 
   test("does not wait with --no-wait", async () => {
     const cwd = newDirectory();
-    const holder = lock(["taken", "--", "sh", "-c", WORK, "sh", "a"], cwd);
+    const holder = lock(["taken", ...working("a")], cwd);
     await waitUntil(() => existsSync(join(cwd, "log")), { what: "the command to run" });
     const { code, stdout, stderr } = await lock(["taken", "--no-wait", "--", "echo", "x"]).finished;
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
@@ -187,26 +179,11 @@ describe("kvnode lock", () => {
   });
 });
 
-test("kvnode lock does not run the command if no node responds", async () => {
-  const node = `http://127.0.0.1:${freePort()}`;
-  const { code, stdout, stderr } = await runKvnode([
-    "lock",
-    "a",
-    "--node",
-    node,
-    "--",
-    "echo",
-    "x",
-  ]);
-  expect({ code, stdout }).toEqual({ code: 3, stdout: "" });
-  expect(stderr).toContain(`Can't connect to ${node}`);
-});
-
 test("kvnode lock terminates the command if the lock cannot be renewed in time", async () => {
   const node = await startAlone();
   const cwd = newDirectory();
   const env = { KVNODE_URL: node.url };
-  const holder = startKvnode(["lock", "a", "--ttl", "2s", "--", "sh", "-c", WORK, "sh", "a"], {
+  const holder = startKvnode(["lock", "a", "--ttl", "2s", ...working("a")], {
     env,
     cwd,
   });
@@ -221,24 +198,10 @@ test("kvnode lock keeps its lock when the leader that granted it fails", async (
   const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "1" } });
   const { leader, followers } = group;
   const cwd = newDirectory();
-  const args = [
-    "lock",
-    "a",
-    "--ttl",
-    "1h",
-    "--node",
-    leader.url,
-    "--",
-    "sh",
-    "-c",
-    WORK,
-    "sh",
-    "a",
-  ];
+  const args = ["lock", "a", "--ttl", "1h", "--node", leader.url, ...working("a")];
   const holder = startKvnode(args, { cwd });
   await waitUntil(() => existsSync(join(cwd, "log")), { what: "the command to run" });
-  leader.kill("SIGKILL");
-  await leader.finished;
+  await leader.stop("SIGKILL");
   const node = ["--node", followers[0]!.url];
   expect(await runKvnode(["promote", ...node])).toMatchObject({ code: 0 });
   expect(await runKvnode(["get", "a", ...node])).toMatchObject({ code: 0 });

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { ReplicaUpkeep } from "../../src/api/status.ts";
 import { call } from "../support/call.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
-import { DEPLOYMENTS, kill, processFleet } from "../support/process-fleet.ts";
+import { DEPLOYMENTS, processFleet } from "../support/process-fleet.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -90,7 +90,7 @@ test.if(FULL_SUITE)("a full node is rebuilt without holding two states in memory
   await waitUntil(async () => (await digestOf(away)) === (await digestOf(leader)), {
     what: "the old keys to reach every node",
   });
-  await kill(away);
+  await away.stop("SIGKILL");
   for (const key of old) await change(leader, "DELETE", key);
   await fill("new");
   await waitUntil(async () => (await tombstoneBytesOf(leader)) <= 1_024, { what: "the purge" });

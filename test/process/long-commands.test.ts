@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { FEATURE_LEVEL_MAX } from "../../src/api/protocol.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, type Line, OK } from "../redis/wire.ts";
-import { logged, untilLogged } from "../support/guarded-nodes.ts";
+import { logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -58,7 +58,7 @@ async function startGroup() {
     FAILOVER_TIMEOUT: "1s",
     DATA_DIR: directory(),
   }));
-  for (const node of group) await untilLogged(node, `"featureLevel":${FEATURE_LEVEL_MAX}`);
+  for (const node of group) await node.untilPrinted(`"featureLevel":${FEATURE_LEVEL_MAX}`);
   return group;
 }
 
@@ -119,7 +119,7 @@ test("a leader that is killed in the middle leaves all or nothing", async () => 
 test("the controller keeps a primary that works", async () => {
   const env = { ...SECURE, HEARTBEAT_TIMEOUT: "2s", CHECK_INTERVAL: "100ms" };
   const { controller, workers } = await nodes.cluster(directory(), env, () => SCRIPTS);
-  for (const node of workers) await untilLogged(node, `"featureLevel":${FEATURE_LEVEL_MAX}`);
+  for (const node of workers) await node.untilPrinted(`"featureLevel":${FEATURE_LEVEL_MAX}`);
   await amongClients(workers, async () => {
     expect(await ask(workers[0], ENDLESS)).toStartWith("-ERR The script took more than 4s");
   });

@@ -1,31 +1,21 @@
 /** A leader fails, is replaced and rejoins, as an operator sees it from the command line. */
-import { afterAll, describe, expect, test } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { describe, expect, test } from "bun:test";
 import { call } from "../support/call.ts";
-import { freePorts } from "../support/free-port.ts";
 import {
   type Group,
   type GroupNode,
   runKvnode,
   startGroup,
-  startKvnode,
   startNode,
+  stopAll,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { startLocalCluster } from "../support/local-cluster.ts";
 import { runShell } from "../support/shell.ts";
+import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
-const directories: string[] = [];
-afterAll(() => {
-  for (const directory of directories) rmSync(directory, { recursive: true, force: true });
-});
-
-async function kill(...nodes: readonly GroupNode[]): Promise<void> {
-  for (const node of nodes) node.kill("SIGKILL");
-  await Promise.all(nodes.map(({ finished }) => finished));
-}
+const makeDirectory = temporaryDirectories();
 
 /** Five followers with write quorum 3, so an election needs 3 of 6 votes. */
 async function startSix(): Promise<Group & { followers: GroupNode[] }> {
@@ -51,7 +41,7 @@ describe("a leader that was killed", () => {
   test("is replaced by promote, which commands follow, and rejoins as a follower", async () => {
     const group = await startSix();
     const [first, second] = group.followers as [GroupNode, GroupNode];
-    await kill(group.leader);
+    await group.leader.stop("SIGKILL");
 
     const lost = await on(second, "status");
     expect(lost.code).toBe(0);
@@ -101,7 +91,7 @@ describe("a leader that was killed", () => {
   test("can be replaced by a node with too few followers for writes, with a warning", async () => {
     const group = await startSix();
     const [first, second, third, ...others] = group.followers as [...GroupNode[], GroupNode];
-    await kill(group.leader, ...others);
+    await stopAll([group.leader, ...others], "SIGKILL");
     const promoted = await on(first as GroupNode, "promote");
     expect(promoted.code).toBe(0);
     expect(promoted.stderr).toContain(
@@ -118,7 +108,7 @@ describe("a leader that was killed", () => {
   test("is not replaced if a write could be lost, unless forced", async () => {
     const group = await startSix();
     const [first, second, ...others] = group.followers as [GroupNode, GroupNode, ...GroupNode[]];
-    await kill(group.leader, ...others);
+    await stopAll([group.leader, ...others], "SIGKILL");
 
     const refused = await on(first, "promote");
     expect({ code: refused.code, stdout: refused.stdout }).toEqual({ code: 1, stdout: "" });
@@ -170,7 +160,7 @@ describe("a lower quorum that can't be committed", () => {
   test("names the missing nodes, and takes effect immediately if forced", async () => {
     const group = await startGroup({ followers: 2, env: { WRITE_QUORUM: "2" } });
     const [first] = group.followers as [GroupNode, GroupNode];
-    await kill(first);
+    await first.stop("SIGKILL");
     // A change sent before the leader notices the loss would stay pending instead of being refused.
     await waitUntil(async () => (await call("GET", `${group.leader.url}/ready`)).status === 503, {
       what: "the leader to lose its quorum",
@@ -194,33 +184,20 @@ describe("a lower quorum that can't be committed", () => {
 });
 
 describe("kvnode cluster --data-dir", () => {
-  function startCluster(port: number, directory: string) {
-    const cluster = startKvnode(["cluster", "--port", String(port), "--data-dir", directory]);
-    const ready = waitUntil(() => cluster.stdout().includes("Ctrl-C stops all nodes."), {
-      what: "the cluster to be ready",
-      timeoutMs: 20_000,
-    });
-    return { cluster, ready };
-  }
-
   test("recovers all data after all six nodes are killed with SIGKILL", async () => {
-    const directory = mkdtempSync(join(tmpdir(), "kvnode-cluster-"));
-    directories.push(directory);
-    const [port = 0] = freePorts(6);
-    const url = `http://127.0.0.1:${port}`;
-    const before = startCluster(port, directory);
-    await before.ready;
-    expect(before.cluster.stdout()).toContain(`data in ${directory}`);
+    const directory = makeDirectory();
+    const before = await startLocalCluster(["--data-dir", directory]);
+    const { url, port } = before;
+    expect(before.stdout()).toContain(`data in ${directory}`);
     for (let index = 0; index < 100; index++) {
       expect((await call("PUT", `${url}/kv/${index}`, { value: index })).status).toBe(200);
     }
     expect((await call("DELETE", `${url}/kv/99`)).status).toBe(200);
-    const pids = before.cluster.stdout().matchAll(/^(?:leader|follower\d) +http:\/\/\S+ +(\d+)$/gm);
+    const pids = before.stdout().matchAll(/^(?:leader|follower\d) +http:\/\/\S+ +(\d+)$/gm);
     for (const [, pid] of pids) process.kill(Number(pid), "SIGKILL");
-    expect((await before.cluster.finished).code).toBe(1);
+    expect((await before.finished).code).toBe(1);
 
-    const after = startCluster(port, directory);
-    await after.ready;
+    const after = await startLocalCluster(["--data-dir", directory], { port });
     const { body } = await call("GET", `${url}/kv?limit=1000`);
     expect(body.items).toHaveLength(99);
     expect((await call("GET", `${url}/kv/99`)).status).toBe(404);
@@ -230,7 +207,6 @@ describe("kvnode cluster --data-dir", () => {
     expect(check).toMatchObject({ code: 0 });
     expect(check.stdout).toContain("All 6 nodes are equal: 99 keys.");
     expect((await call("PUT", `${url}/kv/again`, { value: 1 })).status).toBe(200);
-    after.cluster.kill("SIGTERM");
-    expect((await after.cluster.finished).code).toBe(0);
+    expect((await after.stop()).code).toBe(0);
   });
 });

@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import { connect } from "../../src/client/connect.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, OK, times } from "../redis/wire.ts";
-import { untilLogged } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -33,8 +32,7 @@ async function statusOf(node: GroupNode) {
 }
 
 async function kill(node: GroupNode): Promise<void> {
-  node.kill("SIGKILL");
-  await node.finished;
+  await node.stop("SIGKILL");
 }
 
 async function expectRoomAfterDeletes(node: GroupNode): Promise<void> {
@@ -70,7 +68,7 @@ test("a full node refuses growth in every API, and nothing else", async () => {
     const { code, stderr } = await runKvnode(args, { stdin: JSON.stringify(body) });
     expect([code, stderr]).toEqual([1, expect.stringContaining("delete keys or raise MAX_MEMORY")]);
   }
-  await untilLogged(node, "memory.full");
+  await node.untilPrinted("memory.full");
   await expectRoomAfterDeletes(node);
 });
 

@@ -5,7 +5,7 @@ import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/call.ts";
 import { Credentials } from "../support/credentials.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { runShell } from "../support/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
@@ -29,7 +29,7 @@ async function rolesAt(node: GroupNode): Promise<string[]> {
 
 /** Runs the command in a waiting node's log, exactly as printed. */
 async function runPrinted(node: GroupNode, flags = "") {
-  await untilLogged(node, "To join it, run: ");
+  await node.untilPrinted("To join it, run: ");
   const [, command] = /To join it, run: ([^"]+)/.exec(node.stdout()) ?? [];
   return runShell(`${command} ${flags}`, { env });
 }
@@ -45,11 +45,11 @@ test("a waiting node replaces the leader, with TLS, tokens and a peer secret", a
   expect((await kvnode(second, "member", "replace", "node1", fresh.url)).code).toBe(0);
   const audit = { who: "admin", what: expect.stringMatching(/^DELETE \/members\//) };
   for (const node of [first, second]) {
-    await untilLogged(node, "DELETE /members/");
+    await node.untilPrinted("DELETE /members/");
     expect(logged(node, "audit").at(-1)).toMatchObject({ ...audit, outcome: "done" });
   }
 
-  await untilLogged(first, "member.removed");
+  await first.untilPrinted("member.removed");
   const [again, status, check] = await Promise.all([
     kvnode(first, "member", "replace", "node1", fresh.url),
     kvnode(first, "status"),
@@ -96,7 +96,7 @@ describe("without automatic failover", () => {
     expect(status.stdout).toMatch(/^write quorum 0 of 0.*^distant +\S+ +read-only/ms);
 
     await call("DELETE", `${distant.url}/members/distant`);
-    await untilLogged(distant, "member.removed");
+    await distant.untilPrinted("member.removed");
     const reads = await redis.oneByOne(["GET a", "DBSIZE", "SCAN 0"]);
     for (const reply of [...reads, ...(await redis.pipelined(["SET a 3", "INCR a"]))]) {
       expect(reply).toStartWith("-TRYAGAIN This node was removed");
@@ -141,9 +141,8 @@ describe("without automatic failover", () => {
     expect([gaveUp.code, gaveUp.stderr]).toEqual([4, expect.stringContaining(cancel)]);
 
     const waiting = startKvnode(["member", "add", stalled.url, "--node", leader.url]);
-    await waitUntil(() => waiting.stderr().includes("not connected"), { what: "its progress" });
-    waiting.kill("SIGINT");
-    const interrupted = await waiting.finished;
+    await waiting.untilPrinted("not connected");
+    const interrupted = await waiting.stop("SIGINT");
     expect([interrupted.code, interrupted.stderr]).toEqual([130, expect.stringContaining(cancel)]);
 
     const second = await kvnode(leader, "member", "add", next.url);
@@ -169,8 +168,7 @@ describe("without automatic failover", () => {
       expect((await replace("old", twin.url)).code).toBe(0);
       expect(await rolesAt(leader)).toEqual(["leader leader", "old read-only"]);
     }
-    twin.kill("SIGKILL");
-    await twin.finished;
+    await twin.stop("SIGKILL");
     await nodes.ready(nodes.start({ ...twin.env, NODE_ID: "renamed" }));
     expect((await replace("old", twin.url)).code).toBe(0);
     expect(await rolesAt(leader)).toEqual(["leader leader", "renamed read-only"]);

@@ -1,11 +1,11 @@
 /** Commands with several addresses in --node or KVNODE_URL, against real nodes. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { commandLine } from "../support/command-line.ts";
 import { freePorts } from "../support/free-port.ts";
-import { type GroupNode, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { startAlone } from "../support/long-command.ts";
 import { startLosingProxy } from "../support/losing-proxy.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -16,15 +16,11 @@ const [DEAD = "", OTHER_DEAD = ""] = freePorts(2).map((port) => `http://127.0.0.
 /** It accepts connections and never responds, like a frozen process. */
 const frozen = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data() {} } });
 const FROZEN = `http://127.0.0.1:${frozen.port}`;
-let node: GroupNode;
 
-beforeAll(async () => {
-  node = await startAlone();
-});
+const node = await startAlone();
 afterAll(async () => {
   frozen.stop(true);
-  node.kill("SIGTERM");
-  await node.finished;
+  await node.stop();
 });
 
 test("commands skip a dead and a frozen node without waiting for the timeout", async () => {

@@ -2,9 +2,9 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync } from "node:fs";
-import { freePorts } from "../support/free-port.ts";
-import { type KvnodeProcess, runKvnode, startKvnode } from "../support/kvnode-process.ts";
+import { isGone, runKvnode, startKvnode } from "../support/kvnode-process.ts";
 import { addressesToOpen } from "../support/lab-cluster.ts";
+import { type LocalCluster, startLocalCluster } from "../support/local-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -18,52 +18,16 @@ const FAST = [
 
 const makeDirectory = temporaryDirectories();
 
-interface LocalCluster {
-  readonly process: KvnodeProcess;
-  /** The controller's URL. */
-  readonly controller: string;
-  /** Returns a worker's URL. Workers are numbered from 1. */
-  worker(number: number): string;
-  /** Returns a node's process ID. */
-  pidOf(node: string): number;
-  stop(): Promise<number>;
-}
-
-/** Starts a cluster and waits until it reports that all nodes are ready. */
-async function startCluster(
-  args: readonly string[],
-  nodes: number,
-  port = freePorts(nodes)[0] ?? 0,
-  env: Record<string, string> = {},
-): Promise<LocalCluster> {
-  const started = startKvnode(["cluster", "--port", String(port), ...FAST, ...args], { env });
-  await waitUntil(() => started.stdout().includes("Ctrl-C stops all nodes."), {
-    what: "the cluster to be ready",
-    timeoutMs: 30_000,
-  });
-  return {
-    process: started,
-    controller: `http://127.0.0.1:${port}`,
-    worker: (number) => `http://127.0.0.1:${port + number}`,
-    pidOf(node) {
-      const row = new RegExp(`^${node} +http://\\S+ +(\\d+)`, "m").exec(started.stdout());
-      if (row === null) throw new Error(`the table has no ${node}: ${started.stdout()}`);
-      return Number(row[1]);
-    },
-    async stop() {
-      started.kill("SIGINT");
-      return (await started.finished).code;
-    },
-  };
-}
+const startCluster: typeof startLocalCluster = (args, options) =>
+  startLocalCluster([...FAST, ...args], options);
 
 interface Status {
   readonly workers: readonly { id: string; status: string; partitions: number }[];
   readonly partitions: readonly { state: string; primary: string }[];
 }
 
-async function statusOf({ controller }: LocalCluster): Promise<Status> {
-  return (await (await fetch(`${controller}/status`)).json()) as Status;
+async function statusOf({ url }: LocalCluster): Promise<Status> {
+  return (await (await fetch(`${url}/status`)).json()) as Status;
 }
 
 async function everythingIsOk(cluster: LocalCluster): Promise<void> {
@@ -73,28 +37,17 @@ async function everythingIsOk(cluster: LocalCluster): Promise<void> {
   );
 }
 
-function isGone(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return false;
-  } catch {
-    return true;
-  }
-}
-
 describe("the commands with a partitioned cluster of four", () => {
   let cluster: LocalCluster;
 
   beforeAll(async () => {
-    cluster = await startCluster(["--partitioned", "--partitions", "16"], 5);
+    cluster = await startCluster(["--partitioned", "--partitions", "16"]);
   });
 
-  afterAll(async () => {
-    await cluster.stop();
-  });
+  afterAll(() => cluster.stop("SIGINT"));
 
   test("the cluster prints the URL of its web console and next steps", () => {
-    const output = cluster.process.stdout();
+    const output = cluster.stdout();
     expect(output).toContain("16 partitions with 3 replicas each on 4 workers, write quorum 2");
     expect(addressesToOpen(output)).toHaveLength(1);
     expect(output).toMatch(/^controller +http/m);
@@ -117,21 +70,21 @@ describe("the commands with a partitioned cluster of four", () => {
 
   test("status shows the workers, whether it queries the controller or a worker", async () => {
     await everythingIsOk(cluster);
-    for (const url of [cluster.controller, cluster.worker(3)]) {
+    for (const url of [cluster.url, cluster.worker(3)]) {
       const { code, stdout } = await runKvnode(["status", "--node", url]);
       expect(code).toBe(0);
       expect(stdout).toContain("16 partitions with 3 replicas each, writes need 2");
       expect(stdout).toContain("16 partitions: 16 ok");
       expect(stdout.match(/^worker\d .* up$/gm)).toHaveLength(4);
     }
-    const all = await runKvnode(["status", "--partitions", "--node", cluster.controller]);
+    const all = await runKvnode(["status", "--partitions", "--node", cluster.url]);
     expect(all.stdout.match(/^\d+ +\d+ +worker\d +worker\d, worker\d +ok$/gm)).toHaveLength(16);
   });
 
   test.each([[["get", "a"]], [["put", "a", "1"]], [["delete", "a"]], [["list"]]])(
     "%p against the controller names a node to use instead",
     async (args) => {
-      const { code, stderr } = await runKvnode([...args, "--node", cluster.controller]);
+      const { code, stderr } = await runKvnode([...args, "--node", cluster.url]);
       expect({ code, stderr }).toEqual({
         code: 2,
         stderr: expect.stringMatching(/is a controller and stores no keys: use .* --node http:/),
@@ -148,11 +101,11 @@ describe("the commands with a partitioned cluster of four", () => {
   test(
     "drain empties a worker, and --undo gives it partitions again",
     async () => {
-      const drained = await runKvnode(["drain", "worker4", "--node", cluster.controller]);
+      const drained = await runKvnode(["drain", "worker4", "--node", cluster.url]);
       expect(drained).toMatchObject({ code: 0, stdout: "worker4 is empty and can be stopped.\n" });
-      const shown = await runKvnode(["status", "--node", cluster.controller]);
+      const shown = await runKvnode(["status", "--node", cluster.url]);
       expect(shown.stdout).toMatch(/^worker4 +\S+ +0 +0 .* draining$/m);
-      const checked = await runKvnode(["check", "--node", cluster.controller]);
+      const checked = await runKvnode(["check", "--node", cluster.url]);
       expect(checked).toMatchObject({ code: 0, stdout: expect.stringContaining("48 replicas") });
 
       const undone = await runKvnode(["drain", "worker4", "--undo", "--node", cluster.worker(2)]);
@@ -170,7 +123,7 @@ describe("the commands with a partitioned cluster of four", () => {
   );
 
   test("draining an unknown worker is refused in one sentence", async () => {
-    const { code, stderr } = await runKvnode(["drain", "nobody", "--node", cluster.controller]);
+    const { code, stderr } = await runKvnode(["drain", "nobody", "--node", cluster.url]);
     expect(code).toBe(1);
     expect(stderr).toMatch(/^kvnode: .*nobody.*\n$/);
   });
@@ -187,25 +140,22 @@ describe("the commands with a partitioned cluster of four", () => {
     await everythingIsOk(cluster);
     const put = await runKvnode(["put", "after", "1", "--node", cluster.worker(1)]);
     expect(put.code).toBe(0);
-    const { code, stdout } = await runKvnode(["check", "--node", cluster.controller]);
+    const { code, stdout } = await runKvnode(["check", "--node", cluster.url]);
     const expectedMessage = "All 16 partitions are equal in all 48 replicas: 20 keys.";
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(expectedMessage) });
     expect(stdout).toMatch(/^worker2 +\S+ +0 +0 .* down$/m);
-    expect(cluster.process.stderr()).toContain("NODE_ID=worker2");
+    expect(cluster.stderr()).toContain("NODE_ID=worker2");
   });
 
   test("a drain with no target worker reports it, and outlasts the waiting command", async () => {
     const waiting = startKvnode(["drain", "worker3", "--node", cluster.worker(4)]);
-    await waitUntil(() => waiting.stderr().includes("the drain needs another worker"), {
-      what: "the reason",
-    });
+    await waiting.untilPrinted("the drain needs another worker");
     expect(waiting.stderr()).toContain("each partition has 3 replicas and only 2 of the other");
-    waiting.kill("SIGINT");
-    expect((await waiting.finished).code).not.toBe(0);
+    expect((await waiting.stop("SIGINT")).code).not.toBe(0);
     const stateOf = async () =>
       (await statusOf(cluster)).workers.find(({ id }) => id === "worker3")?.status;
     expect(await stateOf()).toBe("draining");
-    const undone = await runKvnode(["drain", "worker3", "--undo", "--node", cluster.controller]);
+    const undone = await runKvnode(["drain", "worker3", "--undo", "--node", cluster.url]);
     expect(undone.code).toBe(0);
     expect(await stateOf()).toBe("up");
   });
@@ -217,56 +167,44 @@ describe("kvnode cluster --partitioned", () => {
     const TMPDIR = makeDirectory();
     const ours = () => readdirSync(TMPDIR).filter((name) => name.startsWith("kvnode-cluster-"));
     const args = ["--partitioned", "--workers", "1", "--partitions", "4"];
-    const cluster = await startCluster(args, 2, undefined, { TMPDIR });
+    const cluster = await startCluster(args, { env: { TMPDIR } });
     expect(ours().length).toBeGreaterThan(0);
-    expect(cluster.process.stdout()).toContain("write quorum 1,");
+    expect(cluster.stdout()).toContain("write quorum 1,");
     const pids = [cluster.pidOf("controller"), cluster.pidOf("worker1")];
-    expect(await cluster.stop()).toBe(0);
+    expect((await cluster.stop("SIGINT")).code).toBe(0);
     expect(pids.map(isGone)).toEqual([true, true]);
     expect(ours()).toEqual([]);
   });
 
-  test("recovers all data from its directory", async () => {
+  test("recovers all data from its directory, and refuses other partitions for it", async () => {
     const directory = `${makeDirectory()}/data`;
     const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
-    // A worker is also identified by its address.
-    const [port = 0] = freePorts(3);
-    const first = await startCluster([...args, "--partitions", "4"], 3, port);
+    const first = await startCluster([...args, "--partitions", "4"]);
     expect((await runKvnode(["put", "kept", "1", "--node", first.worker(1)])).code).toBe(0);
-    expect(await first.stop()).toBe(0);
+    expect((await first.stop("SIGINT")).code).toBe(0);
     expect(existsSync(`${directory}/controller`)).toBe(true);
 
-    const again = await startCluster(args, 3, port);
-    expect(again.process.stdout()).toContain("4 partitions with 3 replicas each on 2 workers");
+    // A worker is also identified by its address.
+    const again = await startCluster(args, { port: first.port });
+    expect(again.stdout()).toContain("4 partitions with 3 replicas each on 2 workers");
     const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
     expect(got).toMatchObject({ code: 0, stdout: "1\n" });
-    expect(await again.stop()).toBe(0);
+    expect((await again.stop("SIGINT")).code).toBe(0);
+    const other = await runKvnode(["cluster", `--port=${first.port}`, ...args, "--partitions=8"]);
+    expect(other.code).not.toBe(0);
+    expect(other.stderr).toMatch(/controller \| kvnode: .*PARTITIONS.*4/);
   });
 
   test("restarts with its data on different ports", async () => {
     const args = ["--partitioned", "--workers", "2", "--replicas", "2"];
     args.push("--data-dir", makeDirectory());
-    const first = await startCluster([...args, "--partitions", "4"], 3);
+    const first = await startCluster([...args, "--partitions", "4"]);
     expect((await runKvnode(["put", "kept", "1", "--node", first.worker(1)])).code).toBe(0);
-    expect(await first.stop()).toBe(0);
-    const again = await startCluster(args, 3);
+    expect((await first.stop("SIGINT")).code).toBe(0);
+    const again = await startCluster(args);
     const got = await runKvnode(["get", "kept", "--node", again.worker(2)]);
     expect(got).toMatchObject({ code: 0, stdout: "1\n" });
-    expect(again.process.stderr()).toContain("the data comes from a run on different ports");
-    expect(await again.stop()).toBe(0);
-  });
-
-  test("refuses a different number of partitions for an existing directory", async () => {
-    const directory = `${makeDirectory()}/data`;
-    const args = ["--partitioned", "--workers", "2", "--data-dir", directory];
-    const first = await startCluster([...args, "--partitions", "4"], 3);
-    await first.stop();
-    const [port = 0] = freePorts(3);
-    const again = await runKvnode([
-      ...["cluster", "--port", String(port), ...args],
-      ...["--partitions", "8"],
-    ]);
-    expect(again.code).not.toBe(0);
-    expect(again.stderr).toMatch(/controller \| kvnode: .*PARTITIONS.*4/);
+    expect(again.stderr()).toContain("the data comes from a run on different ports");
+    expect((await again.stop("SIGINT")).code).toBe(0);
   });
 });

@@ -1,18 +1,13 @@
 /** The faults page of `kvnode cluster --partitioned`, with faults of workers and the controller. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import type { SeenNode } from "../../src/api/lab-view.ts";
-import { type LabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
+import { startPartitionedLab } from "../support/lab-cluster.ts";
 import { askLessons } from "../support/lessons.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const KEY = "greeting";
 
-let lab: LabCluster;
-
-beforeAll(async () => {
-  lab = await startPartitionedLab();
-});
-
+const lab = await startPartitionedLab();
 afterAll(() => lab.stop());
 
 const write = (node: string, value: string) => lab.post("/lab/write", { node, key: KEY, value });

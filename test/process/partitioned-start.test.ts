@@ -4,7 +4,14 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/call.ts";
 import { freePort } from "../support/free-port.ts";
-import { type Finished, type GroupNode, runKvnode, startNode } from "../support/kvnode-process.ts";
+import {
+  type Finished,
+  type GroupNode,
+  runKvnode,
+  startNode,
+  stopAll,
+  waitUntilReady,
+} from "../support/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -37,11 +44,7 @@ async function startTwo() {
   const root = newDirectory();
   const controller = startController(join(root, "controller"));
   const workers = ["w1", "w2"].map((id) => startNode(workerEnv(id, controller, join(root, id))));
-  for (const { url } of [controller, ...workers]) {
-    await waitUntil(async () => (await call("GET", `${url}/ready`)).status === 200, {
-      what: `${url} to be ready`,
-    });
-  }
+  await Promise.all([controller, ...workers].map(waitUntilReady));
   return { root, controller, workers: workers as [GroupNode, GroupNode] };
 }
 
@@ -62,29 +65,6 @@ function expectOneLine({ code, stdout, stderr }: Finished, ...parts: string[]): 
   for (const part of parts) expect(stderr).toContain(part);
   expect([code, stdout]).toEqual([2, ""]);
 }
-
-async function stop(...nodes: readonly GroupNode[]): Promise<void> {
-  for (const node of nodes) node.kill("SIGTERM");
-  const ends = await Promise.all(nodes.map(({ finished }) => finished));
-  expect(ends.map(({ code }) => code)).toEqual(nodes.map(() => 0));
-}
-
-describe("a node of a partitioned cluster", () => {
-  test("does not start with a WRITE_QUORUM above REPLICAS", async () => {
-    const directory = newDirectory();
-    for (const role of [["controller"], ["worker", "--controller", "127.0.0.1:1"]]) {
-      const [name = "", ...more] = role;
-      const quorum = ["--replicas", "2", "--write-quorum", "3", "--data-dir", directory];
-      const args = ["serve", "--role", name, ...more, ...quorum, "--port", String(freePort())];
-      expectOneLine(await runKvnode(args), 'WRITE_QUORUM="3" is not allowed', "REPLICAS");
-    }
-  });
-
-  test("does not start as a worker without CONTROLLER", async () => {
-    const end = await runKvnode(["serve", "--role", "worker", "--port", String(freePort())]);
-    expectOneLine(end, "CONTROLLER");
-  });
-});
 
 describe("a running cluster", () => {
   test("protects its settings, node IDs and data from misconfigured nodes", async () => {
@@ -109,16 +89,15 @@ describe("a running cluster", () => {
     const env = { ...workerEnv("w3", controller, join(root, "w3")), CLUSTER: "other" };
     const stranger = startNode(env);
     expect(await refusalOf(stranger)).toContain("other");
-    await stop(taken, stranger);
+    expect(await stopAll([taken, stranger])).toMatchObject([{ code: 0 }, { code: 0 }]);
 
     // A worker does not start if PARTITIONS differs from the value in its directory.
-    await stop(second);
+    expect((await second.stop()).code).toBe(0);
     const changed = await runKvnode(["serve"], { env: { ...second.env, PARTITIONS: "16" } });
     expectOneLine(changed, "PARTITIONS", "16", "8");
 
     // A controller that lost its directory counts as another cluster, so workers keep their data.
-    controller.kill("SIGKILL");
-    await controller.finished;
+    await controller.stop("SIGKILL");
     rmSync(join(root, "controller"), { recursive: true });
     const blank = startNode(controller.env);
     const back = startNode(second.env);
@@ -132,9 +111,6 @@ describe("a running cluster", () => {
     await waitUntil(async () => (await local()).body.value === 1, {
       what: "the data to be readable",
     });
-    for (const node of [first, back, blank]) {
-      node.kill("SIGKILL");
-      await node.finished;
-    }
+    await stopAll([first, back, blank], "SIGKILL");
   });
 });

@@ -36,14 +36,6 @@ describe("kvnode promote", () => {
     await group.stop();
   });
 
-  test("warns about possible data loss before it uses --force-unclean", async () => {
-    const group = await startGroup({ followers: 0 });
-    const { code, stderr } = await promote(group.leader.url, "--force-unclean");
-    expect(code).toBe(0);
-    expect(stderr).toStartWith("warning: with --force-unclean");
-    await group.stop();
-  });
-
   test("prints the node's error if promotion is unsafe, also as JSON", async () => {
     const missing = ["http://a:5000", "http://b:5000"];
     const error = { error: "unsafe", message: "Start a.", outcome: "refused", missing };
@@ -91,12 +83,6 @@ describe("kvnode promote", () => {
     listener.stop(true);
     expect(code).toBe(4);
     expect(stderr).toContain("may still be trying: see kvnode status");
-  });
-
-  test("reports an unreachable node in one sentence", async () => {
-    const { code, stderr } = await promote(`http://127.0.0.1:${freePort()}`);
-    expect(code).toBe(3);
-    expect(stderr).toMatch(/^kvnode: Can't connect to [^\n]+\n$/);
   });
 });
 

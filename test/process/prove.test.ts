@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { startCluster } from "../browser/cluster-processes.ts";
 import { call } from "../support/call.ts";
 import { restartable, startFaultServer } from "../support/fault-server.ts";
-import { freePort } from "../support/free-port.ts";
 import { type Group, runKvnode, startGroup, startKvnode } from "../support/kvnode-process.ts";
 import { startLabCluster, startPartitionedLab } from "../support/lab-cluster.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -42,8 +41,7 @@ describe("kvnode prove, with faults", () => {
     const options = ["--node", group.leader.url, "--for", "10m"];
     const proving = startKvnode(["prove", ...options, ...desk.flags]);
     await waitUntil(() => desk.done.length > 0, { what: "a frozen node", timeoutMs: 20_000 });
-    proving.kill("SIGINT");
-    const { code, stdout } = await proving.finished;
+    const { code, stdout } = await proving.stop("SIGINT");
     expect({ code, stdout }).toEqual({
       code: 130,
       stdout: expect.stringContaining("guarantees held"),
@@ -53,38 +51,19 @@ describe("kvnode prove, with faults", () => {
     await Promise.all([desk.stop(), stop()]);
   });
 
-  test.if(FULL_SUITE)("injects faults into a local cluster through its faults page", async () => {
-    const lab = await startLabCluster();
-    const { leader } = await lab.see();
-    const options = ["--node", leader?.url ?? "", "--lab", lab.url, "--for", "4s"];
+  test.if(FULL_SUITE).each([
+    ["leader", () => startLabCluster(), /leader (killed|frozen|isolated)/, 3],
+    ["controller", startPartitionedLab, /(worker\d|controller) (killed|frozen|isolated)/, 5],
+  ])("injects faults through the page of a cluster with a %s", async (at, start, fault, size) => {
+    const lab = await start();
+    const options = ["--node", (await lab.see())[at]?.url ?? "", "--lab", lab.url, "--for", "4s"];
     const { code, stdout, stderr } = await runKvnode(["prove", ...options]);
-    expect({ code, stdout }).toEqual({
-      code: 0,
-      stdout: expect.stringContaining("guarantees held"),
-    });
-    expect(stderr).toMatch(/leader (killed|frozen|isolated)/);
+    expect([code, stdout]).toEqual([0, expect.stringContaining("guarantees held")]);
+    expect(stderr).toMatch(fault);
     const states = Object.values(await lab.see()).map(({ state }) => state);
-    expect(states).toEqual(["running", "running", "running"]);
+    expect(states).toEqual(Array(size).fill("running"));
     await lab.stop();
   });
-
-  test.if(FULL_SUITE)(
-    "injects faults into a local partitioned cluster through its faults page",
-    async () => {
-      const lab = await startPartitionedLab();
-      const { controller } = await lab.see();
-      const options = ["--node", controller?.url ?? "", "--lab", lab.url, "--for", "4s"];
-      const { code, stdout, stderr } = await runKvnode(["prove", ...options]);
-      expect({ code, stdout }).toEqual({
-        code: 0,
-        stdout: expect.stringContaining("guarantees held"),
-      });
-      expect(stderr).toMatch(/(worker\d|controller) (killed|frozen|isolated)/);
-      const states = Object.values(await lab.see()).map(({ state }) => state);
-      expect(states).toEqual(Array(5).fill("running"));
-      await lab.stop();
-    },
-  );
 
   test.if(FULL_SUITE)(
     "kills workers of a partitioned cluster, whose controller handles failover",
@@ -156,11 +135,5 @@ describe("kvnode prove", () => {
     expect(await refused("--kill", "kill 1", "--start", "x")).toMatch(/^2 .*identify the node/);
     expect(await refused("--for", "long")).toMatch(/^2 .*expected a duration/i);
     expect(await refused("--report", newDirectory())).toMatch(/^2 .*it is a directory/);
-  });
-
-  test("exits with 3 if no node responds", async () => {
-    const node = `http://127.0.0.1:${freePort()}`;
-    const { code, stderr } = await runKvnode(["prove", "--node", node]);
-    expect({ code, stderr }).toEqual({ code: 3, stderr: expect.stringContaining("connect to") });
   });
 });

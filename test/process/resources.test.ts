@@ -50,8 +50,7 @@ describe("a group", () => {
   });
 
   test("shows the tombstones that it keeps for a node that is down", async () => {
-    follower.kill("SIGKILL");
-    await follower.finished;
+    await follower.stop("SIGKILL");
     using wire = dial(leader);
     await wire.oneByOne(["MSET a 1 b 2", "DEL a b"]);
     const metrics = await metricsOf(leader);

@@ -1,20 +1,17 @@
 /** `kvnode restore` from pipes, and `--verify`. */
-import { afterAll, beforeAll, expect, test } from "bun:test";
+import { afterAll, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import { call } from "../support/call.ts";
 import { freePorts } from "../support/free-port.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
+import { startHttpGroup } from "../support/http-group.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { runShell } from "../support/shell.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const cwd = newDirectory();
-let group: HttpGroup;
-let url: string;
-let plain: string;
 
 /** Returns the keys, and leaves the store empty. */
 async function takeKeys(): Promise<string[]> {
@@ -23,16 +20,14 @@ async function takeKeys(): Promise<string[]> {
   return items.map(({ key }) => key);
 }
 
-beforeAll(async () => {
-  group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
-  url = group.leader.url;
-  for (const key of "abc") await call("PUT", `${url}/kv/${key}`, { value: key.repeat(50_000) });
-  plain = await (await fetch(`${url}/backup`)).text();
-  await Bun.write(join(cwd, "plain"), plain);
-  await Bun.write(join(cwd, "gzip"), gzipSync(plain));
-  await Bun.write(join(cwd, "zstd"), zstdCompressSync(plain));
-  await takeKeys();
-});
+const group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+const url = group.leader.url;
+for (const key of "abc") await call("PUT", `${url}/kv/${key}`, { value: key.repeat(50_000) });
+const plain = await (await fetch(`${url}/backup`)).text();
+await Bun.write(join(cwd, "plain"), plain);
+await Bun.write(join(cwd, "gzip"), gzipSync(plain));
+await Bun.write(join(cwd, "zstd"), zstdCompressSync(plain));
+await takeKeys();
 afterAll(() => group.stop());
 
 test.each([

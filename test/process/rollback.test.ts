@@ -31,8 +31,7 @@ function start(env: Env): GroupNode {
 }
 
 async function kill(node: GroupNode): Promise<void> {
-  node.kill("SIGKILL");
-  await node.finished;
+  await node.stop("SIGKILL");
 }
 
 async function startGroup(): Promise<Three> {
@@ -109,7 +108,7 @@ describe.each([
     const returned = start(follower.env);
     await waitUntilReady(returned);
     expect(await read(returned, "deleted")).toBe(404);
-    await waitUntil(() => returned.stdout().includes("replica.rolled_back"), { what: "the log" });
+    await returned.untilPrinted("replica.rolled_back");
     expect((await statusOf(returned)).possibleLoss).toEqual([]);
   });
 

@@ -150,8 +150,7 @@ test.if(FULL_SUITE)("a worker whose partitions have moved away shrinks", async (
   // The partitions were large enough to be staged in key order.
   const receiver = nodes[0] as GroupNode;
   redis.disconnect();
-  receiver.kill("SIGKILL");
-  await receiver.finished;
+  await receiver.stop("SIGKILL");
   await waitUntilReady(startNode(receiver.env));
   expect(await (await fetch(`${receiver.url}/digest`)).json()).toMatchObject({ keys: KEYS.length });
 });

@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
-import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { canMount, mountSmallDisk } from "../support/small-disk.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
@@ -40,7 +40,7 @@ test.if(canMount())("a full disk is temporary in every role", async () => {
     expect(end).toMatchObject({ code: 75, stderr: expect.stringContaining("full") });
   }
   rmSync(filler);
-  await untilLogged(nodes.start({ DATA_DIR: join(disk.path, "leader") }), "node.started");
+  await nodes.start({ DATA_DIR: join(disk.path, "leader") }).untilPrinted("node.started");
 });
 
 test("a certificate that is not yet valid is temporary, but a misspelled path is not", async () => {

@@ -1,10 +1,9 @@
 import { expect, test } from "bun:test";
 import { Credentials } from "../support/credentials.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());
@@ -17,24 +16,22 @@ test("a warm-up leaves no trace in the node's data, metrics or process", async (
   expect((await nodes.ask(node, "GET /dump", { as: "read" })).body).toEqual({});
   const { text } = await nodes.ask(node, "GET /metrics", { as: "read" });
   expect(text).toContain('kvnode_writes_total{outcome="acknowledged"} 0');
-  node.kill("SIGTERM");
-  expect((await node.finished).code).toBe(0);
+  expect((await node.stop()).code).toBe(0);
   expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
 });
 
 test("a node that is stopped during warm-up exits without opening its port", async () => {
   await using nodes = new GuardedNodes(credentials);
   const node = nodes.start({ WARM_UP: "60s" });
-  await untilLogged(node, "node.warming");
-  node.kill("SIGTERM");
-  expect((await node.finished).code).toBe(0);
+  await node.untilPrinted("node.warming");
+  expect((await node.stop()).code).toBe(0);
   expect(logged(node, "node.started")).toEqual([]);
 });
 
 test("a follower also warms up, and is empty afterward", async () => {
   await using nodes = new GuardedNodes(credentials);
   const node = nodes.start({ ...credentials.env, WARM_UP: "1500ms", ROLE: "follower" });
-  await untilLogged(node, "node.started");
+  await node.untilPrinted("node.started");
   expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);
   const { body } = await nodes.ask(node, "GET /status", { as: "read" });
   expect(body).toMatchObject({ blank: true, keys: 0 });
@@ -43,9 +40,6 @@ test("a follower also warms up, and is empty afterward", async () => {
 test("a local cluster reports that its nodes are warming up, and can be stopped then", async () => {
   const line = `cluster --followers 0 --port ${freePorts(2)[0]}`;
   const cluster = startKvnode(line.split(" "), { env: { WARM_UP: "60" } });
-  await waitUntil(() => cluster.stderr().includes("warming up for 60s"), {
-    what: "the warm-up message",
-  });
-  cluster.kill("SIGTERM");
-  expect((await cluster.finished).code).toBe(0);
+  await cluster.untilPrinted("warming up for 60s");
+  expect((await cluster.stop()).code).toBe(0);
 });

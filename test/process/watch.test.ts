@@ -1,6 +1,5 @@
 /** `kvnode watch` as users and scripts run it, against real nodes that stop and restart. */
 import { describe, expect, test } from "bun:test";
-import { freePort, freePorts } from "../support/free-port.ts";
 import {
   type KvnodeProcess,
   runKvnode,
@@ -9,6 +8,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
+import { startLocalCluster } from "../support/local-cluster.ts";
 import { longCommand, startAlone } from "../support/long-command.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -57,8 +57,7 @@ async function keysUntil(watching: KvnodeProcess, key: string): Promise<string[]
 }
 
 async function end(watching: KvnodeProcess): Promise<void> {
-  watching.kill("SIGINT");
-  expect(await watching.finished).toMatchObject({ code: 130 });
+  expect(await watching.stop("SIGINT")).toMatchObject({ code: 130 });
 }
 
 async function put(url: string, key: string, body: string): Promise<void> {
@@ -164,8 +163,7 @@ test("kvnode watch resumes from its position when its only node restarts", async
   await untilWatching(watching);
   await put(first.url, "before", '{"value":1}');
   await linesOf(watching, 1);
-  first.kill("SIGTERM");
-  await first.finished;
+  await first.stop();
   const second = startNode(first.env);
   await waitUntilReady(second);
   await put(second.url, "after", '{"value":1}');
@@ -174,43 +172,24 @@ test("kvnode watch resumes from its position when its only node restarts", async
   expect([reported[0], reported.at(-1)]).toEqual(["before", "after"]);
   expect(["old", "before", "after"]).toEqual(expect.arrayContaining(reported));
   await end(watching);
-  second.kill("SIGTERM");
-  await second.finished;
+  await second.stop();
 });
 
 test("kvnode watch covers a partitioned cluster, and continues when its worker stops", async () => {
-  const workers = 3;
-  const [port = 0] = freePorts(workers + 1);
-  const args = ["cluster", "--partitioned", "--workers", String(workers), "--partitions", "8"];
-  const cluster = startKvnode([...args, "--port", String(port)]);
-  await waitUntil(() => cluster.stdout().includes("Ctrl-C stops all nodes."), {
-    what: "the cluster to be ready",
-    timeoutMs: 30_000,
-  });
+  const cluster = await startLocalCluster(["--partitioned", "--workers", "3", "--partitions", "8"]);
+  const { port, worker: url } = cluster;
   const refused = await runKvnode(["watch", "--node", String(port)]);
   expect(refused).toMatchObject({ code: 2, stdout: "" });
   expect(refused.stderr).toContain("is a controller and stores no keys: use one of its workers");
 
-  const url = (worker: number) => `http://127.0.0.1:${port + worker}`;
   const watching = startKvnode(["watch", "--node", url(1)]);
   await untilWatching(watching);
   for (const key of ["1", "2", "3"]) await put(url(2), key, '{"value":1}');
   await linesOf(watching, 3);
-  const row = /^worker1 +http:\/\/\S+ +(\d+)/m.exec(cluster.stdout());
-  process.kill(Number(row?.[1]), "SIGKILL");
+  process.kill(cluster.pidOf("worker1"), "SIGKILL");
   await untilWatching(watching, 2);
   await put(url(2), "after", '{"value":1}');
   expect((await keysUntil(watching, "after")).sort()).toEqual(["1", "2", "3", "after"]);
   await end(watching);
-  cluster.kill("SIGINT");
-  await cluster.finished;
-});
-
-test("kvnode watch reports an unreachable node", async () => {
-  const node = `http://127.0.0.1:${freePort()}`;
-  const { code, stderr } = await runKvnode(["watch", "--node", node]);
-  expect(code).toBe(3);
-  expect(stderr).toBe(
-    `kvnode: Can't connect to ${node}: start the node, or use --node URL to select another.\n`,
-  );
+  await cluster.stop("SIGINT");
 });

@@ -131,8 +131,7 @@ test.skipIf(!FULL_SUITE || process.platform !== "linux")("a slow fsync is disk t
     expect(request?.diskMs).toBeGreaterThan(39);
     expect(waitsOf(request)).toEqual([]);
   } finally {
-    node.kill("SIGKILL");
-    await node.finished;
+    await node.stop("SIGKILL");
   }
 });
 

@@ -58,15 +58,14 @@ describe.each([
   beforeAll(async () => {
     const [port = 0] = freePorts(8);
     cluster = startKvnode(`cluster ${flags} --port ${port} --redis-port ${port + 5}`.split(" "));
-    await waitUntil(() => cluster.stdout().includes("Ctrl-C"), { what: "the cluster" });
+    await cluster.untilPrinted("Ctrl-C");
     url = `http://127.0.0.1:${port + 1}`;
     wire = new Wire(port + 6);
   });
 
   afterAll(async () => {
     wire[Symbol.dispose]();
-    cluster.kill("SIGTERM");
-    await cluster.finished;
+    await cluster.stop();
   });
 
   test("keys are stored, matched and flushed in each database", async () => {

@@ -4,7 +4,6 @@ import { planAutoFailover, planGroup, planPartitioned } from "../../src/lab/clus
 import { refuseTakenPorts } from "../../src/lab/cluster/ports.ts";
 import { freePort, freePorts } from "../support/free-port.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
-import { waitUntil } from "../support/wait-until.ts";
 import { Wire } from "./wire.ts";
 
 const host = "127.0.0.1";
@@ -37,14 +36,13 @@ test("the table shows the ports, and the fault page does not use them", async ()
   const line = `cluster --followers 1 --port ${port} --redis-port ${first}`;
   const cluster = startKvnode(line.split(" "));
   try {
-    await waitUntil(() => cluster.stdout().includes("Ctrl-C"), { what: "the table" });
+    await cluster.untilPrinted("Ctrl-C");
     expect(cluster.stdout()).toMatch(new RegExp(`REDIS.*\n.* ${first}.*\n.* ${second}`));
     for (const [index, redisPort] of [first, second].entries()) {
       using wire = new Wire(redisPort);
       expect(await wire.ask("INCR visits")).toBe(`:${index + 1}\r\n`);
     }
   } finally {
-    cluster.kill("SIGTERM");
-    await cluster.finished;
+    await cluster.stop();
   }
 });

@@ -2,7 +2,6 @@
 import { beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Holder } from "../support/credentials.ts";
-import { untilLogged } from "../support/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
@@ -41,7 +40,7 @@ test("after FLUSHDB, a lagging follower shows the connection none of the keys", 
     expect(await wire.pipelined(["FLUSHDB ASYNC", read])).toEqual([OK, reply]);
   }
   expect(await wire.oneByOne(["SELECT 0", "GET k0"])).toEqual([OK, bulk("kept")]);
-  await untilLogged(follower, '"what":"FLUSHDB"');
+  await follower.untilPrinted('"what":"FLUSHDB"');
 });
 
 test("a flush inside MULTI is a part of the transaction", async () => {
@@ -55,7 +54,7 @@ test("a flush inside MULTI is a part of the transaction", async () => {
   expect(await exec("EXISTS m", "SELECT 2", "EXISTS other")).toBe(`*3\r\n:0\r\n${OK}:1\r\n`);
   expect(await exec("FLUSHDB x", "FLUSHALL ASYNC")).toBe(`*2\r\n-ERR syntax error\r\n${OK}`);
   expect(await wire.oneByOne(["DBSIZE", "WAIT 1 0"])).toEqual([":0\r\n", ":1\r\n"]);
-  await untilLogged(follower, '"what":"FLUSHDB"');
+  await follower.untilPrinted('"what":"FLUSHDB"');
 });
 
 test("a flush inside MULTI removes only the keys of the token", async () => {

@@ -57,7 +57,7 @@ test("INFO counts keys, TTLs, hits and misses, and names the followers", async (
 async function withRedis(use: (wire: Wire) => Promise<void>) {
   const port = freePort();
   using redis = start(`redis-server --bind 127.0.0.1 --port ${port} --save`);
-  await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis to start" });
+  await redis.untilPrinted("Ready to accept");
   await use(new Wire(port));
 }
 

@@ -5,7 +5,6 @@ import fc from "fast-check";
 import { COMMANDS } from "../../src/redis/commands/table.ts";
 import { EVENT_RULES } from "../../src/redis/interpreter/command-events.ts";
 import { freePort } from "../support/free-port.ts";
-import { untilLogged } from "../support/guarded-nodes.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
 import { SEED } from "../support/seed.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -150,7 +149,7 @@ test("a failover that loses events closes their subscribers, and keeps the setti
   await reader.ask("PING");
   leader.kill("SIGKILL");
   for (const node of [second, third]) node.kill("SIGCONT");
-  await untilLogged(third, '"count":1,"reason":"the leader changed"');
+  await third.untilPrinted('"count":1,"reason":"the leader changed"');
   expect(await early.rest()).toBe("");
   expect(await other.ask("PING")).toContain("pong");
   using events = await listen(portOf(third));
@@ -217,7 +216,7 @@ describe.skipIf(!hasRedis70())("as in Redis 7.0", () => {
   beforeAll(async () => {
     const words = ["--bind", "127.0.0.1", "--port", String(redisPort), "--save", ""];
     redis = startKvnode(words, { command: ["redis-server"], cwd: directory() });
-    await waitUntil(() => redis.stdout().includes("Ready to accept"), { what: "Redis" });
+    await redis.untilPrinted("Ready to accept");
   });
 
   afterAll(() => redis.kill("SIGKILL"));

@@ -1,7 +1,7 @@
 /** Pub/sub between real nodes. See also replies.test.ts for Redis, and access.test.ts. */
 import { beforeAll, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
-import { PATIENT, untilLogged } from "../support/guarded-nodes.ts";
+import { PATIENT } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { waitUntil } from "../support/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
@@ -119,7 +119,7 @@ test("a subscriber that does not read is disconnected, and the others lose nothi
   expect(sent).toBeWithin(17, 40);
   slow.socket.resume();
   expect((await slow.rest()).length).toBeLessThan(sent * message.length);
-  await waitUntil(() => first.stdout().includes("subscriber.dropped"), { what: "the log line" });
+  await first.untilPrinted("subscriber.dropped");
 });
 
 test("messages keep flowing while the leader is down and after it is replaced", async () => {
@@ -138,8 +138,7 @@ test("messages keep flowing while the leader is down and after it is replaced", 
     expect(await subscriber.reply()).toBe(encode(`message alive ${sent}`));
   };
   await publish();
-  leader.kill("SIGKILL");
-  await leader.finished;
+  await leader.stop("SIGKILL");
   await publish();
   expect(await wire.ask("PUBSUB NUMSUB alive")).toEndWith(":1\r\n");
   const isWritable = async () => (await Promise.all([writer.ask("SET k 1"), publish()]))[0] === OK;
@@ -151,7 +150,7 @@ test("commands wait until a node that has just started knows the feature level",
   const late = String(freePort());
   const early = nodes.start({ ...PATIENT, ROLE: "follower" });
   const hasty = nodes.start({ ROLE: "follower", REPLICATION_TIMEOUT: "100ms" });
-  for (const node of [early, hasty]) await untilLogged(node, "node.started");
+  for (const node of [early, hasty]) await node.untilPrinted("node.started");
   using stack = new DisposableStack();
   const ask = (node: GroupNode, line: string) => stack.use(dial(node)).ask(line);
   const waiting = [ask(hasty, "SUBSCRIBE a"), ask(early, "SSUBSCRIBE a")];

@@ -88,8 +88,7 @@ describe("on a lagging follower", () => {
   });
 
   test("without a leader a write is refused, and the connection stays open", async () => {
-    leader.kill("SIGKILL");
-    await leader.finished;
+    await leader.stop("SIGKILL");
     using wire = dial(follower);
     expect(await wire.ask("INCR orphan")).toStartWith("-TRYAGAIN ");
     expect(await wire.ask("EXISTS orphan")).toBe(":0\r\n");

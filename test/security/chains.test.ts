@@ -8,7 +8,7 @@ import { connectTo } from "../../src/net/dial.ts";
 import { Certificates } from "../../src/security/certificates.ts";
 import { SecureDialler } from "../../src/security/secure-dialler.ts";
 import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes } from "../support/guarded-nodes.ts";
 import { runKvnode } from "../support/kvnode-process.ts";
 import { has } from "../support/needs.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -98,7 +98,7 @@ describe.if(has("openssl"))("certificate chains", () => {
     const env = { TLS_CERT: cert, TLS_KEY: key, TLS_CA: ca, TLS_CLIENT_CA: ca };
     const follower = nodes.start({ ...env, ROLE: "follower" });
     const leader = nodes.start({ ...env, FOLLOWERS: follower.url });
-    await untilLogged(leader, "leader.leads");
+    await leader.untilPrinted("leader.leads");
     const flags = ["--node", leader.url, "--ca", ca, "--cert", cert, "--key", key];
     expect(await runKvnode(["put", "a", "1", ...flags])).toMatchObject({ code: 0 });
   });

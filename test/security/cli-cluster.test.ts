@@ -29,8 +29,7 @@ function startCluster(flags: string) {
       return (await fetch(url + path, { method, headers, body, tls })).status;
     },
     async [Symbol.asyncDispose]() {
-      run.kill("SIGTERM");
-      await run.finished;
+      await run.stop();
     },
   };
 }

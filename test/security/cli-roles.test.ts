@@ -123,7 +123,7 @@ test("a token with a prefix finds the leader through an alias of a follower", as
 test("a watch and a lock end when their token is revoked", async () => {
   const watch = start("watch app/held --state", "app");
   const lock = start("lock app/held --ttl 4s -- sleep 60", "app");
-  await waitUntil(() => watch.stdout().includes("app/held"), { what: "the lock to be taken" });
+  await watch.untilPrinted("app/held");
   credentials.admit(HOLDER_NAMES.filter((name) => name !== "app"));
   expect(await watch.finished).toMatchObject({ code: 1, stderr: expect.stringMatching(/revoked/) });
   expect((await lock.finished).stderr).toContain("no longer accept KVNODE_TOKEN");

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { EXIT } from "../../src/base/exit-code.ts";
 import { Credentials, type Holder } from "../support/credentials.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
@@ -71,7 +71,7 @@ test("delete --prefix needs --yes without a terminal, and is audited", async () 
   );
   expect(await keysAt(leader)).toBe(KEYS.length);
   expect((await run("delete --prefix app/b --yes --json")).stdout).toBe('{"deleted":2}\n');
-  await untilLogged(follower, '"asked":{"prefix":"app/b"}');
+  await follower.untilPrinted('"asked":{"prefix":"app/b"}');
   expect(logged(follower, "audit").at(-1)).toMatchObject({ who: "write", outcome: "done" });
 });
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { rulesTable } from "../../scripts/doc-tables.ts";
 import { RULES, ruleOf } from "../../src/http/access/rules.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/credentials.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
@@ -221,7 +221,7 @@ test("the audit line has the caller, address, request and outcome", async () => 
   await nodes.ask(at.leader, "POST /admin/set_quorum", { as: "admin", body: { quorum: 9 } });
   await nodes.ask(at.leader, "PATCH /config", { as: "admin", body: { writeQuorum: 2 } });
   await nodes.ask(at.leader, "POST /admin/promote", { as: "admin" });
-  await untilLogged(at.leader, "/admin/promote");
+  await at.leader.untilPrinted("/admin/promote");
   expect(logged(at.leader, "audit").slice(-4)).toMatchObject([
     { who: "write", from: "127.0.0.1", what: "PATCH /config", outcome: "forbidden" },
     { who: "admin", asked: { writeQuorum: 9 }, outcome: "invalid_request" },
@@ -229,7 +229,7 @@ test("the audit line has the caller, address, request and outcome", async () => 
     { who: "admin", what: "POST /admin/promote", outcome: "done" },
   ]);
   await nodes.ask(at.controller, "POST /admin/drain", { as: "admin", body: { worker: "w3" } });
-  await untilLogged(at.controller, '"asked":{"worker":"w3","undo":false},"outcome":"done"');
+  await at.controller.untilPrinted('"asked":{"worker":"w3","undo":false},"outcome":"done"');
   const joined = logged(at.controller, "audit").filter(({ what }) => what === "POST /heartbeat");
   expect(joined).toMatchObject(Array(3).fill({ who: "(node)", outcome: "done" }));
 });

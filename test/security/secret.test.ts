@@ -6,7 +6,7 @@ import { HANDSHAKE_HEADER } from "../../src/security/peer-proof.ts";
 import { openingRequest } from "../fuzz/web-socket-bytes.ts";
 import { Credentials } from "../support/credentials.ts";
 import { freePort } from "../support/free-port.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { statusOf } from "../support/raw-http.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
@@ -25,7 +25,7 @@ afterEach(() => nodes[Symbol.asyncDispose]());
 
 async function startFollower(env: Record<string, string>): Promise<GroupNode> {
   const follower = nodes.start({ ROLE: "follower", ...env });
-  await untilLogged(follower, "node.started");
+  await follower.untilPrinted("node.started");
   return follower;
 }
 
@@ -73,7 +73,7 @@ test("node endpoints reveal nothing without the secret, and clients need no secr
     expect((await nodes.ask(each, "PUT /kv/a", asking)).status).toBe(200);
   }
   const wrong = nodes.start({ CONTROLLER: controller.url, PEER_SECRET: "another" });
-  await untilLogged(wrong, "no PEER_SECRET in common");
+  await wrong.untilPrinted("no PEER_SECRET in common");
 });
 
 test("both ends must prove the secret", async () => {
@@ -89,10 +89,10 @@ test("both ends must prove the secret", async () => {
     },
   });
   const leader = nodes.start({ PEER_SECRET, FOLLOWERS: [none.url, other.url, mirror.url].join() });
-  await untilLogged(nodes.start({ FOLLOWERS: other.url }), "requires a peer secret");
-  await untilLogged(leader, `${none.env.PORT} has no PEER_SECRET`);
-  await untilLogged(leader, `${other.env.PORT} and this node have no PEER_SECRET in common`);
-  await untilLogged(leader, `${mirror.port} and this node have no PEER_SECRET in common`);
+  await nodes.start({ FOLLOWERS: other.url }).untilPrinted("requires a peer secret");
+  await leader.untilPrinted(`${none.env.PORT} has no PEER_SECRET`);
+  await leader.untilPrinted(`${other.env.PORT} and this node have no PEER_SECRET in common`);
+  await leader.untilPrinted(`${mirror.port} and this node have no PEER_SECRET in common`);
   expect([links, ...logged(none, "peer.connected"), ...logged(other, "peer.connected")]).toEqual([
     0,
   ]);
@@ -112,7 +112,7 @@ test("a handshake that is relayed to another node opens no link", async () => {
   const follower = await startFollower({ PEER_SECRET });
   using _ = relay(port, follower);
   const leader = nodes.start({ PEER_SECRET, FOLLOWERS: `127.0.0.1:${port}` });
-  await untilLogged(leader, "does not recognize that address as its own");
+  await leader.untilPrinted("does not recognize that address as its own");
   expect(logged(follower, "peer.connected")).toEqual([]);
 });
 
@@ -140,8 +140,7 @@ test.if(FULL_SUITE)(
     let count = 0;
     for (const step of steps) {
       for (const [index, node] of group.entries()) {
-        node.kill("SIGTERM");
-        await node.finished;
+        await node.stop();
         group[index] = nodes.start({ ...plain[index], ...step });
         await nodes.ready(...group);
         await waitUntil(isWhole, { what: "all members to be connected" });

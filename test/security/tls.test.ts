@@ -5,7 +5,7 @@ import type { TLSSocket } from "node:tls";
 import { connectTo } from "../../src/net/dial.ts";
 import { HttpConnection, requestTo } from "../../src/net/http-connection.ts";
 import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
@@ -66,8 +66,7 @@ test.skipIf(process.platform !== "linux")(
     await writers;
     expect(logged(leader, "follower.lost")).toEqual([]);
     expect((await nodes.start(follower.env).finished).stderr).toContain("is in use");
-    follower.kill("SIGTERM");
-    expect((await follower.finished).code).toBe(0);
+    expect((await follower.stop()).code).toBe(0);
   },
 );
 
@@ -85,11 +84,11 @@ test("invalid files are ignored by a running node, and prevent a node from start
     make();
     const refused = await nodes.start(credentials.tls).finished;
     expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining(sentence) });
-    await untilLogged(node, sentence);
+    await node.untilPrinted(sentence);
     expect((await connect(node.url)).name).toBe("node");
   }
   credentials.renew({ notAfter: new Date(Date.now() + 600_000) });
-  await untilLogged(node, "certificate.expiring");
+  await node.untilPrinted("certificate.expiring");
 });
 
 test("a node logs why it does not trust a peer, and sends it nothing", async () => {
@@ -107,17 +106,17 @@ test("a node logs why it does not trust a peer, and sends it nothing", async () 
   });
   const leader = nodes.start({ ...credentials.tls, FOLLOWERS: hosts.join() });
   for (const [index, sentence] of Object.keys(others).entries()) {
-    await untilLogged(leader, `${hosts[index]} ${sentence}`);
+    await leader.untilPrinted(`${hosts[index]} ${sentence}`);
   }
   expect(requests).toBe(0);
 });
 
 test("a leader and a worker without TLS report that the peer uses TLS", async () => {
   const other = nodes.start({ ...credentials.tls, ROLE: "follower" });
-  await untilLogged(other, "node.started");
+  await other.untilPrinted("node.started");
   const { host } = new URL(other.url);
   for (const plain of [nodes.start({ FOLLOWERS: host }), nodes.start({ CONTROLLER: host })]) {
-    await untilLogged(plain, `${host} uses TLS, but this node uses plain HTTP`);
+    await plain.untilPrinted(`${host} uses TLS, but this node uses plain HTTP`);
   }
 });
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Credentials } from "../support/credentials.ts";
-import { GuardedNodes, logged, untilLogged } from "../support/guarded-nodes.ts";
+import { GuardedNodes, logged } from "../support/guarded-nodes.ts";
 import type { GroupNode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
@@ -38,7 +38,7 @@ test("nothing else is accepted as a token", async () => {
     put({ "x-kvnode-forwarded": "node1", "x-kvnode-proof": "1 x" }),
   ]);
   expect(new Set(statuses)).toEqual(new Set([401]));
-  await untilLogged(node, '"from":"127.0.0.1","tries":6');
+  await node.untilPrinted('"from":"127.0.0.1","tries":6');
   const { text } = await nodes.ask(node, "GET /metrics", { as: "read" });
   expect(text).toContain('kvnode_events_total{event="access.denied"} 6');
   expect(node.stdout()).not.toContain(token);
@@ -58,9 +58,9 @@ test("without a secret the node warns once at startup that /peer is open", () =>
 
 test("the last valid tokens stay in effect while the file is half written", async () => {
   writeFileSync(TOKENS_FILE, readFileSync(TOKENS_FILE).subarray(0, 100));
-  await untilLogged(node, "line 2 must end with sha256");
+  await node.untilPrinted("line 2 must end with sha256");
   writeFileSync(TOKENS_FILE, "");
-  await untilLogged(node, "it is empty");
+  await node.untilPrinted("it is empty");
   expect(await put(credentials.as("write"))).toBe(200);
 });
 
@@ -70,17 +70,17 @@ test("a revoked token is refused, and its watch ends", async () => {
   expect(await watch.text()).toContain("caught-up");
   expect(await put(credentials.as("write"))).toBe(401);
   expect(await put(credentials.as("admin"))).toBe(200);
-  await untilLogged(node, '"asked":{"added":[],"removed":["write (write)"]}');
+  await node.untilPrinted('"asked":{"added":[],"removed":["write (write)"]}');
 });
 
 test("all clients are rejected until a valid file has been loaded", async () => {
   rmSync(TOKENS_FILE);
   const alone = nodes.start({ TOKENS_FILE });
   await nodes.ready(alone);
-  await untilLogged(alone, "all clients are rejected");
+  await alone.untilPrinted("all clients are rejected");
   expect((await nodes.ask(alone, "GET /kv", { as: "admin" })).status).toBe(401);
   expect((await nodes.ask(alone, "GET /kv")).status).toBe(401);
   credentials.admit(["admin"]);
-  await untilLogged(alone, "audit");
+  await alone.untilPrinted("audit");
   expect((await nodes.ask(alone, "GET /kv", { as: "admin" })).status).toBe(200);
 });

@@ -83,9 +83,9 @@ describe.each(Object.entries(DEPLOYMENTS))("a %s", (kind, start) => {
     const kv = connect(second.url);
     await kv.put("seen/before", 1);
     const watch = startKvnode(["watch", "seen/", "--state", "--node", third.url]);
-    await waitUntil(() => watch.stdout().includes("seen/before"), { what: "the state" });
+    await watch.untilPrinted("seen/before");
     await kv.put("seen/after", 2);
-    await waitUntil(() => watch.stdout().includes("seen/after"), { what: "the change" });
+    await watch.untilPrinted("seen/after");
     watch.kill("SIGTERM");
   });
 
@@ -119,8 +119,7 @@ describe.each(Object.entries(DEPLOYMENTS))("a %s", (kind, start) => {
   });
 
   test("survives a killed node, which then catches up from its disk", async () => {
-    first.kill("SIGKILL");
-    await first.finished;
+    await first.stop("SIGKILL");
     // Some of these keys were led by the killed node.
     for (const key of times(12, (index) => `after${index}`)) {
       const put = () => nodes.ask(second, `PUT /kv/${key}`, { body: { value: 1 } });

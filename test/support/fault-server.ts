@@ -1,5 +1,5 @@
 /** Commands for `kvnode prove` that kill, start, freeze and resume a test's nodes. */
-import { type Group, type GroupNode, startNode } from "./kvnode-process.ts";
+import { type Group, type GroupNode, startNode, stopAll } from "./kvnode-process.ts";
 
 /** The fault actions. Each takes a node ID and resolves when it is done. */
 export type FaultActions = Readonly<Record<string, (id: string) => unknown>>;
@@ -45,18 +45,12 @@ export function restartable(group: Group) {
     return node;
   };
   return {
-    kill(id: string): Promise<unknown> {
-      nodeOf(id).kill("SIGKILL");
-      return nodeOf(id).finished;
-    },
+    kill: (id: string) => nodeOf(id).stop("SIGKILL"),
     start(id: string): void {
       nodes.set(id, startNode(nodeOf(id).env));
     },
     freeze: (id: string) => nodeOf(id).kill("SIGSTOP"),
     thaw: (id: string) => nodeOf(id).kill("SIGCONT"),
-    async stop(): Promise<void> {
-      for (const node of nodes.values()) node.kill("SIGTERM");
-      await Promise.all([...nodes.values()].map((node) => node.finished));
-    },
+    stop: () => stopAll([...nodes.values()]),
   };
 }

@@ -2,7 +2,7 @@
 import { type Answer, answerOf } from "./call.ts";
 import type { Credentials, Holder } from "./credentials.ts";
 import { freePorts } from "./free-port.ts";
-import { type GroupNode, startNode } from "./kvnode-process.ts";
+import { type GroupNode, startNode, stopAll } from "./kvnode-process.ts";
 import { waitUntil } from "./wait-until.ts";
 
 type Texts = Readonly<Record<string, string>>;
@@ -96,8 +96,7 @@ export class GuardedNodes implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const node of this.#started) node.kill("SIGKILL");
-    await Promise.all(this.#started.map((node) => node.finished));
+    await stopAll(this.#started, "SIGKILL");
   }
 }
 
@@ -105,13 +104,4 @@ export class GuardedNodes implements AsyncDisposable {
 export function logged(node: GroupNode, event: string): Record<string, unknown>[] {
   const lines = node.stdout().split("\n").slice(0, -1);
   return lines.map((line) => JSON.parse(line)).filter(({ msg }) => msg === event);
-}
-
-/** Resolves when a node's log has this text. */
-export async function untilLogged(node: GroupNode, text: string): Promise<void> {
-  const says = () => {
-    if (node.stdout().includes(text)) return true;
-    throw new Error(node.stderr() + node.stdout());
-  };
-  await waitUntil(says, { what: `the log to contain "${text}"` });
 }

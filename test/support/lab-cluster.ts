@@ -1,8 +1,7 @@
 /** Runs `kvnode cluster` and uses its faults page. */
 import type { LabView, SeenNode } from "../../src/api/lab-view.ts";
-import { freePorts } from "./free-port.ts";
-import { type Finished, startKvnode } from "./kvnode-process.ts";
-import { waitUntil } from "./wait-until.ts";
+import type { Finished } from "./kvnode-process.ts";
+import { startLocalCluster } from "./local-cluster.ts";
 
 export interface LabCluster {
   /** The URL of the faults page, without a trailing slash. */
@@ -25,30 +24,24 @@ export function startLabCluster({
   readonly followers?: number;
   readonly flags?: readonly string[];
 } = {}): Promise<LabCluster> {
-  return startLab(followers + 1, ["--followers", String(followers), ...flags]);
+  return startLab(["--followers", String(followers), ...flags]);
 }
 
 /** A controller and four workers, with failure detection within two seconds. */
 export function startPartitionedLab(): Promise<LabCluster> {
-  return startLab(5, [
+  return startLab([
     ...["--partitioned", "--workers", "4", "--partitions", "8"],
     ...["--heartbeat-interval", "250ms", "--heartbeat-timeout", "1500ms"],
     ...["--check-interval", "100ms"],
   ]);
 }
 
-async function startLab(nodes: number, flags: readonly string[]): Promise<LabCluster> {
-  // One extra port for the faults page.
-  const [port = 0] = freePorts(nodes + 1);
-  const cluster = startKvnode(["cluster", "--port", String(port), ...flags]);
-  await waitUntil(() => cluster.stdout().includes("Ctrl-C"), {
-    what: "the cluster to be ready",
-    timeoutMs: 60_000,
-  });
+async function startLab(flags: readonly string[]): Promise<LabCluster> {
+  const cluster = await startLocalCluster(flags);
   const url = /^Faults page: (\S+)\/$/m.exec(cluster.stdout())?.[1] ?? "";
   return {
     url,
-    pidOf: (node) => Number(new RegExp(`^${node} +\\S+ +(\\d+)$`, "m").exec(cluster.stdout())?.[1]),
+    pidOf: cluster.pidOf,
     async post(path, wish = {}) {
       const answer = await fetch(url + path, { method: "POST", body: JSON.stringify(wish) });
       const text = await answer.text();
@@ -60,10 +53,7 @@ async function startLab(nodes: number, flags: readonly string[]): Promise<LabClu
       const { nodes } = (await answer.json()) as LabView;
       return Object.fromEntries(nodes.map((node) => [node.name, node]));
     },
-    stop() {
-      cluster.kill("SIGINT");
-      return cluster.finished;
-    },
+    stop: () => cluster.stop("SIGINT"),
   };
 }
 

@@ -1,46 +1,33 @@
-/** Runs `kvnode cluster --auto-failover` and parses its output. */
+/** Runs `kvnode cluster` and parses its output. */
 import { freePorts } from "./free-port.ts";
-import { type Finished, type KvnodeProcess, type Launch, startKvnode } from "./kvnode-process.ts";
-import { waitUntil } from "./wait-until.ts";
+import { type KvnodeProcess, type Launch, startKvnode } from "./kvnode-process.ts";
 
-export interface AutoFailoverCluster {
-  readonly process: KvnodeProcess;
+export interface LocalCluster extends KvnodeProcess {
   readonly port: number;
-  /** The URL of the cluster's entry port. The nodes use the following ports. */
+  /** The URL of its first port: the leader, the controller, or the entry of `--auto-failover`. */
   readonly url: string;
-  /** URL of a node, counted from 1. */
+  /** The URL of a worker, counted from 1. */
   worker(number: number): string;
-  /** The process of a node, by its name. */
+  /** The process ID that the node was first started with. */
   pidOf(node: string): number;
-  /** The name of the leader at the time when all nodes were ready. */
-  readonly leader: string;
-  /** Stops it as Ctrl-C does. */
-  stop(): Promise<Finished>;
 }
 
-/**
- * Resolves when it reports that all nodes are ready. It uses one extra port for the faults page.
- */
-export async function startAutoFailover(
+/** Resolves when all nodes are ready. The default ports suffice for six nodes and the pages. */
+export async function startLocalCluster(
   args: readonly string[],
   { port = freePorts(8)[0] ?? 0, ...launch }: Launch & { readonly port?: number } = {},
-): Promise<AutoFailoverCluster> {
-  const command = ["cluster", "--auto-failover", "--port", String(port), ...args];
-  const process = startKvnode(command, launch);
-  await waitUntil(() => process.stdout().includes("Ctrl-C stops all nodes."), {
-    what: "the cluster to be ready",
-    timeoutMs: 60_000,
-  });
+): Promise<LocalCluster> {
+  const cluster = startKvnode(["cluster", "--port", String(port), ...args], launch);
+  await cluster.untilPrinted("Ctrl-C stops all nodes.", 60_000);
   return {
-    process,
+    ...cluster,
     port,
     url: `http://127.0.0.1:${port}`,
     worker: (number) => `http://127.0.0.1:${port + number}`,
-    pidOf: (node) => Number(new RegExp(`^${node} +\\S+ +(\\d+)`, "m").exec(process.stdout())?.[1]),
-    leader: /^(worker\d) .* leader$/m.exec(process.stdout())?.[1] ?? "none",
-    stop() {
-      process.kill("SIGINT");
-      return process.finished;
+    pidOf(node) {
+      const row = new RegExp(`^${node} +\\S+ +(\\d+)`, "m").exec(cluster.stdout());
+      if (row === null) throw new Error(`the table has no ${node}: ${cluster.stdout()}`);
+      return Number(row[1]);
     },
   };
 }

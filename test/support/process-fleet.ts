@@ -1,7 +1,7 @@
 /** Three real nodes that hold the same data: a group, or the workers of a partitioned cluster. */
 import { afterEach } from "bun:test";
 import { freePort, freePorts } from "./free-port.ts";
-import { type GroupNode, startNode, waitUntilReady } from "./kvnode-process.ts";
+import { type GroupNode, startNode, stopAll, waitUntilReady } from "./kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "./temporary-directory.ts";
 
 export type Env = Readonly<Record<string, string>>;
@@ -24,7 +24,7 @@ const CLUSTER = { PARTITIONS: "4", HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOU
 export function processFleet() {
   const newDirectory = temporaryDirectories(FAST_ROOT);
   const running: GroupNode[] = [];
-  afterEach(() => Promise.all(running.splice(0).map(kill)));
+  afterEach(() => stopAll(running.splice(0), "SIGKILL"));
 
   function start(env: Env): GroupNode {
     const node = startNode({ ...COMMON, ...env });
@@ -63,9 +63,4 @@ export function processFleet() {
 
 function groupOf(ports: readonly number[]): Env {
   return { MEMBERS: ports.map((port) => `127.0.0.1:${port}`).join(), FAILOVER_TIMEOUT: "2s" };
-}
-
-export async function kill(node: GroupNode): Promise<void> {
-  node.kill("SIGKILL");
-  await node.finished;
 }

@@ -4,7 +4,7 @@ import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { call } from "../support/call.ts";
 import { HAS_ETCD, startEtcd } from "../support/etcd.ts";
 import { KVNODE_COMMAND } from "../support/kvnode-process.ts";
-import { startAutoFailover } from "../support/local-cluster.ts";
+import { startLocalCluster } from "../support/local-cluster.ts";
 import { changeMembers } from "./changing-members.ts";
 import { clusterOf, groupOf, newDirectory, releaseOf } from "./deployments.ts";
 import type { Place } from "./fleet.ts";
@@ -55,19 +55,19 @@ describe.if(old.isAvailable)("from 0.1", () => {
   });
 
   test("the directory of cluster --auto-failover opens whole, with its controller", async () => {
-    const args = ["--data-dir", newDirectory()];
-    const before = await startAutoFailover(args, { command: old.command });
+    const args = ["--auto-failover", "--data-dir", newDirectory()];
+    const before = await startLocalCluster(args, { command: old.command });
     const keys = Array.from({ length: 100 }, (_, index) => `key${index}`);
     for (const key of keys) {
       expect((await call("PUT", `${before.worker(1)}/kv/${key}`, { value: key })).status).toBe(200);
     }
-    await before.stop();
-    const after = await startAutoFailover(args, { port: before.port });
-    expect(after.process.stdout()).toMatch(/^controller +http/m);
+    await before.stop("SIGINT");
+    const after = await startLocalCluster(args, { port: before.port });
+    expect(after.stdout()).toMatch(/^controller +http/m);
     for (const key of keys) {
       expect((await call("GET", `${after.worker(4)}/kv/${key}`)).body.value).toBe(key);
     }
-    expect((await after.stop()).code).toBe(0);
+    expect((await after.stop("SIGINT")).code).toBe(0);
   });
 
   test.skipIf(!HAS_ETCD)(

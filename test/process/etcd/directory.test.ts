@@ -4,11 +4,10 @@ import { cpSync } from "node:fs";
 import { call } from "../../support/call.ts";
 import { HAS_ETCD, startEtcd } from "../../support/etcd.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
-import { kill, processFleet } from "../../support/process-fleet.ts";
+import { processFleet } from "../../support/process-fleet.ts";
 import {
   etcdCluster,
   untilLeading,
-  untilLogged,
   untilSettled,
   untilShown,
   writeEverywhere,
@@ -34,7 +33,7 @@ describe.skipIf(!HAS_ETCD)("a controller with CONTROLLER_STORE", () => {
     const old = startController("c1", {});
     const [worker] = await startWorkers([old]);
     const { cluster, events } = await untilSettled(old);
-    await kill(old);
+    await old.stop("SIGKILL");
     const copy = newDirectory();
     cpSync(old.env.DATA_DIR as string, copy, { recursive: true });
 
@@ -42,19 +41,19 @@ describe.skipIf(!HAS_ETCD)("a controller with CONTROLLER_STORE", () => {
     const early = startController("c2", { CONTROLLER_STORE, REPLICAS: "3", WRITE_QUORUM: "2" });
     await untilLeading(early);
     const moved = start({ ...old.env, CONTROLLER_STORE });
-    await untilLogged(moved, "controller.moved");
+    await moved.untilPrinted("controller.moved");
     const after = await untilSettled(early);
     expect([after.cluster, after.events.slice(0, events.length)]).toEqual([cluster, events]);
     await writeEverywhere(worker, "on etcd");
 
-    await kill(moved);
+    await moved.stop("SIGKILL");
     await expectRefusal(start(old.env), "has moved into etcd; set CONTROLLER_STORE");
     await expectRefusal(start({ ...moved.env, DATA_DIR: copy }), "is a copy of a directory");
     const again = start(moved.env);
     await untilSettled(again);
     expect(again.stdout()).not.toContain("controller.moved");
 
-    await kill(again);
+    await again.stop("SIGKILL");
     await etcd.replaceData();
     await etcd.start();
     await untilUnready(start(moved.env), `where cluster ${cluster.id} was stored`);
@@ -66,14 +65,14 @@ describe.skipIf(!HAS_ETCD)("a controller with CONTROLLER_STORE", () => {
     const CONTROLLER_STORE = etcd.url;
     const owner = startController("c1", { CONTROLLER_STORE });
     const other = startController("c2", { REPLICAS: "3", WRITE_QUORUM: "2" });
-    await Promise.all([untilLeading(owner), untilLogged(other, "node.started")]);
+    await Promise.all([untilLeading(owner), other.untilPrinted("node.started")]);
     await call("POST", `${owner.url}/heartbeat`, { id: "w1", address: "http://127.0.0.1:1" });
-    await kill(other);
+    await other.stop("SIGKILL");
 
     await expectRefusal(start({ ...other.env, CONTROLLER_STORE }), "but etcd holds cluster");
     const wider = startController("c3", { CONTROLLER_STORE, PARTITIONS: "16" });
     await expectRefusal(wider, "this cluster was created with 8");
-    await untilLogged(start(other.env), "node.started");
+    await start(other.env).untilPrinted("node.started");
     await untilLeading(startController("c4", { CONTROLLER_STORE, CLUSTER: "another" }));
     expect(owner.stdout()).not.toContain("controller.deposed");
   }, 60_000);
@@ -83,15 +82,14 @@ describe.skipIf(!HAS_ETCD)("a controller with CONTROLLER_STORE", () => {
     const env = { CONTROLLER_STORE: etcd.url, REPLICAS: "3", WRITE_QUORUM: "2" };
     let controller = startController("c1", env);
     const restart = async () => {
-      controller.kill("SIGTERM");
-      await controller.finished;
+      await controller.stop();
       controller = start(controller.env);
     };
     const [victim, worker] = await startWorkers([controller]);
     const [old, newest] = [newDirectory(), newDirectory()];
     await etcd.saveTo(old);
     await etcd.start();
-    await kill(victim);
+    await victim.stop("SIGKILL");
     await writeEverywhere(worker, "after a failover");
     await etcd.saveTo(newest);
 
@@ -99,7 +97,7 @@ describe.skipIf(!HAS_ETCD)("a controller with CONTROLLER_STORE", () => {
     await etcd.start();
     await untilUnready(controller, "etcd is empty under the name kvnode");
     await restart();
-    await untilLogged(worker, "give the controller the etcd or the DATA_DIR that holds");
+    await worker.untilPrinted("give the controller the etcd or the DATA_DIR that holds");
     expect(await etcd.keys("/kvnode/")).toEqual(["/kvnode/kvnode/leader"]);
 
     await etcd.replaceData(old);

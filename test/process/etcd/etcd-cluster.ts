@@ -56,10 +56,6 @@ export function untilLeading(controller: GroupNode) {
   return untilShown(controller, "/ready", ({ election }) => election?.leads === true);
 }
 
-export function untilLogged(node: GroupNode, text: string) {
-  return waitUntil(() => node.stdout().includes(text), { what: `${node.id} to log ${text}` });
-}
-
 /** Enough keys to reach each of the eight partitions. */
 const KEYS = Array.from({ length: 40 }, (_, index) => `key${index}`);
 

@@ -10,7 +10,6 @@ import {
   etcdCluster,
   FAST,
   untilLeading,
-  untilLogged,
   untilSettled,
   untilShown,
   writeEverywhere,
@@ -77,8 +76,7 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     const [first, second] = await startTwo(etcd.url);
     await startWorkers([second]);
     expect((await call("POST", `${second.url}/admin/drain`, { worker: "w3" })).status).toBe(200);
-    first.kill("SIGTERM");
-    expect((await first.finished).code).toBe(0);
+    expect((await first.stop()).code).toBe(0);
     expect(first.stdout()).toContain("controller.deposed");
     const { events, workers } = await untilShown(second, "/status", ({ node }) => node === "c2");
     expect(workers).toContainEqual(expect.objectContaining({ id: "w3", status: "draining" }));
@@ -111,7 +109,7 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     await untilShown(worker, "/overview", ({ headline }) => /led by w1 /.test(headline.sentence));
     await etcd.start();
     await writeEverywhere(worker, "with etcd");
-    for (const controller of controllers) await untilLogged(controller, "etcd.recovered");
+    for (const controller of controllers) await controller.untilPrinted("etcd.recovered");
   }, 60_000);
 
   test("forward with TLS, tokens and the peer secret", async () => {
@@ -126,11 +124,11 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
       CONTROLLER_STORE_KEY: TLS_KEY,
     };
     const leader = startController("c1", env);
-    await untilLogged(leader, "controller.elected");
+    await leader.untilPrinted("controller.elected");
     const standby = startController("c2", env);
     const place = { NODE_ID: "w1", PORT: String(freePort()), CONTROLLER: standby.url };
     fleet.start({ ...FAST, ...credentials.env, ...place });
-    await untilLogged(leader, '"who":"(node c2)"');
+    await leader.untilPrinted('"who":"(node c2)"');
     const ask = (path: string, headers = {}, body?: string) => {
       const init = { method: body ? "POST" : "GET", headers, body: body ?? null };
       const tls = { ca: credentials.authority.cert };
@@ -141,7 +139,7 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     expect((await ask("/presence", {}, '{"id":"w1","address":"w1:1"}')).status).toBe(401);
     expect((await ask("/admin/drain", credentials.as("write"), order)).status).toBe(403);
     expect((await ask("/admin/drain", credentials.as("admin"), order)).status).toBe(200);
-    await untilLogged(standby, '"who":"admin"');
+    await standby.untilPrinted('"who":"admin"');
     expect(await (await ask("/workers", credentials.as("read"))).json()).toMatchObject({
       workers: [{ address: `https://127.0.0.1:${place.PORT}`, status: "draining" }],
     });

@@ -6,7 +6,7 @@ import { type Answer, answerOf } from "../../support/call.ts";
 import type { Credentials } from "../../support/credentials.ts";
 import { freePort, freePorts } from "../../support/free-port.ts";
 import { type Finished, type GroupNode, runKvnode } from "../../support/kvnode-process.ts";
-import { type Env, kill, type processFleet } from "../../support/process-fleet.ts";
+import type { Env, processFleet } from "../../support/process-fleet.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 
 /** With `automatic`, nodes have FAILOVER_TIMEOUT and MEMBERS. Otherwise the first has FOLLOWERS. */
@@ -80,7 +80,7 @@ export class ChangingGroup {
 
   /** Kills the node and starts it on another port. Only its own MEMBERS gets the new address. */
   async move(node: GroupNode, env: Env = {}): Promise<GroupNode> {
-    await kill(node);
+    await node.stop("SIGKILL");
     const port = freePort();
     const MEMBERS = node.env.MEMBERS?.replace(node.url, this.#urlOf(port));
     return this.start(node, { PORT: String(port), ...(MEMBERS && { MEMBERS }), ...env });

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { freePorts } from "../../support/free-port.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { type Env, kill, processFleet } from "../../support/process-fleet.ts";
+import { type GroupNode, stopAll } from "../../support/kvnode-process.ts";
+import { type Env, processFleet } from "../../support/process-fleet.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { ChangingGroup, type Failover } from "./changing-group.ts";
 
@@ -31,7 +31,7 @@ async function votingFollowers(group: ChangingGroup): Promise<[GroupNode, GroupN
 }
 
 async function restartAll(group: ChangingGroup): Promise<void> {
-  await Promise.all(group.members.map(kill));
+  await stopAll(group.members, "SIGKILL");
   for (const node of group.members) group.start(node);
   await group.settled();
 }
@@ -41,7 +41,7 @@ test.each(FAILOVERS)("members return at other addresses (%s failover)", async (f
   await put(group, "before");
   // The group has never changed, and the quorum needs the node that moves.
   const [moving, down] = await votingFollowers(group);
-  await kill(down);
+  await down.stop("SIGKILL");
   await group.move(moving);
   await put(group, "needed");
   group.start(down);
@@ -64,12 +64,12 @@ test("an empty node at an added member's address is readmitted, and a copy is no
   const added = await group.add();
   await group.remove(first);
   await put(group, "before");
-  await kill(added);
+  await added.stop("SIGKILL");
   const emptied = group.start(added, { DATA_DIR: fleet.newDirectory() });
   await group.settled();
   expect(await group.converged()).toBe(1);
 
-  await Promise.all([kill(emptied), kill(second)]);
+  await Promise.all([emptied.stop("SIGKILL"), second.stop("SIGKILL")]);
   const DATA_DIR = fleet.newDirectory();
   cpSync(emptied.env.DATA_DIR as string, DATA_DIR, { recursive: true });
   group.start(second);
@@ -77,7 +77,7 @@ test("an empty node at an added member's address is readmitted, and a copy is no
   await group.settled();
   const leader = await group.leader();
   await group.complete(["quorum", "2"], leader);
-  await kill(group.members.find(({ id }) => id === second.id) as GroupNode);
+  await (group.members.find(({ id }) => id === second.id) as GroupNode).stop("SIGKILL");
   const [PORT = "", REDIS_PORT = ""] = freePorts(2).map(String);
   const copy = group.start(original, { NODE_ID: "copy", DATA_DIR, PORT, REDIS_PORT });
   const isReported = async () =>
@@ -99,13 +99,13 @@ test.each(FAILOVERS)("stored members win over old settings (%s failover)", async
   await group.add();
   await put(group, "before");
   await group.remove(second);
-  await kill(second);
+  await second.stop("SIGKILL");
   await restartAll(group);
 
   // The first node would create a group. It is down during its removal, so it is not told.
   const stale = group.members.find(({ id }) => id === first.id) as GroupNode;
   await group.complete(["promote"]);
-  await kill(stale);
+  await stale.stop("SIGKILL");
   await group.remove(stale);
   await group.settled();
   const leader = await group.leader();
@@ -127,7 +127,7 @@ test("MEMBERS moves all members of a group that has changed", async () => {
   await group.remove(group.members[0] as GroupNode);
   await put(group, "before");
   await group.converged();
-  await Promise.all(group.members.map(kill));
+  await stopAll(group.members, "SIGKILL");
   const ports = freePorts(3).map(String);
   const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
   for (const [index, node] of group.members.entries()) {

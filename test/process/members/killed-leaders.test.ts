@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { Answer } from "../../support/call.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
-import { kill, processFleet } from "../../support/process-fleet.ts";
+import { processFleet } from "../../support/process-fleet.ts";
 import { SEED } from "../../support/seed.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { waitUntil } from "../../support/wait-until.ts";
@@ -109,7 +109,7 @@ class Scenario {
     const leader = await waitUntil(findLeader, { what: "a joint configuration", intervalMs: 1 });
     // The entry has then reached none of the followers, some, or all.
     await Bun.sleep(40 * this.#random.next());
-    await kill(leader);
+    await leader.stop("SIGKILL");
     const others = group.members.filter((node) => node !== leader);
     // The default quorum of a smaller group needs the killed node.
     if (group.options.failover === "automatic" && voters.length >= 3) await group.leader(others);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { Credentials } from "../../support/credentials.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
-import { kill, processFleet } from "../../support/process-fleet.ts";
+import { processFleet } from "../../support/process-fleet.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 import { ChangingGroup, type GroupOptions } from "./changing-group.ts";
 import { StrictWriters } from "./strict-writers.ts";
@@ -33,7 +33,7 @@ async function resize(options: GroupOptions, sizes: readonly number[]): Promise<
         keys += (await writers.get(leader)?.stop()) ?? 0;
         writers.delete(leader);
         await group.remove(leader);
-        await kill(leader);
+        await leader.stop("SIGKILL");
       }
     }
     quorums.push((await group.settled()).writeQuorum);

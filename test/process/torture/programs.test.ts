@@ -23,8 +23,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  node.kill("SIGTERM");
-  await node.finished;
+  await node.stop();
 });
 
 /** Returns the violations found when every tenth response to a write is lost. */

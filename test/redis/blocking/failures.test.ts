@@ -51,8 +51,7 @@ test("a pop whose reply is lost returns the same element, also at the next leade
   using idle = await blockAt(follower, "BLPOP changed later 0");
   proxy.losesReplies = true;
   await wire.oneByOne(["RPUSH jobs c d", "XADD events 1-0 f v", "SET changed x"]);
-  leader.kill("SIGKILL");
-  await leader.finished;
+  await leader.stop("SIGKILL");
   using timed = dial(follower);
   expect(await timed.ask("BLPOP none 0.05")).toBe(NIL);
   expect(await blockedAt(follower)).toBe(3);
@@ -149,7 +148,6 @@ test("4,000 clients that are blocked at a follower starve nobody, and share one 
   await Promise.all(wires.map((one) => one.send(encode("BLPOP none 0"))));
   await untilBlocked(follower, wires.length);
   for (const node of [follower, leader]) {
-    node.kill("SIGTERM");
-    expect((await node.finished).code).toBe(0);
+    expect((await node.stop()).code).toBe(0);
   }
 });

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { call } from "../../support/call.ts";
 import { freePort } from "../../support/free-port.ts";
-import type { GroupNode } from "../../support/kvnode-process.ts";
-import { kill, processFleet } from "../../support/process-fleet.ts";
+import { type GroupNode, stopAll } from "../../support/kvnode-process.ts";
+import { processFleet } from "../../support/process-fleet.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { dial } from "../nodes.ts";
 import { times } from "../wire.ts";
@@ -87,13 +87,13 @@ test("collections survive a catch-up, a rebuild, and a restart of all nodes", as
   await write(leader, changes(1));
   await untilHolds(away, await contentsOf(leader), "the first writes");
 
-  await kill(away);
+  await away.stop("SIGKILL");
   await write(leader, [...changes(2), ...changes(3)]);
   away = await up(start(away.env));
   await untilHolds(away, await contentsOf(leader), "the catch-up");
   expect(away.stdout()).not.toContain('"follower.stale"');
 
-  await kill(away);
+  await away.stop("SIGKILL");
   const members = times(3_000, String).join(" ");
   await write(leader, [...changes(4), `SADD large ${members}`, `SREM large ${members}`]);
   const isPurged = async () =>
@@ -106,7 +106,7 @@ test("collections survive a catch-up, a rebuild, and a restart of all nodes", as
   const expected = await contentsOf(leader);
   // Each list has had 16 pushes and 4 pops.
   expect(expected.replies.filter((reply) => reply.startsWith("*12\r\n")).length).toBe(2);
-  await Promise.all([leader, other, away].map(kill));
+  await stopAll([leader, other, away], "SIGKILL");
   const restarted = await Promise.all([leader, other, away].map(({ env }) => up(start(env))));
   for (const node of restarted) await untilHolds(node, expected, `the restart of ${node.id}`);
 });
