@@ -14,11 +14,15 @@ import type { Entry } from "./entry.ts";
 import { FRACTION_STEPS } from "./epoch.ts";
 import { isInternal } from "./internal-keys.ts";
 import { sealedValueOf } from "./legacy/sealed-value.ts";
+import { weightOf } from "./packed-entry.ts";
+import type { EntryStore } from "./store/entry-store.ts";
 
 const FIRST_FACTOR = 0x85ebca6b;
 const SECOND_FACTOR = 0xc2b2ae35;
 /** Separates key and value, so that ("ab", "c") and ("a", "bc") differ. It is not a UTF-16 unit. */
 const SEPARATOR = 0x10000;
+/** How much is hashed in one step, in bytes. */
+const STEP_BYTES = 262_144;
 
 export class Digest {
   #high = 0;
@@ -100,5 +104,28 @@ export class DigestWalk {
   changed(number: number, entry: Entry, how: "add" | "remove"): void {
     if (number > this.#number || entry.value === undefined) return;
     if (!isInternal(entry.key) || isMemberKey(entry.key)) this.digest[how](entry);
+  }
+}
+
+/** Hashes all live entries, in steps of about a millisecond. The result is as of the last step. */
+export function* digesting(
+  store: EntryStore,
+  digests: Set<DigestWalk>,
+): Generator<undefined, Digest> {
+  const walk = new DigestWalk();
+  digests.add(walk);
+  try {
+    let left = STEP_BYTES;
+    for (const number of store.numbers()) {
+      const entry = store.records.entry(number);
+      walk.visit(number, entry);
+      left -= weightOf(entry);
+      if (left > 0) continue;
+      yield;
+      left = STEP_BYTES;
+    }
+    return walk.digest;
+  } finally {
+    digests.delete(walk);
   }
 }

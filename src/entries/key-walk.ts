@@ -2,9 +2,9 @@
 
 import { databaseOf } from "./databases.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
+import type { IndexedStore } from "./indexed-store.ts";
 import { INTERNAL_PREFIX, isInternal, LAST_INTERNAL_KEY } from "./internal-keys.ts";
 import { compareKeys } from "./key-order.ts";
-import type { CollectionIndex } from "./store/collection-index.ts";
 import type { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
 import type { VersionIndex } from "./version-index.ts";
@@ -43,11 +43,8 @@ export function* walkRange(store: EntryStore, range: KeyRange): Generator<Walked
  * Yields every entry, in long runs of ascending keys: those of the key index, then the live members
  * that it leaves out, and then their tombstones. Undefined is a step that found nothing.
  */
-export function* walkAll(
-  store: EntryStore,
-  collections: CollectionIndex,
-  tombstones: VersionIndex,
-): Generator<Entry | undefined> {
+export function* walkAll(data: IndexedStore): Generator<Entry | undefined> {
+  const { store, collections, tombstones } = data;
   const current = (key: string) => {
     const number = store.find(key);
     return number === NO_RECORD ? undefined : store.records.entry(number, key);

@@ -81,6 +81,11 @@ export function sizeOf(entry: Entry): number {
     : entry.key.length + (entry.value?.length ?? 0);
 }
 
+/** Like `sizeOf`, plus enough to limit a page or step of tiny entries. */
+export function weightOf(entry: Entry): number {
+  return sizeOf(entry) + 24;
+}
+
 /** Like `bodyLength`, without decoding a packed entry. */
 export function bodyLengthOf(entry: Entry): number {
   return entry instanceof PackedEntry ? entry.bodyEnd - entry.bodyStart : bodyLength(entry);

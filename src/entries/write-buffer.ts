@@ -6,6 +6,7 @@
  * keeps the store off the latency path, and loads its code and data into the cache only once.
  */
 import type { Entry } from "./entry.ts";
+import { IndexedStore } from "./indexed-store.ts";
 import { sizeOf } from "./packed-entry.ts";
 
 /** About 500 entries of 100 bytes. A turn with more flushes whenever the buffer fills. */
@@ -14,25 +15,39 @@ const FULL_BYTES = 256 * 1024;
 const ENTRY_BYTES = 400;
 
 export class WriteBuffer {
+  readonly #data = new IndexedStore();
   #entries: Entry[] = [];
   #bytes = 0;
 
-  get empty(): boolean {
-    return this.#bytes === 0;
+  /** The only way to the store, so that no reader can miss a buffered entry. */
+  get flushed(): IndexedStore {
+    this.flush();
+    return this.#data;
   }
 
-  /** Returns true if the buffer is now full. */
-  add(entry: Entry): boolean {
+  /** Whether a watcher or a digest must see each entry as it arrives. */
+  get isObserved(): boolean {
+    return this.#data.recent !== undefined || this.#data.digests.size > 0;
+  }
+
+  add(entry: Entry): void {
     this.#entries.push(entry);
     this.#bytes += ENTRY_BYTES + sizeOf(entry);
-    return this.#bytes >= FULL_BYTES;
+    if (this.#bytes >= FULL_BYTES) this.flush();
   }
 
-  /** Empties the buffer and returns its entries, oldest first. */
-  take(): readonly Entry[] {
-    const entries = this.#entries;
+  prefetch(entries: readonly Entry[]): void {
+    this.#data.store.prefetch(entries);
+  }
+
+  flush(): void {
+    if (this.#bytes > 0) this.#putAll(this.#entries);
+  }
+
+  #putAll(entries: readonly Entry[]): void {
     this.#entries = [];
     this.#bytes = 0;
-    return entries;
+    if (entries.length > 1) this.prefetch(entries);
+    for (const entry of entries) this.#data.put(entry);
   }
 }

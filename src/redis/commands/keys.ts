@@ -7,7 +7,7 @@ import type { Item, View } from "../../engine/view.ts";
 import { bodyLength } from "../../entries/body.ts";
 import { memoryOfMembers } from "../../entries/collections/metadata.ts";
 import { storedKey } from "../../entries/databases.ts";
-import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "../../entries/replica.ts";
+import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "../../entries/indexed-store.ts";
 import { isCollection } from "../../entries/value.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";

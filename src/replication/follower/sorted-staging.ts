@@ -7,8 +7,9 @@
  * I/O. A snapshot counts only when it is adopted, so staging it late risks nothing.
  */
 import type { Entry } from "../../entries/entry.ts";
+import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { sizeOf } from "../../entries/packed-entry.ts";
-import { ENTRY_BYTES, type Replica } from "../../entries/replica.ts";
+import type { Replica } from "../../entries/replica.ts";
 
 /** A step of indexing takes about as long as staging this much. */
 const INDEXING_STEP_BYTES = 16 * 1024;

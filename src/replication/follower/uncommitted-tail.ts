@@ -7,8 +7,8 @@
  * acknowledged, so after a restart the pages simply bring it again. This file is pure.
  */
 import type { Entry } from "../../entries/entry.ts";
+import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import { sizeOf, unpacked } from "../../entries/packed-entry.ts";
-import { ENTRY_BYTES } from "../../entries/replica.ts";
 
 export class UncommittedTail {
   /** The approximate memory; see Replica.bytes. */
