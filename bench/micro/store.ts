@@ -70,7 +70,7 @@ function benchReplica(keys: number): void {
   bench("get", () => do_not_optimize(replica.get(pick(names, next()))));
   bench(`list ${PAGE} keys from a random key`, () => {
     const after = pick(names, next());
-    do_not_optimize(replica.ordered({ prefix: "", after }).take(PAGE).toArray());
+    do_not_optimize(replica.walk({ prefix: "", after }).take(PAGE).toArray());
   });
   bench("read a 16 KiB catch-up page", () => {
     const from = scattered(next(), sequence);

@@ -77,6 +77,8 @@ export interface Proposer {
 /** What reading keys takes. A follower can provide it too. */
 export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "isCommitted"> & {
   readonly downtime: Pick<Downtime, "checkExpiry">;
+  /** Absent if the reader never waits for uncommitted writes. */
+  readonly commitWatermark?: number;
   /** These limit the size of a request. By default, only the fixed limits apply. */
   readonly featureLevel?: number;
   readonly workBytesMax?: number;

@@ -8,7 +8,6 @@ import { checkWritable } from "../api/keys.ts";
 import type { Operation, RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import { type KvError, refusal } from "../base/errors.ts";
-import { madeProgress } from "../base/progress.ts";
 import { type TextBytes, utf8Length } from "../base/utf8.ts";
 import { type BodyBytes, plainBytesIn } from "../entries/body.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
@@ -19,9 +18,7 @@ import {
   type WalkedEntry,
   type Write,
 } from "../entries/entry.ts";
-import { covers, isInternal } from "../entries/internal-keys.ts";
-import { compareKeys } from "../entries/key-order.ts";
-import type { KeyRange } from "../entries/key-walk.ts";
+import { isInternal } from "../entries/internal-keys.ts";
 import { bytesOf, isCollection, type PresentValue } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
@@ -29,6 +26,7 @@ import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import { createDraft, type Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
+import { KeyListing } from "./key-listing.ts";
 import { Work } from "./work.ts";
 
 /** Shorter JSON texts, such as counters, count one byte per character, which saves a scan. */
@@ -97,6 +95,7 @@ export class View {
   /** Entries that were read from the replica, so that a large value is decoded only once. */
   #read: ByKey<Entry> | undefined;
   #drafts: Map<string, Draft> | undefined;
+  #listing: KeyListing | undefined;
   #clockMs: number | undefined;
   #discovered: Set<string> | undefined;
   #hidden: ReadonlySet<string> | undefined;
@@ -166,29 +165,17 @@ export class View {
     return this.#hidden?.has(key) === true;
   }
 
-  /**
-   * Yields the keys of a range in order, with whether they match and exist. Deleted keys are among
-   * them, because their tombstones may be uncommitted, and so that each step is short.
-   */
-  *walk({ prefix, after }: KeyRange, matches: (key: string) => boolean) {
-    const isInRange = (key: string) =>
-      covers(prefix, key) && (after === null || compareKeys(key, after) > 0);
-    const written = [this.#writes.items, this.#earlier?.items ?? []].flatMap((writes) =>
-      writes.filter(({ value }) => value !== undefined).map(({ key }) => key),
-    );
-    // In descending order, so that the next one is last.
-    const ahead = [...new Set(written.filter(isInRange))].sort((a, b) => compareKeys(b, a));
-    const step = (key: string) => ({ key, exists: matches(key) && this.has(key) });
-    for (const { key, sequence } of this.#source.replica.walk({ prefix, after, values: false })) {
-      while (ahead.length > 0 && compareKeys(ahead.at(-1) as string, key) <= 0) {
-        const next = ahead.pop() as string;
-        if (next !== key) yield step(next);
-      }
-      this.work.foundKey(key);
-      if (!this.#source.isCommitted(sequence) && matches(key)) this.discover(key);
-      yield step(key);
-    }
-    for (const key of ahead.reverse()) yield step(key);
+  get listing(): KeyListing {
+    if (this.#listing !== undefined) return this.#listing;
+    const writes = this.#writes.items.concat(this.#earlier?.items ?? []);
+    this.#listing = new KeyListing(this, this.#source, writes);
+    return this.#listing;
+  }
+
+  /** Like `has`, for a key from `listing`. */
+  hasListed(key: string): boolean {
+    this.listing.reveal(key);
+    return this.has(key);
   }
 
   /**
@@ -280,20 +267,9 @@ export class View {
    * that existed.
    */
   deleteAll(prefix: string, found?: (key: string) => void): void {
-    const remove = (key: string) => {
+    for (const key of this.listing.from(prefix)) {
       if (found !== undefined && this.has(key)) found(key);
       this.delete(key);
-    };
-    for (const { key } of [...this.#writes.items, ...(this.#earlier?.items ?? [])]) {
-      madeProgress();
-      if (covers(prefix, key) && this.written(key)?.value !== undefined) remove(key);
-    }
-    const entries = this.#source.replica.walk({ prefix, after: null, values: false });
-    for (const { key, value, sequence } of entries) {
-      madeProgress();
-      // A failover could bring back a key that has expired, or whose tombstone is uncommitted.
-      const mayExist = value !== undefined || !this.#source.isCommitted(sequence);
-      if (mayExist && this.written(key) === undefined) remove(key);
     }
   }
 
@@ -305,11 +281,6 @@ export class View {
 
   orderOf(prefix: string): MemberOrder {
     return this.#batch.pending.orderOf(prefix, this.#source.replica.collections);
-  }
-
-  /** The keys of the replica's members from this one on, without the batch's writes. */
-  memberKeysFrom(key: string): Iterable<string> {
-    return this.#source.replica.collections.keysFrom(key);
   }
 
   getMember(key: string): string | undefined {
@@ -368,6 +339,7 @@ export class View {
     checkWritable(write.key);
     this.#drafts?.delete(write.key);
     if (this.events !== undefined) this.#noteChange(write.key, this.events);
+    this.#listing?.changed(write.key);
     return this.#writes.set(write);
   }
 

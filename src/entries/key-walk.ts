@@ -21,7 +21,7 @@ export interface KeyRange {
 /** How many keys are taken from an index at once. */
 const PAGE = 256;
 
-/** Yields the client keys of a range, including tombstones. */
+/** Yields the client keys of a range that have a value. */
 export function* walkRange(store: EntryStore, range: KeyRange): Generator<WalkedEntry> {
   const { prefix, after, values = true } = range;
   const from = after !== null && compareKeys(after, prefix) >= 0 ? after : prefix;
@@ -41,7 +41,7 @@ export function* walkRange(store: EntryStore, range: KeyRange): Generator<Walked
 
 /**
  * Yields every entry, in long runs of ascending keys: those of the key index, then the live members
- * that it leaves out, and then their tombstones. Undefined is a step that found nothing.
+ * that it leaves out, and then the tombstones. Undefined is a step that found nothing.
  */
 export function* walkAll(data: IndexedStore): Generator<Entry | undefined> {
   const { store, collections, tombstones } = data;
@@ -65,7 +65,7 @@ export function* walkAll(data: IndexedStore): Generator<Entry | undefined> {
   }
 }
 
-/** The next tombstones that the key index leaves out. A page ends with a whole batch. */
+/** The next tombstones. A page ends with a whole batch. */
 function tombstonesAbove(store: EntryStore, tombstones: VersionIndex, after: number) {
   const keys: string[] = [];
   let last = after;
@@ -74,7 +74,7 @@ function tombstonesAbove(store: EntryStore, tombstones: VersionIndex, after: num
     const sequence = store.records.sequence(number);
     if (left-- <= 0 && sequence !== last) break;
     last = sequence;
-    if (!store.isInKeyIndex(number)) keys.push(store.records.key(number));
+    keys.push(store.records.key(number));
   }
   return { keys, last };
 }

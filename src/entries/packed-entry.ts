@@ -15,6 +15,7 @@ import {
   clientVersionAt,
   expiryAt,
   readBody,
+  TOMBSTONE_TYPE,
   typeAt,
   valueIn,
   writeBody,
@@ -72,6 +73,13 @@ export class PackedEntry implements Entry, PackedBytes {
 
 export function unpacked(entry: Entry): Entry {
   return entry instanceof PackedEntry ? readBody(entry, entry.key, entry) : entry;
+}
+
+/** It does not decode a packed entry. */
+export function isTombstone(entry: Entry): boolean {
+  return entry instanceof PackedEntry
+    ? entry.bytes[entry.bodyStart] === TOMBSTONE_TYPE
+    : entry.value === undefined;
 }
 
 /** The approximate size of the key and value in bytes, without decoding them. */

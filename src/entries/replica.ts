@@ -20,6 +20,7 @@ import type { Entry, WalkedEntry } from "./entry.ts";
 import type { ExpiryIndex } from "./expiry-index.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import { isInternal } from "./internal-keys.ts";
+import { KeyRanks } from "./key-ranks.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
 import { unpacked, weightOf } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
@@ -292,17 +293,23 @@ export class Replica {
   }
 
   /** Yields live entries in key order (see key-order.ts). Concurrent writes may be included. */
-  *ordered(range: KeyRange): Generator<Entry> {
-    for (const entry of this.walk(range)) {
-      if (entry.value !== undefined) {
-        yield entry;
-      }
-    }
-  }
-
-  /** Like `ordered`, but includes tombstones, so that each step takes a short time. */
   *walk(range: KeyRange): Generator<WalkedEntry> {
     yield* walkRange(this.#data.store, range);
+  }
+
+  /** The prefix is that of a whole database, or of a collection's members. */
+  ranks(prefix: string): KeyRanks {
+    return new KeyRanks(this.#data, prefix);
+  }
+
+  /** Like `outline`, for all client keys that were written or deleted after this number. */
+  outlinesAbove(sequence: number): WalkedEntry[] {
+    const { store, records, byVersion } = this.#data;
+    const numbers = byVersion.above(sequence).filter((number) => {
+      madeProgress();
+      return store.databaseOf(number) !== undefined;
+    });
+    return numbers.map((number) => records.withoutValue(number)).toArray();
   }
 
   /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */

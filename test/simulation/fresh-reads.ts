@@ -131,7 +131,7 @@ export class FreshReads {
     clock.after(EXPIRING_EVERY_MS, () => this.#readExpiring());
     const leader = processes.findLast(({ node }) => node.group.leader !== undefined);
     const group = leader?.node.group;
-    const stored = [...(group?.replica.ordered({ prefix: "life", after: null }) ?? [])];
+    const stored = [...(group?.replica.walk({ prefix: "life", after: null }) ?? [])];
     if (leader === undefined || group === undefined || stored.length === 0) {
       return;
     }

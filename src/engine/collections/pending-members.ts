@@ -17,8 +17,6 @@ interface Changes {
   order: MemberOrder | undefined;
   /** How many of them are in `order`. */
   ordered: number;
-  /** Whether any may have written a member, as opposed to removing one. */
-  stores: boolean;
 }
 
 export class PendingMembers {
@@ -43,14 +41,7 @@ export class PendingMembers {
   record(prefix: string, change: MemberChange): void {
     const changes = this.#changesOf(prefix);
     changes.list.push(change);
-    changes.stores ||= change.member !== undefined;
     this.#undo.push(changes);
-  }
-
-  /** The keys of the members that were written, among others. They may repeat. */
-  keysOf(prefix: string): string[] {
-    const changes = this.#byPrefix.get(prefix);
-    return changes?.stores ? changes.list.map(({ key }) => key) : [];
   }
 
   orderOf(prefix: string, index: CollectionIndex): MemberOrder {
@@ -78,7 +69,7 @@ export class PendingMembers {
   #changesOf(prefix: string): Changes {
     let changes = this.#byPrefix.get(prefix);
     if (changes === undefined) {
-      changes = { key: prefix, list: [], order: undefined, ordered: 0, stores: false };
+      changes = { key: prefix, list: [], order: undefined, ordered: 0 };
       this.#byPrefix.set(changes);
     }
     return changes;

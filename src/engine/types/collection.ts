@@ -241,26 +241,22 @@ export class Collection {
     const all = separate ? [] : this.slice();
     const packed = new Map(all.map((one) => [memberKey(prefix, one.name), one]));
     const ahead = separate
-      ? this.view.memberKeysFrom(first)
+      ? this.view.listing.from(prefix, first)
       : [...packed.keys()].filter((key) => key >= first).sort();
     const slotOf = (key: string) =>
       fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
-    const keys = new Set<string>();
+    const keys: string[] = [];
     let [last, next] = [-1, 0];
     for (const key of ahead) {
-      if (!key.startsWith(prefix)) break;
       const slot = slotOf(key);
-      if (keys.size >= count && slot !== last) {
+      if (keys.length >= count && slot !== last) {
         next = slot;
         break;
       }
-      keys.add(key);
+      keys.push(key);
       last = slot;
     }
-    for (const key of this.view.pending.keysOf(prefix)) {
-      if (slotOf(key) >= cursor && (next === 0 || slotOf(key) < next)) keys.add(key);
-    }
-    const members = [...keys].flatMap((key) => separate?.read(key) ?? packed.get(key) ?? []);
+    const members = keys.flatMap((key) => separate?.read(key) ?? packed.get(key) ?? []);
     return { members, cursor: next };
   }
 

@@ -91,6 +91,6 @@ export class SeparateMembers {
 
   #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {
     const prefix = isGroupRecord(key) ? this.#prefix + GROUP_MARK : this.#prefix;
-    this.#view.pending.record(prefix, { key, sortKey: sortKeyOf(key, place), member });
+    this.#view.pending.record(prefix, { sortKey: sortKeyOf(key, place), member });
   }
 }

@@ -89,16 +89,7 @@ export class CollectionIndex {
     return this.#records.key(this.#members.ordered().at(rank));
   }
 
-  /**
-   * The members' keys from this one on, in key order, until the next write. In a sorted set, whose
-   * order here is by score, tombstones and the keys after the last member are among them.
-   */
-  keysFrom(first: string): Iterable<string> {
-    if (!isScored(first)) return this.unscoredKeysFrom(first);
-    return this.#store.from(first, false).map(({ key }) => key);
-  }
-
-  /** Like `keysFrom`, for all collections but sorted sets. */
+  /** The keys of all members but those of sorted sets, from this one on, until the next write. */
   *unscoredKeysFrom(first: string): Generator<string> {
     for (let rank = this.rank(first); rank < this.members; rank++) {
       const key = this.keyAt(rank);

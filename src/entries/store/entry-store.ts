@@ -12,6 +12,7 @@ import { DATABASE_PREFIX, databaseOf } from "../databases.ts";
 import type { Entry, WalkedEntry } from "../entry.ts";
 import { INTERNAL_PREFIX, isInternal, isReserved, LAST_INTERNAL_KEY } from "../internal-keys.ts";
 import { compareKeys } from "../key-order.ts";
+import { isTombstone } from "../packed-entry.ts";
 import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import { KeyProbe, LONGEST_KEY_BYTES, TOO_LONG } from "./key-probe.ts";
 import { KeyRun } from "./key-run.ts";
@@ -144,12 +145,13 @@ export class EntryStore {
   }
 
   /**
-   * False for the members of all collections but sorted sets. The collection index has those in key
-   * order already, and a second search would double the cost of storing one.
+   * False for tombstones, so that no listing has to pass them. Also false for the members of all
+   * collections but sorted sets. The collection index has those in key order already, and a second
+   * search would double the cost of storing one.
    */
   isInKeyIndex(number: number): boolean {
     const kind = this.records.memberKind(number);
-    return kind === 0 || kind === SCORED_KIND;
+    return (kind === 0 || kind === SCORED_KIND) && !this.records.isTombstone(number);
   }
 
   /** Empties the key index, so that it can be built in bulk. */
@@ -197,25 +199,34 @@ export class EntryStore {
    */
   put(entry: Entry, current: number): number {
     invariant(probe.length !== TOO_LONG, "a key is not too long");
-    let number = current;
-    if (number === NO_RECORD) {
-      number = this.#places.take(probe.hash);
-      this.records.create(number, probe, entry);
-      this.#table.add(number);
-      if (this.loadOrder !== "version" && this.isInKeyIndex(number)) {
-        // A load in key order only appends, as long as no key waits.
-        if (this.loadOrder === "key") this.#index.ordered().add(number);
-        else this.#index.add(number);
-      }
-    } else {
-      this.#reclaimer.work(this.records.replace(number, probe, entry));
+    if (current !== NO_RECORD) {
+      const changesIndex = this.records.isTombstone(current) !== isTombstone(entry);
+      if (changesIndex) this.#unindex(current);
+      this.#reclaimer.work(this.records.replace(current, probe, entry));
+      if (changesIndex) this.#addToIndex(current);
+      return current;
     }
+    const number = this.#places.take(probe.hash);
+    this.records.create(number, probe, entry);
+    this.#table.add(number);
+    this.#addToIndex(number);
     return number;
+  }
+
+  #addToIndex(number: number): void {
+    if (this.loadOrder === "version" || !this.isInKeyIndex(number)) return;
+    // A load in key order only appends, as long as no key waits.
+    if (this.loadOrder === "key") this.#index.ordered().add(number);
+    else this.#index.add(number);
+  }
+
+  #unindex(number: number): void {
+    if (this.loadOrder !== "version" && this.isInKeyIndex(number)) this.#index.remove(number);
   }
 
   /** Removes the record, whose number `find` must have just returned. */
   remove(number: number): void {
-    if (this.isInKeyIndex(number)) this.#index.remove(number);
+    this.#unindex(number);
     this.#table.remove(number);
     const freed = this.records.remove(number);
     this.#places.release(number);
@@ -285,6 +296,15 @@ export class EntryStore {
     return new KeyRun(this.records, { numbers, prefix, nowMs });
   }
 
+  /** How many keys of the key index sort before this one. */
+  rank(key: string): number {
+    return this.#indexAt(key).rank();
+  }
+
+  keyAt(rank: number): string {
+    return this.records.key(this.#index.ordered().at(rank));
+  }
+
   #indexAt(key: string): RankedIndex {
     const index = this.#index.ordered();
     probe.set(key);
@@ -311,8 +331,8 @@ export class EntryStore {
   }
 
   /**
-   * Yields the entries with keys ≥ `first` in order, including tombstones. The store may change
-   * during the iteration, and each key is still greater than the previous one.
+   * Yields the entries with keys ≥ `first` in order. The store may change during the iteration,
+   * and each key is still greater than the previous one.
    */
   *#from(first: string, values: boolean): Generator<WalkedEntry> {
     let slices = this.#indexAt(first).slices(false);

@@ -47,7 +47,7 @@ export class KeyRun {
     this.#numbers = takeWhile(numbers, (number) => records.startsWith(number, probe));
   }
 
-  /** The key at this position, if the run is that long. It may be deleted or internal. */
+  /** The key at this position, if the run is that long. It may be expired or internal. */
   keyAt(index: number): string | undefined {
     const number = this.#numbers[index];
     return number === undefined ? undefined : this.#records.key(number);
@@ -79,7 +79,6 @@ export class KeyRun {
 
   #isLive(number: number): boolean {
     const records = this.#records;
-    if (records.isTombstone(number)) return false;
     if (records.mayBeInternal(number) && isInternal(records.key(number))) return false;
     return (records.expiresAtMs(number) ?? Number.POSITIVE_INFINITY) > this.#nowMs;
   }

@@ -123,7 +123,7 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   const prefix = prefixOfGlob(pattern);
   const matches = compileKeyGlob(pattern);
   const step = pattern.length > SHORT_PATTERN ? 1 : PAGE_MAX;
-  const undo = rewind?.pagesAfter(client.database, range.after);
+  const undo = rewind?.pagesAfter(client.database, { prefix, after: range.after });
   let { after } = range;
   for (let left = range.limit; ; ) {
     if (client.ended && performance.now() > abandonAtMs) {

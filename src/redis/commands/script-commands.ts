@@ -1,7 +1,6 @@
 /** The commands that a script may call besides those on keys. */
 
 import { compileGlob, compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
-import { systemRandom } from "../../base/random.ts";
 import { toByteString } from "../../base/utf8.ts";
 import type { View } from "../../engine/view.ts";
 import { clientKey, storedKey } from "../../entries/databases.ts";
@@ -16,7 +15,6 @@ import {
   echoed,
   integer,
   keyBulk,
-  nil,
   OK,
   type Reply,
   ReplyError,
@@ -25,7 +23,7 @@ import type { NamedCommand, Session } from "../session/client.ts";
 import { Cursors } from "../session/cursors.ts";
 import { toDatabase } from "./arguments.ts";
 import { info, time } from "./info.ts";
-import { descend } from "./random-key.ts";
+import { pickByRank } from "./random-key.ts";
 import { scanOptionsOf, toCursor } from "./scan.ts";
 import { ping } from "./session.ts";
 import { typeNameOf } from "./shapes.ts";
@@ -46,16 +44,16 @@ export const SCRIPT_COMMANDS = new Map<string, (args: Args, script: InScript) =>
   ["SELECT", select],
   ["PUBLISH", (args, script) => publish(args, script, "channel")],
   ["SPUBLISH", (args, script) => publish(args, script, "shard")],
-  ["KEYS", ([, pattern = ""], script) => array(walk(script, { pattern }).keys.map(keyBulk))],
-  ["DBSIZE", (_, script) => integer(walk(script, { pattern: "*" }).keys.length)],
+  ["KEYS", ([, pattern = ""], script) => array(walk(script, pattern).keys.map(keyBulk))],
+  ["DBSIZE", (_, script) => integer(script.view.listing.count(listedPrefix(script)))],
   ["SCAN", scan],
-  ["RANDOMKEY", randomKey],
+  ["RANDOMKEY", (_, script) => pickByRank(script, script.view, listedPrefix(script))],
   ["INFO", info],
   ["PUBSUB NUMSUB", (args, script) => countSubscribers("channel", args, script)],
   ["PUBSUB CHANNELS", (args, script) => array(subscribed("channel", args, script).map(echoed))],
   ["PUBSUB SHARDNUMSUB", (args, script) => countSubscribers("shard", args, script)],
   ["PUBSUB SHARDCHANNELS", (args, script) => array(subscribed("shard", args, script).map(echoed))],
-  ["PUBSUB NUMPAT", (args, script) => integer(subscribed("pattern", args, script).length)],
+  ["PUBSUB NUMPAT", countPatterns],
 ]);
 
 export function runsInScripts({ kind, typed }: NamedCommand): boolean {
@@ -70,6 +68,11 @@ function countSubscribers(kind: Kind, [, , ...names]: Args, { server, token }: I
   return array(names.flatMap((name) => [echoed(name), integer(local.get(name)?.size ?? 0)]));
 }
 
+function countPatterns(args: Args, script: InScript): Reply {
+  const { size } = script.server.channels.local.pattern;
+  return integer(script.token?.prefix ? subscribed("pattern", args, script).length : size);
+}
+
 function subscribed(kind: Kind, [, , pattern = "*"]: Args, script: InScript): string[] {
   const { channels } = script.server;
   channels.check([pattern]);
@@ -78,17 +81,6 @@ function subscribed(kind: Kind, [, , pattern = "*"]: Args, script: InScript): st
     script.checkTime();
     return name.startsWith(prefix) && matches(name);
   });
-}
-
-function randomKey(_: Args, script: InScript): Reply {
-  const descent = descend(script.token?.prefix ?? "", systemRandom);
-  let step = descent.next();
-  while (!step.done) {
-    const [wanted, from, keysMax] = step.value;
-    const after = from === null ? null : storedKey(script.database, from);
-    step = descent.next(walk(script, { pattern: "*", wanted, after, keysMax }).keys);
-  }
-  return step.value === undefined ? nil(script.protocol) : keyBulk(step.value);
 }
 
 /** The database changes only for the rest of the script. */
@@ -109,7 +101,7 @@ const cursors = new Cursors();
 function scan(args: Args, script: InScript): Reply {
   const [cursor, prefix] = [toCursor(args[1]), script.token?.prefix];
   const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
-  const { keys, next } = walk(script, { pattern, limit, after: cursors.keyOf(cursor, prefix) });
+  const { keys, next } = walk(script, pattern, cursors.keyOf(cursor, prefix), limit);
   const typeOf = (key: string) =>
     typeNameOf(script.view.outline(storedKey(script.database, key)) ?? {});
   const found = type === undefined ? keys : keys.filter((key) => typeOf(key) === type);
@@ -117,35 +109,31 @@ function scan(args: Args, script: InScript): Reply {
   return array([bulk(String(onward)), array(found.map(keyBulk))]);
 }
 
-interface Range {
-  readonly pattern: string;
-  readonly after?: string | null;
-  readonly limit?: number;
-  /** The prefix to search, if not that of the pattern. */
-  readonly wanted?: string;
-  readonly keysMax?: number;
-}
-
-/** Returns the matches among the next `limit` keys, and the key after which to continue. */
-function walk(script: InScript, { pattern, after = null, limit = Infinity, ...more }: Range) {
-  const { view, database, token } = script;
+/** The stored prefix of the keys that start like this, and that the script may list. */
+function listedPrefix({ view, database, token }: InScript, wanted = ""): string {
   if (view.partition !== undefined) {
     throw new ReplyError(
       "ERR A script can't list the keys of a partitioned cluster; pass them to it as KEYS.",
     );
   }
-  const [wanted, allowed] = [more.wanted ?? prefixOfGlob(pattern), token?.prefix ?? ""];
+  const allowed = token?.prefix ?? "";
   const prefix = allowed.startsWith(wanted) ? allowed : wanted;
   if (token && !prefix.startsWith(allowed)) throw beyondPrefix(token);
-  const glob = compileKeyGlob(pattern);
-  const matches = (key: string) => glob(clientKey(key));
+  return storedPrefix(database, prefix);
+}
+
+/** Returns the matches among the next `limit` keys, and the key after which to continue. */
+function walk(script: InScript, pattern: string, after: string | null = null, limit = Infinity) {
+  const { view } = script;
+  const matches = compileKeyGlob(pattern);
   const keys: string[] = [];
   let left = limit;
-  const range = { prefix: storedPrefix(database, prefix), after };
-  for (const { key, exists } of view.walk(range, matches)) {
+  for (const key of view.listing.from(listedPrefix(script, prefixOfGlob(pattern)), after ?? "")) {
+    if (key === after) continue;
     script.checkTime();
-    if (exists) keys.push(clientKey(key));
-    if (--left === 0 || keys.length === more.keysMax) return { keys, next: key };
+    view.work.foundKey(key);
+    if (matches(clientKey(key)) && view.hasListed(key)) keys.push(clientKey(key));
+    if (--left === 0) return { keys, next: key };
   }
   return { keys, next: null };
 }

@@ -200,7 +200,7 @@ export class Keyspace {
   async list(database: number, options: ListOptions): Promise<ListPage> {
     const service = databaseService(this.service, database);
     const reads = this.#reads;
-    await this.#passBarrier();
+    await this.passBarrier();
     if (reads.isBehind) return service.list(options, true);
     await reads.caughtUp();
     return service.list(options);
@@ -212,7 +212,7 @@ export class Keyspace {
    */
   async untilCountable(): Promise<void> {
     const reads = this.#reads;
-    await this.#passBarrier();
+    await this.passBarrier();
     if (reads.isBehind) await this.#watchTogether([ANYWHERE.key]);
     await reads.caughtUp();
     // This fails if the node has no data yet.
@@ -238,7 +238,7 @@ export class Keyspace {
     if (span) this.#wrote({ key, ...span.to }, 0, node);
   }
 
-  async #passBarrier(): Promise<void> {
+  async passBarrier(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     if (!this.#reads.waits(resolve)) return;
     this.timing.start("leader", performance.now());

@@ -6,9 +6,11 @@
 
 import type { Operation } from "../../api/operations.ts";
 import { keysIn } from "../../api/transaction.ts";
+import { BlockList } from "../../base/block-list.ts";
 import { mayWrite } from "../../engine/operations/table.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
 import { compareKeys } from "../../entries/key-order.ts";
+import type { KeyRange } from "../../entries/key-walk.ts";
 import type { Found } from "./keyspace.ts";
 
 export interface Change {
@@ -34,9 +36,7 @@ export function tested(own: readonly Operation[]) {
 
 /** The difference between the keys at one position in a transaction and those at its end. */
 export class Rewind {
-  /** The keys that later commands create and delete. */
-  readonly #made = new Set<string>();
-  readonly #removed = new Set<string>();
+  readonly #databases = new Map<number, { made: Set<string>; gone: BlockList<string> }>();
 
   /** Starts at the position before all of these changes. */
   constructor(changes: readonly Change[]) {
@@ -47,15 +47,16 @@ export class Rewind {
     for (const { key, made } of changes) this.#note(key, !made);
   }
 
-  /** The keys of a database that the later commands create and delete, by their client names. */
-  changesIn(database: number): { made: Set<string>; gone: Set<string> } {
-    return { made: namesIn(database, this.#made), gone: namesIn(database, this.#removed) };
+  /** The client names of the keys that the later commands create, and in order, delete. */
+  changesIn(database: number) {
+    const none = () => ({ made: new Set<string>(), gone: new BlockList<string>() });
+    return this.#databases.getOrInsertComputed(database, none);
   }
 
   /** How many keys the later commands add to a database. */
   addedTo(database: number): number {
     const { made, gone } = this.changesIn(database);
-    return made.size - gone.size;
+    return made.size - gone.length;
   }
 
   /**
@@ -64,36 +65,28 @@ export class Rewind {
    */
   pagesAfter(
     database: number,
-    after: string | null,
+    { prefix, after }: KeyRange,
   ): (keys: readonly string[], end: string | null) => string[] {
     const { made, gone } = this.changesIn(database);
-    const isAhead = (key: string) => after === null || compareKeys(key, after) > 0;
-    // In descending order, so that the next one is last.
-    const removed = [...gone].filter(isAhead).sort((one, other) => compareKeys(other, one));
+    const first = after === null || compareKeys(after, prefix) < 0 ? prefix : `${after}\0`;
+    let at = gone.countWhile((key) => compareKeys(key, first) < 0);
     return (keys, end) => {
-      const page = keys.filter((key) => !made.has(key) && !gone.has(key));
-      for (let key = removed.at(-1); key !== undefined; key = removed.at(-1)) {
+      const page = new Set(keys.filter((key) => !made.has(key)));
+      for (let key = gone.at(at); key?.startsWith(prefix); key = gone.at(++at)) {
         if (end !== null && compareKeys(key, end) > 0) break;
-        page.push(key);
-        removed.pop();
+        page.add(key);
       }
-      return page.sort(compareKeys);
+      return [...page].sort(compareKeys);
     };
   }
 
   /** Creations and deletions of a key alternate, so two changes cancel out. */
-  #note(key: string, made: boolean): void {
-    const [same, opposite] = made ? [this.#made, this.#removed] : [this.#removed, this.#made];
-    if (!opposite.delete(key)) same.add(key);
+  #note(stored: string, isMade: boolean): void {
+    const { made, gone } = this.changesIn(databaseOf(stored));
+    const key = clientKey(stored);
+    const at = gone.countWhile((other) => compareKeys(other, key) < 0);
+    if (isMade && gone.at(at) === key) gone.remove(at);
+    else if (isMade) made.add(key);
+    else if (!made.delete(key) && gone.at(at) !== key) gone.insert(at, key);
   }
-}
-
-/** Returns the client names of those stored keys that are in the database. */
-function namesIn(database: number, stored: ReadonlySet<string>): Set<string> {
-  return new Set(
-    stored
-      .values()
-      .filter((key) => databaseOf(key) === database)
-      .map(clientKey),
-  );
 }

@@ -5,10 +5,13 @@
  *
  * Only the entries that were replaced are kept, and without ordered indexes. A new key normally
  * costs nothing, because its sequence number shows that it is new. Listings follow the replica's
- * keys, so tombstones above the view's watermark must not be dropped.
+ * keys and those that were deleted since.
  */
 import type { Entry } from "../../entries/entry.ts";
-import type { KeyRange } from "../../entries/key-walk.ts";
+import { isInternal } from "../../entries/internal-keys.ts";
+import { compareKeys } from "../../entries/key-order.ts";
+import { type KeyRange, walkRange } from "../../entries/key-walk.ts";
+import { isTombstone } from "../../entries/packed-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { EntryStore } from "../../entries/store/entry-store.ts";
 import { NO_RECORD } from "../../entries/store/places.ts";
@@ -29,6 +32,8 @@ export class Before implements Shown {
   /** A key with a higher sequence number did not exist, unless it is in `#replaced`. */
   #newest: number;
   readonly #replaced = new EntryStore();
+  /** Those of its keys, in order, that the replica may no longer list. */
+  readonly #deleted = new EntryStore();
 
   constructor(replica: Replica, watermark: number) {
     this.#replica = replica;
@@ -39,7 +44,8 @@ export class Before implements Shown {
 
   /** The memory of the old entries; see Replica.bytes. */
   get bytes(): number {
-    return this.#replaced.liveBytes + LOOKUP_BYTES * this.#replaced.size;
+    const [replaced, deleted] = [this.#replaced, this.#deleted];
+    return replaced.liveBytes + deleted.liveBytes + LOOKUP_BYTES * (replaced.size + deleted.size);
   }
 
   /** Call this before the entry is applied to the replica. */
@@ -50,6 +56,12 @@ export class Before implements Shown {
     if ((existed || !this.#isNew(entry)) && this.#replaced.findFor(entry) === NO_RECORD) {
       this.#replaced.put(existed ? current : absent(entry.key), NO_RECORD);
     }
+    if (isTombstone(entry) && this.#replaced.findFor(entry) !== NO_RECORD) this.#keepListed(entry);
+  }
+
+  #keepListed({ key }: Entry): void {
+    if (isInternal(key)) return;
+    this.#deleted.put({ ...absent(key), value: "0" }, this.#deleted.find(key));
   }
 
   /** Call this once `keep` is no longer called, or a listing in progress would miss keys. */
@@ -62,6 +74,7 @@ export class Before implements Shown {
     const shown = this.get(entry.key);
     if (shown === undefined || compareVersions(entry, shown) > 0) {
       this.#replaced.put(entry, this.#replaced.findFor(entry));
+      this.#keepListed(entry);
     }
   }
 
@@ -71,7 +84,21 @@ export class Before implements Shown {
   }
 
   *walk(range: KeyRange): Generator<Entry> {
-    for (const entry of this.#replica.walk(range)) yield this.#old(entry, range.values);
+    let { after } = range;
+    for (const entry of this.#replica.walk(range)) {
+      // It seeks for each key, because more may be deleted between two steps.
+      if (this.#deleted.size > 0) yield* this.#deletedIn({ ...range, after }, entry.key);
+      yield this.#old(entry, range.values);
+      after = entry.key;
+    }
+    yield* this.#deletedIn({ ...range, after });
+  }
+
+  *#deletedIn(range: KeyRange, end?: string): Generator<Entry> {
+    for (const entry of walkRange(this.#deleted, range)) {
+      if (end !== undefined && compareKeys(entry.key, end) >= 0) return;
+      yield this.#old(entry, range.values);
+    }
   }
 
   #old(current: Entry, values = true): Entry {

@@ -5,7 +5,10 @@
  * commit proves that it was still the leader when it picked them, so it missed no acknowledged key.
  */
 import type { DeleteCursor, DeletedBatch, DeleteStep } from "../../api/prefixes.ts";
+import { covers } from "../../entries/internal-keys.ts";
+import { compareKeys } from "../../entries/key-order.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
+import { mergeOrdered } from "../ordered-merge.ts";
 
 /** The most keys in one batch. It takes a few milliseconds to evaluate. */
 const BATCH_KEYS_MAX = 1_000;
@@ -38,12 +41,17 @@ function pickKeys(
   let { newKeysLeft } = from;
   let bytes = 0;
   let passed = 0;
-  for (const entry of replica.walk({ prefix, after: from.after, values: false })) {
+  const { after } = from;
+  // Expired keys and uncommitted tombstones count too: a failover could bring either key back.
+  const tombstones = replica
+    .outlinesAbove(commitWatermark)
+    .filter(({ key, value }) => value === undefined && covers(prefix, key))
+    .filter(({ key }) => after === null || compareKeys(key, after) > 0)
+    .sort((one, other) => compareKeys(one.key, other.key));
+  for (const entry of mergeOrdered([replica.walk({ prefix, after, values: false }), tombstones])) {
     if (cursor === null) return { keys, next: from };
-    // Expired keys and uncommitted tombstones count too: a failover could bring either key back.
-    const mayExist = entry.value !== undefined || entry.sequence > commitWatermark;
     const isNew = entry.epoch === epoch && entry.sequence > from.sequence;
-    if (mayExist && (!isNew || newKeysLeft > 0)) {
+    if (!isNew || newKeysLeft > 0) {
       keys.push(entry.key);
       bytes += entry.key.length + (entry.valueBytes ?? 0);
       if (isNew) newKeysLeft -= 1;

@@ -54,7 +54,7 @@ export class ExpiringKeys {
     let left: readonly string[] = [];
     const isOver = this.#world.pollUntil(() => {
       left = this.#world.processes.flatMap(({ node, name }) => {
-        const keys = [...node.group.replica.ordered({ prefix: "life", after: null })];
+        const keys = [...node.group.replica.walk({ prefix: "life", after: null })];
         return keys.map(({ key }) => `${key} at ${name}`);
       });
       return left.length === 0;

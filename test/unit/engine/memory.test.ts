@@ -22,7 +22,7 @@ function fullWith(operations: Operation[], eviction: Eviction = "none"): ManualL
 }
 
 function keysOf({ replica }: ManualLeader): string[] {
-  return [...replica.ordered({ prefix: "", after: null })].map(({ key }) => key);
+  return [...replica.walk({ prefix: "", after: null })].map(({ key }) => key);
 }
 
 describe("a full group", () => {

@@ -30,7 +30,7 @@ function thinnedReplica(): Replica {
 }
 
 function contentsOf(replica: Replica) {
-  const byKey = [...replica.ordered({ prefix: "", after: null })];
+  const byKey = [...replica.walk({ prefix: "", after: null })];
   return {
     byKey,
     found: byKey.map(({ key }) => replica.get(key)),

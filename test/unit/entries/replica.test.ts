@@ -103,7 +103,7 @@ describe("a replica", () => {
         .filter(({ key }) => after === null || Buffer.from(key).compare(Buffer.from(after)) > 0)
         .sort(byBytes)
         .slice(0, limit);
-      expect([...replicaOf(one).ordered({ prefix, after }).take(limit)]).toEqual(should);
+      expect([...replicaOf(one).walk({ prefix, after }).take(limit)]).toEqual(should);
     });
     fc.assert(property, { numRuns: cases(1_000) });
   });
@@ -157,7 +157,7 @@ describe("a replica", () => {
       expect(KEYS.filter((key) => replica.get(key) !== undefined).sort()).toEqual(
         left.map(({ key }) => key).sort(),
       );
-      const listed = [...replica.ordered({ prefix: "", after: null })];
+      const listed = [...replica.walk({ prefix: "", after: null })];
       expect(listed.sort(bySequence)).toEqual(left.filter(({ value }) => value !== undefined));
     });
     fc.assert(property, { numRuns: cases(300) });
@@ -287,7 +287,7 @@ describe("manually inserted entries", () => {
   test("are listed, but are not part of a catch-up", () => {
     const replica = replicaOf([byHand("a", 1), byHand("a", 3), byHand("a", 2)]);
     expect(replica.get("a")).toMatchObject({ sequence: 3 });
-    expect([...replica.ordered({ prefix: "", after: null })]).toHaveLength(1);
+    expect([...replica.walk({ prefix: "", after: null })]).toHaveLength(1);
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([]);
   });
 });
@@ -301,7 +301,7 @@ describe("a replica that adopts another leader's state", () => {
     replica.replace(older);
     expect(replica.get("a")).toEqual(older);
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([older]);
-    expect([...replica.ordered({ prefix: "", after: null })]).toEqual([older]);
+    expect([...replica.walk({ prefix: "", after: null })]).toEqual([older]);
     expect(replica.digest().toHex()).toBe(replicaOf([older]).digest().toHex());
   });
 
@@ -324,7 +324,7 @@ describe("a replica that adopts another leader's state", () => {
     expect(replica.above(0, EVERYTHING, EVERYTHING)).toEqual([other]);
     expect(replica.keys).toBe(1);
     expect(replica.apply(older)).toBe(true);
-    expect([...replica.ordered({ prefix: "a", after: null })]).toEqual([older]);
+    expect([...replica.walk({ prefix: "a", after: null })]).toEqual([older]);
   });
 
   test("remembers the highest sequence number that it ever held", () => {
@@ -352,7 +352,7 @@ describe("the group's internal entry", () => {
   test("is excluded from lists, counts and digests", () => {
     const replica = replicaOf([key, quorum]);
     expect(replica.keys).toBe(1);
-    expect([...replica.ordered({ prefix: "", after: null })]).toEqual([key]);
+    expect([...replica.walk({ prefix: "", after: null })]).toEqual([key]);
     expect(replica.digest().toHex()).toBe(replicaOf([key]).digest().toHex());
   });
 

@@ -43,11 +43,11 @@ test("large values end a page early", () => {
   expect(pagesOf(values, 1_000, 0).map(({ keys }) => keys.length)).toEqual([8, 8, 4]);
 });
 
-test("a walk shows tombstones, and the client keys on both sides of the internal ones", () => {
+test("a walk shows the live client keys on both sides of the internal ones", () => {
   const replica = new Replica();
-  const visible = ["\u0000a", "\u0000kvnode\u0001", "a"];
+  const visible = ["\u0000a", "\u0000kvnode\u0001", "b"];
   const internal = ["", ...["a", "b", "\u{10ffff}", "\u{10ffff}z"].map((n) => INTERNAL_PREFIX + n)];
-  for (const [index, key] of [...visible, ...internal].entries()) {
+  for (const [index, key] of ["a", ...visible, ...internal].entries()) {
     replica.apply({ key, value: key === "a" ? undefined : "1", epoch: 1, sequence: index + 1 });
   }
   expect([...replica.walk({ prefix: "", after: null })].map(({ key }) => key)).toEqual(visible);

@@ -39,6 +39,11 @@ class Pair {
     return number === NO_RECORD ? undefined : this.store.records.entry(number);
   }
 
+  listed(first: string): Entry[] {
+    const live = [...this.model.values()].filter(({ value }) => value !== undefined);
+    return live.filter(({ key }) => compareKeys(key, first) >= 0).sort(byKey);
+  }
+
   check(keys: Iterable<string>): void {
     const { store, model } = this;
     expect(store.size).toBe(model.size);
@@ -46,7 +51,7 @@ class Pair {
       expect(this.get(key)).toEqual(model.get(key));
     }
     const all = [...model.values()].sort(byKey);
-    expect([...store.from("")]).toEqual(all);
+    expect([...store.from("")]).toEqual(this.listed(""));
     const numbers = [...store.numbers()];
     expect(numbers.map((number) => store.records.entry(number)).sort(byKey)).toEqual(all);
     for (const number of numbers) {
@@ -91,8 +96,7 @@ describe("a packed store", () => {
         }
       }
       pair.check(steps.map((each) => each.key));
-      const behind = [...pair.model.values()].filter((each) => compareKeys(each.key, first) >= 0);
-      expect([...pair.store.from(first)]).toEqual(behind.sort(byKey));
+      expect([...pair.store.from(first)]).toEqual(pair.listed(first));
     });
     fc.assert(property, { numRuns: cases(300) });
   });
@@ -104,8 +108,7 @@ describe("a packed store", () => {
       pair.put(each, "1");
     }
     for (const first of ["b".repeat(1_401), "b".repeat(90_000), `${"€".repeat(1_365)}€`, "a€"]) {
-      const behind = [...pair.model.values()].filter((each) => compareKeys(each.key, first) >= 0);
-      expect([...pair.store.from(first)]).toEqual(behind.sort(byKey));
+      expect([...pair.store.from(first)]).toEqual(pair.listed(first));
     }
     expect(pair.store.find("b".repeat(90_000))).toBe(NO_RECORD);
     expect(pair.store.find("€".repeat(21_846))).toBe(NO_RECORD);

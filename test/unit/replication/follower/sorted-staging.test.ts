@@ -45,11 +45,14 @@ function finishStaging(follower: Follower): Change[] {
   return changes;
 }
 
-test("stages in key order over several turns, and adopts in the last one", () => {
+test("stages live keys in order over several turns, and adopts in the last one", () => {
   const follower = pagedFollower();
   const changes = finishStaging(follower);
   expect(changes.length).toBeGreaterThan(10);
-  expect(keysOf(changes)).toEqual(ENTRIES.map(({ key }) => key).sort());
+  const [live, deleted] = [true, false].map((isLive) =>
+    ENTRIES.filter(({ value }) => isLive === (value !== undefined)).map(({ key }) => key),
+  );
+  expect(keysOf(changes)).toEqual([...live!.sort(), ...deleted!]);
   expect(changes.findIndex(({ adopt }) => adopt)).toBe(changes.length - 1);
   expect(follower.takeAcknowledgement()).toMatchObject({ synced: true, watermark: 100 });
 });

@@ -1,0 +1,35 @@
+/** The keys of one database or collection in key order, as a request sees them. */
+
+import { compareKeys } from "../../entries/key-order.ts";
+import type { KeyRanks } from "../../entries/key-ranks.ts";
+import { PendingOrder } from "./pending-order.ts";
+
+export class OrderedKeys extends PendingOrder<string> {
+  readonly #ranks: KeyRanks;
+
+  constructor(ranks: KeyRanks) {
+    super(ranks.size);
+    this.#ranks = ranks;
+  }
+
+  /** Yields the keys from rank `start` to below `end`, until the next change. */
+  *slice(start: number, end = this.size): Generator<string> {
+    for (let rank = start; rank < end; rank++) {
+      const found = this.find(rank);
+      yield typeof found === "number" ? this.#ranks.keyAt(found) : found;
+    }
+  }
+
+  protected storedRank(key: string): number {
+    return this.#ranks.rank(key);
+  }
+
+  protected findStored(key: string): number {
+    const rank = this.#ranks.rank(key);
+    return rank < this.stored && this.#ranks.keyAt(rank) === key ? rank : ~rank;
+  }
+
+  protected override isBefore(key: string, other: string): boolean {
+    return compareKeys(key, other) < 0;
+  }
+}
