@@ -5,7 +5,14 @@ import type { Args } from "../resp/parser.ts";
 import { integer, OK, type Reply } from "../resp/reply.ts";
 import type { Commands, Session } from "../session/client.ts";
 import type { Bytes } from "../values/bitmap.ts";
-import { denseRank, isDense, placeOf, Registers, setDenseRank } from "../values/hyperloglog.ts";
+import {
+  countOf,
+  denseRank,
+  isDense,
+  placeOf,
+  Registers,
+  setDenseRank,
+} from "../values/hyperloglog.ts";
 import { toKey, toValue } from "./arguments.ts";
 import { readString, reads, writes } from "./shapes.ts";
 
@@ -37,21 +44,20 @@ function add([, name, ...elements]: Args, session: Session, view: View): Reply {
 
 /** Redis caches the count in the value. That would be a write, which followers could not serve. */
 function count([, ...names]: Args, session: Session, view: View): Reply {
-  const registers = new Registers(view.work);
-  for (const name of names) registers.merge(readString(name, session, view));
-  return `:${registers.estimate()}\r\n`;
+  const values = names.values().map((name) => readString(name, session, view));
+  return `:${countOf(values, view.work)}\r\n`;
 }
 
 function merge([, target, ...names]: Args, session: Session, view: View): Reply {
   const registers = decode(readString(target, session, view), view);
-  for (const name of names) registers.merge(readString(name, session, view));
+  for (const name of names) registers.merge(readString(name, session, view), view.work);
   store(toKey(target, session), registers, session, view);
   return OK;
 }
 
 function decode(bytes: Bytes | undefined, view: View): Registers {
-  const registers = new Registers(view.work);
-  registers.merge(bytes);
+  const registers = new Registers();
+  registers.merge(bytes, view.work);
   registers.isChanged = bytes === undefined;
   return registers;
 }

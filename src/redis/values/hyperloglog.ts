@@ -7,6 +7,7 @@
  * | 0, dense | six bits each, lowest bit first |
  * | 1, sparse | runs of n + 1: `00nnnnnn` or `01nnnnnn nnnnnnnn` of zeros, `1vvvvvnn` of v + 1 |
  */
+import { HASH_SEED as PROCESS_SEED } from "../../base/hash.ts";
 import { madeProgress } from "../../base/progress.ts";
 import type { Work } from "../../engine/work.ts";
 import { ReplyError } from "../resp/reply.ts";
@@ -61,6 +62,7 @@ export function setDenseRank(bytes: Buffer, index: number, rank: number): void {
 
 /** Commands run one at a time, and allocating these would take longer than most of them. */
 const RANKS = new Uint8Array(REGISTERS);
+const COUNTS = new Int32Array(64);
 const ENCODED = Buffer.alloc(DENSE_BYTES);
 
 /** Decoded registers. Only the latest instance may be used. */
@@ -68,26 +70,26 @@ export class Registers {
   isChanged = false;
   #isDense = false;
   readonly #ranks = RANKS.fill(0);
-  readonly #work: Work;
-
-  constructor(work: Work) {
-    this.#work = work;
-  }
+  /** How many registers have each rank. */
+  readonly #counts = COUNTS.fill(0).fill(REGISTERS, 0, 1);
 
   raise(index: number, rank: number): void {
-    if (rank <= (this.#ranks[index] as number)) return;
+    const old = this.#ranks[index] as number;
+    if (rank <= old) return;
+    (this.#counts[old] as number)--;
+    (this.#counts[rank] as number)++;
     this.#ranks[index] = rank;
     this.#isDense ||= rank > SPARSE_MAX.rank;
     this.isChanged = true;
   }
 
-  merge(bytes: Bytes | undefined): void {
-    this.#work.scanned(DENSE_BYTES);
+  merge(bytes: Bytes | undefined, work?: Work): void {
+    work?.scanned(DENSE_BYTES);
     if (bytes === undefined) return;
     let index = 0;
     if (isDense(bytes)) {
       this.#isDense = true;
-      for (; index < REGISTERS; index++) this.raise(index, denseRank(bytes, index));
+      this.#mergeDense(asBuffer(bytes));
       return;
     }
     let at = HEADER.bytes;
@@ -98,6 +100,15 @@ export class Registers {
       else for (let left = code & 3; left >= 0; left--) this.raise(index++, ((code >> 2) & 31) + 1);
     }
     if (at !== bytes.length || index !== REGISTERS) throw new ReplyError(CORRUPTED);
+  }
+
+  /** Three bytes hold four registers. */
+  #mergeDense(bytes: Buffer): void {
+    for (let at = HEADER.bytes, index = 0; index < REGISTERS; at += 3) {
+      let bits = (bytes[at] as number) | ((bytes[at + 1] as number) << 8);
+      bits |= (bytes[at + 2] as number) << 16;
+      for (let left = 4; left > 0; left--, bits >>= 6) this.raise(index++, bits & 63);
+    }
   }
 
   /** Returns a byte string without a cached count. */
@@ -128,16 +139,41 @@ export class Registers {
    * (arXiv:1702.01284), which Redis also uses.
    */
   estimate(): bigint {
-    const counts = new Uint32Array(64);
-    for (let index = 0; index < REGISTERS; index++)
-      (counts[this.#ranks[index] as number] as number)++;
-    const share = (rank: number) => (counts[rank] as number) / REGISTERS;
+    const share = (rank: number) => (this.#counts[rank] as number) / REGISTERS;
     let sum = tau(1 - share(RANK_BITS + 1));
     for (let rank = RANK_BITS; rank > 0; rank--) sum = (sum + share(rank)) / 2;
     const count = ((Math.LOG2E / 2) * REGISTERS) / (sum + sigma(share(0)));
     if (count >= 2 ** 63) throw new ReplyError(CORRUPTED);
     return BigInt(Math.round(count));
   }
+}
+
+/** The latest estimates, each in the one slot that the hash of its values selects. */
+const ESTIMATES: { readonly hash: bigint; readonly count: bigint }[] = [];
+const SLOT_BITS = 12;
+
+/** Estimates their union. Hashing a value is many times faster than decoding it. */
+export function countOf(values: Iterable<Bytes | undefined>, work: Work): bigint {
+  const present: Bytes[] = [];
+  let hash = BigInt(PROCESS_SEED >>> 0);
+  for (const bytes of values) {
+    work.scanned(DENSE_BYTES);
+    if (bytes === undefined) continue;
+    isDense(bytes);
+    hash = Bun.hash.wyhash(asBuffer(bytes), hash);
+    present.push(bytes);
+  }
+  const slot = Number(BigInt.asUintN(SLOT_BITS, hash));
+  const known = ESTIMATES[slot];
+  if (known?.hash === hash) return known.count;
+  const registers = new Registers();
+  for (const bytes of present) registers.merge(bytes);
+  ESTIMATES[slot] = { hash, count: registers.estimate() };
+  return ESTIMATES[slot].count;
+}
+
+function asBuffer(bytes: Bytes): Buffer {
+  return typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes;
 }
 
 /** Later terms of the two series are below the precision of a double. */
@@ -152,6 +188,7 @@ function sigma(x: number): number {
 
 /** (1 − x − Σ (1 − x^(2^−k))² · 2^−k) / 3, which corrects for saturated registers. */
 function tau(x: number): number {
+  if (x === 1) return 0;
   let sum = 1 - x;
   for (let k = 1; k <= TERMS; k++) sum -= (1 - x ** (2 ** -k)) ** 2 / 2 ** k;
   return sum / 3;
