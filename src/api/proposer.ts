@@ -68,6 +68,7 @@ export interface Proposer {
   /** The node's own time, for timings only. */
   monotonicMs(): number;
   clockMs(): number;
+  timeOfDayMs(): number;
   readonly downtime: Downtime;
   /** The deadline for a request that starts to wait now. `Engine.expire` will be called for it. */
   deadlineMs(): number;
@@ -76,6 +77,7 @@ export interface Proposer {
 
 /** What reading keys takes. A follower can provide it too. */
 export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "isCommitted"> & {
+  timeOfDayMs(): number;
   readonly downtime: Pick<Downtime, "checkExpiry">;
   /** Absent if the reader never waits for uncommitted writes. */
   readonly commitWatermark?: number;

@@ -134,6 +134,11 @@ export class View {
     return this.#clockMs;
   }
 
+  /** This node's wall clock in whole ms, which stream IDs and deliveries record. */
+  get timeOfDayMs(): number {
+    return Math.floor(this.#source.timeOfDayMs());
+  }
+
   /** Returns undefined if the key does not exist or has expired. */
   get(key: string): Item | undefined {
     return this.live(this.written(key) ?? this.#committed(key));

@@ -195,6 +195,7 @@ export class Group implements Participant {
       replica,
       partition: undefined,
       clockMs,
+      timeOfDayMs: () => options.clock.timeOfDayMs(),
       downtime: clock,
       isCommitted: () => true,
       featureLevel: options.builds.featureLevel,

@@ -45,7 +45,9 @@ function expiryTime(unitMs: number): Command {
     const { value, expiresAtMs } = view.live(view.outline(toKey(key, session))) ?? {};
     counted({ value }, session);
     if (expiresAtMs === undefined) return integer(value === undefined ? -2 : -1);
-    return integer(Math.round((Date.now() + Math.floor(expiresAtMs - view.clockMs)) / unitMs));
+    return integer(
+      Math.round((view.timeOfDayMs + Math.floor(expiresAtMs - view.clockMs)) / unitMs),
+    );
   }
   return reads(2, evaluate, { local: false });
 }

@@ -25,7 +25,7 @@ export const STREAM_GROUPS: Commands = {
   }),
   "xgroup|createconsumer": managing(5, (group, args) => {
     const isNew = !existing(group, args).hasConsumer(toName(args[4]));
-    if (isNew) group.setSeen(toName(args[4]), Date.now());
+    if (isNew) group.setSeen(toName(args[4]), group.stream.view.timeOfDayMs);
     return isNew;
   }),
   "xgroup|delconsumer": managing(5, (group, args) =>
@@ -128,10 +128,10 @@ function parseOptions(args: Args, mayCreate: boolean) {
   return { creates, entriesRead: entriesRead < 0 ? undefined : entriesRead };
 }
 
-type Reading = ReturnType<typeof parseRead>;
+type Reading = ReturnType<typeof parseRead> & { readonly nowMs: number };
 
 function read(args: Args, session: Session, view: View): Reply {
-  const reading = parseRead(args);
+  const reading = { ...parseRead(args), nowMs: view.timeOfDayMs };
   const { names, ids } = reading;
   toName(reading.consumer);
   reading.count = Math.min(reading.count, DELIVERED_MAX);
@@ -150,15 +150,16 @@ function read(args: Args, session: Session, view: View): Reply {
     const entries = after ? deliverAgain(group, after, reading) : deliverNew(group, reading);
     // Polling an empty stream must not cause writes.
     if (entries.length === 0 && after === undefined) return [];
-    group.setSeen(reading.consumer, Date.now());
+    group.setSeen(reading.consumer, reading.nowMs);
     return { name, entries };
   });
   return byStream(found, session);
 }
 
-function deliverNew(group: ConsumerGroup, { consumer, count, needsAck }: Reading): StreamEntry[] {
+function deliverNew(group: ConsumerGroup, reading: Reading): StreamEntry[] {
+  const { consumer, count, needsAck, nowMs } = reading;
   const entries = group.takeNew(count);
-  const delivery = { consumer, deliveredAtMs: Date.now(), deliveries: 1 };
+  const delivery = { consumer, deliveredAtMs: nowMs, deliveries: 1 };
   if (needsAck) for (const { id } of entries) group.deliver(id, delivery);
   return entries;
 }
@@ -167,14 +168,13 @@ function deliverNew(group: ConsumerGroup, { consumer, count, needsAck }: Reading
 function deliverAgain(
   group: ConsumerGroup,
   after: StreamId,
-  { consumer, count }: Reading,
+  { consumer, count, nowMs }: Reading,
 ): StreamEntry[] {
   const from = nextId(after);
   const pending = from ? group.pending(from, consumer).take(count).toArray() : [];
   return pending.map(({ id, deliveries }) => {
     const entry = group.stream.entry(id);
-    if (entry)
-      group.deliver(id, { consumer, deliveredAtMs: Date.now(), deliveries: deliveries + 1 });
+    if (entry) group.deliver(id, { consumer, deliveredAtMs: nowMs, deliveries: deliveries + 1 });
     return entry ?? { id, fields: [] };
   });
 }

@@ -36,10 +36,15 @@ export const STREAM_INFO: Commands = {
     return array(groupsOf(stream).map(describe));
   }),
   "xinfo|consumers": describing(4, (stream, args, protocol) => {
+    const nowMs = stream.view.timeOfDayMs;
     const group = existing(new ConsumerGroup(stream, toName(args[3])), args);
     const consumers = group.consumers().map(({ name, seenAtMs }) => {
       const pending = integer(group.countPending(name));
-      return map(protocol, { name: echoed(name), pending, idle: integer(msSince(seenAtMs)) });
+      return map(protocol, {
+        name: echoed(name),
+        pending,
+        idle: integer(msSince(seenAtMs, nowMs)),
+      });
     });
     return array(consumers.toArray());
   }),

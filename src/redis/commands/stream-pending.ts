@@ -36,8 +36,8 @@ export const STREAM_PENDING: Commands = {
 };
 
 /** The time may come from a leader whose clock is ahead. */
-export function msSince(timeMs: number): number {
-  return Math.max(0, Date.now() - timeMs);
+export function msSince(timeMs: number, nowMs: number): number {
+  return Math.max(0, nowMs - timeMs);
 }
 
 function open([, key, name]: Args, session: Session, view: View): ConsumerGroup {
@@ -71,7 +71,7 @@ function list(args: Args, session: Session, view: View): Reply {
     const entry = view.work.unheld(() => pending.next());
     if (entry.done || compareIds(entry.value.id, end.id) >= (end.isExclusive ? 0 : 1)) break;
     const { id, consumer, deliveredAtMs, deliveries } = entry.value;
-    const idleMs = msSince(deliveredAtMs);
+    const idleMs = msSince(deliveredAtMs, view.timeOfDayMs);
     if (idleMs < idleMsMin) continue;
     const row = array([idBulk(id), echoed(consumer), integer(idleMs), integer(deliveries)]);
     rows.push(row);
@@ -84,6 +84,7 @@ function list(args: Args, session: Session, view: View): Reply {
 interface Claim {
   readonly consumer: string;
   readonly idleMsMin: number;
+  readonly nowMs: number;
   deliveredAtMs: number;
   /** Replaces the number of deliveries, unless it is negative. */
   deliveries: number;
@@ -92,9 +93,9 @@ interface Claim {
   onlyIds: boolean;
 }
 
-function toClaim([name = "", , , consumer, idle]: Args): Claim {
+function toClaim([name = "", , , consumer, idle]: Args, { timeOfDayMs: nowMs }: View): Claim {
   const invalid = `ERR Invalid min-idle-time argument for ${name.toUpperCase()}`;
-  const defaults = { deliveredAtMs: Date.now(), deliveries: -1, forces: false, onlyIds: false };
+  const defaults = { nowMs, deliveredAtMs: nowMs, deliveries: -1, forces: false, onlyIds: false };
   return { consumer: toName(consumer), idleMsMin: toInteger(idle, invalid), ...defaults };
 }
 
@@ -109,10 +110,11 @@ function claimOne(
     return "deleted";
   }
   const old = group.deliveryOf(id);
-  if (old ? msSince(old.deliveredAtMs) < claim.idleMsMin : !claim.forces) return "left";
+  if (old ? msSince(old.deliveredAtMs, claim.nowMs) < claim.idleMsMin : !claim.forces)
+    return "left";
   const counted = (old?.deliveries ?? 1) + (claim.onlyIds ? 0 : 1);
   group.deliver(id, { ...claim, deliveries: claim.deliveries < 0 ? counted : claim.deliveries });
-  group.setSeen(claim.consumer, Date.now());
+  group.setSeen(claim.consumer, claim.nowMs);
   return "claimed";
 }
 
@@ -124,8 +126,8 @@ function claimedOf({ stream }: ConsumerGroup, ids: readonly StreamId[], { onlyId
 
 function claimNamed(args: Args, session: Session, view: View): Reply {
   const group = open(args, session, view);
-  const claim = toClaim(args);
-  const nowMs = claim.deliveredAtMs;
+  const claim = toClaim(args, view);
+  const { nowMs } = claim;
   const ids: StreamId[] = [];
   let [at, lastId] = [5, MIN_ID];
   for (; parseId(args[at] ?? ""); at++) ids.push(toId(args[at]));
@@ -148,7 +150,7 @@ function claimNamed(args: Args, session: Session, view: View): Reply {
 }
 
 function claimOldest(args: Args, session: Session, view: View): Reply {
-  const [claim, start] = [toClaim(args), toStart(args[5])];
+  const [claim, start] = [toClaim(args, view), toStart(args[5])];
   let count = 100;
   for (let at = 6; at < args.length; at++) {
     const option = args[at]?.toUpperCase();

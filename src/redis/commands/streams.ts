@@ -86,7 +86,7 @@ function newId(stream: Stream, wanted: WantedId): StreamId {
       "ERR The stream has exhausted the last possible ID, unable to add more items",
     );
   }
-  if (wanted === "any") return stream.idAt(Date.now()) as StreamId;
+  if (wanted === "any") return stream.idAt(stream.view.timeOfDayMs) as StreamId;
   const follows = !("sequence" in wanted) && wanted.ms === lastId.ms;
   const id = follows ? nextId(lastId) : { sequence: "0", ...wanted };
   if (id?.ms === wanted.ms && compareIds(id, lastId) > 0) return id;

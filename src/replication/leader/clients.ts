@@ -157,6 +157,10 @@ export class Clients implements Proposer {
     return this.#parts.host.clock.read();
   }
 
+  timeOfDayMs(): number {
+    return this.#parts.clock.timeOfDayMs();
+  }
+
   deadlineMs(): number {
     this.#scheduleSweep();
     return this.#timeouts.nowMs() + this.#parts.replicationTimeoutMs;

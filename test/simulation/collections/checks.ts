@@ -29,20 +29,9 @@ type Replica = ReadSource["replica"];
 const SERVER = { maxValueBytes: 2 ** 26, counts: { hits: 0, misses: 0 } };
 const REDIS = createInterpreter({ server: SERVER } as InterpreterParts);
 
-/** Stream commands store the time of day. It must be simulated, and differs between leaders. */
-function interpreterAt(leader: Proposer): Interpreter {
-  return {
-    run(call, view) {
-      const { now } = Date;
-      Date.now = () => 1_700_000_000_000 + Math.floor(leader.monotonicMs());
-      try {
-        return (call.script ? SCRIPT_INTERPRETER : REDIS).run(call, view);
-      } finally {
-        Date.now = now;
-      }
-    },
-  };
-}
+const INTERPRETER: Interpreter = {
+  run: (call, view) => (call.script ? SCRIPT_INTERPRETER : REDIS).run(call, view),
+};
 
 export class CollectionChecks {
   readonly keys: readonly string[];
@@ -74,7 +63,7 @@ export class CollectionChecks {
       }
       return sequence;
     };
-    const engine = createEngine(leader, interpreterAt(leader));
+    const engine = createEngine(leader, INTERPRETER);
     this.history.observe(engine, leader.epoch, process);
     return engine;
   }

@@ -131,6 +131,10 @@ export class ManualLeader implements Proposer {
     return this.nowMs;
   }
 
+  timeOfDayMs(): number {
+    return this.nowMs;
+  }
+
   deadlineMs(): number {
     return this.nowMs + DEADLINE_MS;
   }
