@@ -14,8 +14,11 @@ export interface Link {
   send(message: PeerMessage): number;
   /** How many bytes of messages have arrived on this link. */
   readonly receivedBytes: number;
-  /** Closes the link. `closed` is called only once, even after repeated calls. */
-  close(reason: string): void;
+  /**
+   * Closes the link. `closed` is called only once, even after repeated calls. With `resets`, the
+   * dialing end discards what has not arrived, which TCP would otherwise keep retransmitting.
+   */
+  close(reason: string, resets?: boolean): void;
 }
 
 /** A link's callbacks. None is called after `closed`. */

@@ -117,10 +117,10 @@ class FaultySocket implements Socket {
     this.#put(0, () => this.#socket.close(code, reason));
   }
 
-  terminate(): void {
+  terminate(resets?: boolean): void {
     // Data held by a cut is dropped; data that is only delayed is still delivered.
     if (this.#direction.rule.cut) this.#forget();
-    this.#put(0, () => this.#socket.terminate());
+    this.#put(0, () => this.#socket.terminate(resets));
   }
 
   /** Sends the queued items that are due. */

@@ -4,7 +4,7 @@ export interface Socket {
   /** The caller may overwrite the frame afterward. */
   send(frame: Uint8Array<ArrayBuffer>): unknown;
   close(code: number, reason: string): void;
-  terminate(): void;
+  terminate(resets?: boolean): void;
 }
 
 /**

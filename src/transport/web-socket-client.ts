@@ -84,9 +84,10 @@ export class WebSocketClient implements Socket {
     setTimeout(() => this.terminate(), CLOSE_MS).unref();
   }
 
-  terminate(): void {
+  terminate(resets = false): void {
     this.readyState = WebSocket.CLOSED;
-    this.#socket.destroy();
+    if (resets && !this.#socket.destroyed) this.#socket.resetAndDestroy();
+    else this.#socket.destroy();
   }
 
   #end(reason: string | undefined): void {

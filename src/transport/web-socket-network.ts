@@ -123,8 +123,8 @@ class SocketLink implements Link {
     this.#socket.send(bytes);
   }
 
-  close(reason: string): void {
-    this.#end(CLOSE_NORMAL, reason);
+  close(reason: string, resets = false): void {
+    this.#end(CLOSE_NORMAL, reason, resets);
   }
 
   /** Handles received data. Malformed data closes the link. */
@@ -161,7 +161,7 @@ class SocketLink implements Link {
     }
   }
 
-  #end(code: number, reason: string): void {
+  #end(code: number, reason: string, resets = false): void {
     if (this.#closed) {
       return;
     }
@@ -170,7 +170,7 @@ class SocketLink implements Link {
     this.#socket.close(code, cutToFit(reason));
     // A frozen peer never answers a close frame, so discard what is queued for it.
     if (code === CLOSE_NORMAL) {
-      this.#socket.terminate();
+      this.#socket.terminate(resets);
     }
     this.events?.closed(reason);
   }

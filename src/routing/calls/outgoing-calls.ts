@@ -235,7 +235,7 @@ export class OutgoingCalls {
     const isEmpty = oldest === undefined && this.#blocked.size === 0;
     const isUnused = isEmpty && (this.#retired || nowMs - this.#heardAtMs >= IDLE_MS);
     if (isSilent || isUnused) {
-      this.#link.close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
+      this.#close(isSilent ? `silent for more than ${timeoutMs} ms` : "no longer needed");
       return;
     }
     const leftMs = (oldest?.deadlineMs ?? dueMs + timeoutMs) - dueMs;
@@ -244,7 +244,12 @@ export class OutgoingCalls {
 
   #closeIfFinished(): void {
     const isEmpty = this.#calls.size + this.#blocked.size === 0;
-    if (this.#retired && isEmpty) this.#link.close("no longer needed");
+    if (this.#retired && isEmpty) this.#close("no longer needed");
+  }
+
+  /** A call that was reported as lost must not arrive when a cut heals, and undo newer writes. */
+  #close(reason: string): void {
+    this.#link.close(reason, this.#unanswered > 0);
   }
 
   #closed(): void {

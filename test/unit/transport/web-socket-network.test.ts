@@ -255,6 +255,25 @@ describe("a link to something other than a node", () => {
   });
 });
 
+test.each([
+  [false, "end"],
+  [true, "ECONNRESET"],
+])("a link that is closed with resets = %p ends its connection with %s", async (resets, end) => {
+  const { promise, resolve } = Promise.withResolvers<string | undefined>();
+  const server = await rawServer((socket, head) => {
+    socket.on("end", () => resolve("end"));
+    socket.on("error", ({ code }: NodeJS.ErrnoException) => resolve(code));
+    socket.write(openingAnswer(head));
+  });
+  createWebSocketNetwork().connect(`http://127.0.0.1:${server.port}`, {
+    opened: (link) => link.close("silent", resets),
+    message() {},
+    closed() {},
+  });
+  expect(await promise).toBe(end);
+  server.stop();
+});
+
 describe("a server that answers the handshake with garbage", () => {
   const OPENED = (head: string) => openingAnswer(head).toString("latin1");
   test.each([

@@ -32,6 +32,7 @@ export class CallWorld extends VirtualWorld {
   readonly received: PeerMessage[] = [];
   dialed = 0;
   open = 0;
+  lastLink: Link | undefined;
   /** Runs each transaction that reaches the callee. */
   serve: (transaction: Transaction) => Promise<TransactionAnswer> = async () => DONE;
   /** Starts each wait that reaches the callee. */
@@ -113,7 +114,7 @@ export class CallWorld extends VirtualWorld {
     const connect: Network["connect"] = (address, events): Link => {
       this.dialed += 1;
       this.open += 1;
-      return this.network.connect(address, {
+      this.lastLink = this.network.connect(address, {
         opened: (link) => events.opened(link),
         message: (message) => {
           this.received.push(message);
@@ -124,6 +125,7 @@ export class CallWorld extends VirtualWorld {
           events.closed(reason);
         },
       });
+      return this.lastLink;
     };
     return { connect };
   }

@@ -1,8 +1,9 @@
 /** What becomes of a forwarded call, and when its link is opened and closed. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import type { TransactionAnswer } from "../../../../src/api/transaction.ts";
 import { KvError, refusal } from "../../../../src/base/errors.ts";
 import { instanceOf } from "../../../../src/links/builds.ts";
+import type { Link } from "../../../../src/links/network.ts";
 import { WINDOW_BYTES } from "../../../../src/routing/calls/batch-stream.ts";
 import { OLD_FOR_MS } from "../../../../src/routing/calls/caller.ts";
 import { IDLE_MS, REDIAL_MS, TRUSTED_MS } from "../../../../src/routing/calls/outgoing-calls.ts";
@@ -171,13 +172,15 @@ describe("a call without a reply", () => {
     expect([await call, await unsent]).toEqual([{ kind: "lost" }, { kind: "unsent" }]);
   });
 
-  test("is lost at its timeout, and a silent link is closed", async () => {
+  test("is lost at its timeout, and a silent link is reset", async () => {
     const { world } = await connected();
+    const close = spyOn(world.lastLink as Link, "close");
     world.network.stall(TO);
     const startedAtMs = world.clock.nowMs();
     expect(await world.kindOf("k")).toBe("lost");
     expect(world.clock.nowMs() - startedAtMs).toBe(TIMEOUT_MS);
     expect(world.open).toBe(0);
+    expect(close).toHaveBeenNthCalledWith(1, expect.stringContaining("silent"), true);
   });
 
   test("leaves a link open that answers others, and its late reply is ignored", async () => {
