@@ -49,16 +49,20 @@ describe.each([
 ] as const)("under the load %j", (load) => {
   /** One command with its settling, and the intervals of heartbeats and checks. */
   const delayMs = 1.25 * load.commandMs + 1_500;
-  const runBusy = (slots: number[], fault: (trial: Trial) => void) =>
+  const runBusy = (slots: number[], fault: (trial: Trial) => void, afterMs = 2_000) =>
     run(3, (trial) => {
       for (const slot of slots) trial.keepBusy(slot, load);
-      trial.pass(2_000 + trial.random.next() * load.commandMs);
+      trial.pass(afterMs + trial.random.next() * load.commandMs);
       fault(trial);
     });
 
-  test("busy followers replace a frozen leader one command later", () => {
-    for (const { pauseMs } of runBusy([1, 2], SILENCES["a frozen leader"])) {
-      expect(pauseMs).toBeLessThan(FAILOVER_MS + delayMs);
+  // A node holds a client back only after its first slow command.
+  test.each([
+    ["one command later", 2_000 + load.commandMs, delayMs],
+    ["two commands later if a client has not been slow yet", 0, delayMs + load.commandMs],
+  ])("busy followers replace a frozen leader %s", (_, afterMs, laterMs) => {
+    for (const { pauseMs } of runBusy([1, 2], SILENCES["a frozen leader"], afterMs)) {
+      expect(pauseMs).toBeLessThan(FAILOVER_MS + laterMs);
     }
   });
 
