@@ -169,6 +169,7 @@ module.exports = {
         inside("engine", "api", "entries"),
         PURE_BASE,
         "^src/base/(json-text|long-double|same-json)\\.ts$",
+        "^src/scheduling/time-slice\\.ts$",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
     }),

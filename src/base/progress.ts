@@ -1,6 +1,6 @@
 /**
  * Long synchronous work reports its steps here, which distinguishes an event loop that is working
- * from one that is stuck. See serving/progress/DESIGN.md.
+ * from one that is stuck. See scheduling/DESIGN.md.
  */
 
 /** The observer reads a clock, which costs as much as some tens of calls of `madeProgress`. */

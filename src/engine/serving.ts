@@ -3,13 +3,11 @@
  * some must wait for another batch, the key is held for them, so that no later request overtakes.
  */
 import type { Cancel } from "../base/clock.ts";
+import { SLICE_MS } from "../scheduling/time-slice.ts";
 import { addOrReject, Batch, type BatchParts } from "./batch.ts";
 import type { WaitRequest } from "./blocking/wait-request.ts";
 import type { ReadyKey } from "./blocking/waiters.ts";
 import type { Request } from "./request.ts";
-
-/** How long requests that write nothing are served before other work gets a turn. */
-const SLICE_MS = 4;
 
 export class Serving {
   readonly #parts: BatchParts;

@@ -183,7 +183,3 @@ export class LongWork {
 function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, each) => sum + each, 0);
 }
-
-export function sharedClockOf(clock: { readonly longWork: LongWork }): SlowedClock {
-  return clock.longWork.sharedClock;
-}

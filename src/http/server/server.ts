@@ -101,7 +101,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
   return servers;
 }
 
-/** Returns undefined if the request is not a report; see serving/progress/DESIGN.md. */
+/** Returns undefined if the request is not a report; see scheduling/DESIGN.md. */
 function takeProgressReport({ headers }: Request): Response | undefined {
   const peer = headers.get(PROGRESS_HEADER);
   if (peer === null || peer.length > PEER_NAME_MAX) return undefined;

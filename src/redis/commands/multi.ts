@@ -143,7 +143,7 @@ async function finish(
     client.server.counts.addReply(replies.at(-1) as Reply, command.typed);
     if (slice.over) await slice.next();
   }
-  return joinedInSlices(replies);
+  return joinedInSlices(replies, slice);
 }
 
 function stepsOf({ commands }: Queue, client: Client) {

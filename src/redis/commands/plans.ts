@@ -2,7 +2,6 @@
 
 import type { Operation, RedisCall } from "../../api/operations.ts";
 import { madeProgress } from "../../base/progress.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
 import { errorReply } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES, type Args } from "../resp/parser.ts";
 import { fromBytes, joinedInSlices, type Reply } from "../resp/reply.ts";
@@ -101,15 +100,19 @@ export function replyTo(
   const { item } = plan;
   const sizeOf = (sum: number, { value = "" }: Found) => sum + value.length + ARG_OVERHEAD_BYTES;
   const isLong = item !== undefined && results.reduce(sizeOf, 0) > LONG_REPLY_BYTES;
-  return isLong ? arrayInSlices(results, (one) => item(one, client)) : plan.reply(results, client);
+  return isLong ? arrayInSlices(results, item, client) : plan.reply(results, client);
 }
 
-async function arrayInSlices(results: readonly Found[], item: (found: Found) => Reply) {
-  const slice = systemClock.scheduler.slice();
+async function arrayInSlices(
+  results: readonly Found[],
+  item: NonNullable<Plan["item"]>,
+  client: Client,
+) {
+  const slice = client.server.clock.scheduler.slice();
   const parts: Reply[] = [`*${results.length}\r\n`];
   for (const found of results) {
-    parts.push(item(found));
+    parts.push(item(found, client));
     if (slice.over) await slice.next();
   }
-  return joinedInSlices(parts);
+  return joinedInSlices(parts, slice);
 }

@@ -1,7 +1,7 @@
 /** PUBLISH, SUBSCRIBE and their relatives; see ../pubsub/DESIGN.md. */
 
 import { compileGlob } from "../../base/glob.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
+import type { TimeSlice } from "../../scheduling/time-slice.ts";
 import { prefixOf, SENTINEL_CHANNELS } from "../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../pubsub/envelope.ts";
 import { literalOf } from "../pubsub/patterns.ts";
@@ -84,15 +84,17 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
     // Each confirmation is queued at once, because messages may arrive between two slices.
     run(args, client) {
       const { mailbox } = client.toSubscriber();
-      return inSlices(confirmations(args, client), (reply) => mailbox.add(reply));
+      const slice = client.server.clock.scheduler.slice();
+      return inSlices(confirmations(args, client), (reply) => mailbox.add(reply), slice);
     },
     async runInMulti(args, client) {
       // An AUTH earlier in the transaction may have changed the token.
       check(args, client);
       client.toSubscriber().mailbox.holdMessages();
       const replies: Reply[] = [];
-      const last = await inSlices(confirmations(args, client), (reply) => replies.push(reply));
-      return joinedInSlices([...replies, last]);
+      const slice = client.server.clock.scheduler.slice();
+      const last = await inSlices(confirmations(args, client), (one) => replies.push(one), slice);
+      return joinedInSlices([...replies, last], slice);
     },
   };
 }
@@ -101,7 +103,7 @@ function changing(verb: "subscribe" | "unsubscribe", kind: Kind): Command {
 function inSlices(
   replies: Iterator<Reply, void>,
   take: (reply: Reply) => void,
-  slice = systemClock.scheduler.slice(),
+  slice: TimeSlice,
 ): Reply | Promise<Reply> {
   try {
     for (let step = replies.next(); !step.done; step = replies.next()) {
@@ -132,14 +134,14 @@ async function listChannels(
     kind,
     literal.startsWith(prefix) ? literal : prefix,
   );
-  const slice = systemClock.scheduler.slice();
+  const slice = server.clock.scheduler.slice();
   const replies: Reply[] = [];
   for (const name of names) {
     // In Redis, not even `*` matches an empty name.
     if (name === "" ? !pattern : matches(name)) replies.push(echoed(name));
     if (slice.over) await slice.next();
   }
-  return joinedInSlices([`*${replies.length}\r\n`, ...replies]);
+  return joinedInSlices([`*${replies.length}\r\n`, ...replies], slice);
 }
 
 async function countSubscribers(

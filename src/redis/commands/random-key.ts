@@ -13,7 +13,6 @@ import { type Random, randomBelow, systemRandom } from "../../base/random.ts";
 import type { View } from "../../engine/view.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { storedPrefix } from "../../entries/internal-keys.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
 import type { Args } from "../resp/parser.ts";
 import { fromBytes, isNil, keyBulk, nil, type Reply } from "../resp/reply.ts";
 import type { Client, Commands, Session } from "../session/client.ts";
@@ -57,7 +56,7 @@ async function randomKey(args: Args, client: Client, rewind?: Rewind): Promise<R
   const { database, protocol } = client;
   const picked = rewind ? undefined : await pickHereOrAtLeader(args, client);
   if (picked !== undefined && !isNil(picked)) return picked;
-  const slice = systemClock.scheduler.slice();
+  const slice = client.server.clock.scheduler.slice();
   // However many are pipelined or run on other connections, only one starts in each turn.
   await slice.next();
   const { made, gone } = rewind?.changesIn(database) ?? {};

@@ -1,7 +1,6 @@
 /** Commands that iterate over keys. A token with a prefix sees only its own keys. */
 
 import { compileKeyGlob, prefixOfGlob } from "../../base/glob.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import {
@@ -70,13 +69,13 @@ async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply>
     found.add(page),
   );
   const onward = next === null ? 0 : cursors.after(next, client.token?.prefix);
-  return found.reply(`*2\r\n${bulk(String(onward))}`);
+  return found.reply(client, `*2\r\n${bulk(String(onward))}`);
 }
 
 async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   const found = new KeyArray();
   await walk(client, { ...ALL, pattern, rewind }, (page) => found.add(page));
-  return found.reply();
+  return found.reply(client);
 }
 
 async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
@@ -105,8 +104,9 @@ class KeyArray {
     this.#parts.push(joined(page.map(keyBulk)));
   }
 
-  reply(before = ""): Promise<Reply> {
-    return joinedInSlices([`${before}*${this.#length}\r\n`, ...this.#parts]);
+  reply({ server }: Client, before = ""): Promise<Reply> {
+    const head = `${before}*${this.#length}\r\n`;
+    return joinedInSlices([head, ...this.#parts], server.clock.scheduler.slice());
   }
 }
 
@@ -116,7 +116,7 @@ class KeyArray {
  */
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
   const { pattern, rewind, type } = range;
-  const slice = systemClock.scheduler.slice();
+  const slice = client.server.clock.scheduler.slice();
   const abandonAtMs = performance.now() + LEFTOVER_MS;
   // However many scans are pipelined or run on other connections, only one runs in each turn.
   await slice.next();

@@ -115,7 +115,7 @@ function publishAndReply([found = {}]: readonly Found[], { server }: Session): R
 async function load([, , source = ""]: Args, { server, token }: Client): Promise<Reply> {
   const { scripts } = server;
   const script = scriptOf(source);
-  await scripts.scheduler.turn(true);
+  await server.clock.scheduler.turn(true);
   const error = scripts.compile(script);
   if (error !== undefined) return fromBytes(error);
   await scripts.cache.load(script, prefixOf(token));

@@ -3,7 +3,7 @@
 import { bytesOfKey } from "../../base/binary-keys.ts";
 import { madeProgress } from "../../base/progress.ts";
 import { isAscii, toByteString } from "../../base/utf8.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
+import type { TimeSlice } from "../../scheduling/time-slice.ts";
 
 /** An encoded reply. A string is sent as UTF-8, so most replies need no buffer. */
 export type Reply = string | Buffer;
@@ -74,9 +74,8 @@ export function joined(replies: readonly Reply[]): Reply {
 const COPIED_BYTES = 1024 * 1024;
 
 /** Like `joined`, for replies that may add up to hundreds of megabytes. */
-export async function joinedInSlices(replies: readonly Reply[]): Promise<Reply> {
+export async function joinedInSlices(replies: readonly Reply[], slice: TimeSlice): Promise<Reply> {
   if (replies.reduce((sum, { length }) => sum + length, 0) <= COPIED_BYTES) return joined(replies);
-  const slice = systemClock.scheduler.slice();
   let length = 0;
   for (const reply of replies) {
     length += Buffer.byteLength(reply);

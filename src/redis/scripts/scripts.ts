@@ -8,7 +8,6 @@ import { type KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { type ShareSettings, sharesOf } from "../../memory/shares.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
-import type { Scheduler } from "../../scheduling/scheduler.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type Script } from "../lua/run.ts";
 import { ScriptCache } from "./cache.ts";
@@ -25,7 +24,6 @@ export class Scripts {
   readonly parts: ScriptsParts;
   readonly lua: Lua;
   readonly cache: ScriptCache;
-  readonly scheduler: Scheduler;
   /** How much one command of a script may read. */
   readonly readBytesMax: number;
 
@@ -33,7 +31,6 @@ export class Scripts {
     this.parts = parts;
     this.lua = new Lua({ memoryBytes: parts.scriptMemoryBytes });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
-    this.scheduler = parts.clock.scheduler;
     this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, sharesOf(parts).replies);
   }
 
@@ -45,7 +42,7 @@ export class Scripts {
     } catch (error) {
       throw error instanceof BudgetExceeded ? this.stopped(script, error.budget) : error;
     } finally {
-      this.scheduler.charge(performance.now() - startedAtMs);
+      this.parts.clock.scheduler.charge(performance.now() - startedAtMs);
     }
   }
 

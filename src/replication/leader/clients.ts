@@ -13,7 +13,7 @@ import type { KvError } from "../../base/errors.ts";
 import type { Entry, Write } from "../../entries/entry.ts";
 import { isStable } from "../../entries/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import { type LongWork, sharedClockOf } from "../../scheduling/long-work.ts";
+import type { LongWork } from "../../scheduling/long-work.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { Handover } from "./handover.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
@@ -56,7 +56,7 @@ export class Clients implements Proposer {
   constructor(parts: SendingParts) {
     this.#parts = parts;
     const { leader, clock, leadership } = parts;
-    this.#timeouts = sharedClockOf(clock);
+    this.#timeouts = clock.longWork.sharedClock;
     this.replica = leadership.replica;
     this.epoch = leader.epoch;
     this.partition = leader.assigned ? parts.group : undefined;
