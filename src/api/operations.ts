@@ -64,8 +64,9 @@ interface Get {
 export type StringOperation = Get | Put | Append;
 
 /**
- * What `inspect` returns of a string: nothing, its length as Redis shows it, its stored size, or
- * the bytes from `start` to `end`. Those are inclusive, and count from the end if negative.
+ * What `inspect` returns of a string: how it is stored, its length as Redis shows it, its memory,
+ * or the bytes from `start` to `end`. Those are inclusive, and count from the end if negative.
+ * The first is empty, except for a large value at 0.5 or later: its type and size, as `json 20000`.
  */
 export const FACTS = ["type", "length", "size", "range"] as const;
 

@@ -18,7 +18,7 @@ export type NameForm = "bytes" | "position" | "id";
 export type ValueForm = "bytes" | "score" | "fields";
 
 export interface Descriptor {
-  /** The first character of its IDs, from `A` to `Y`. `Z` is for the one type that has scores. */
+  /** The first character of its IDs, from `B` to `Y`. `Z` is for the one type that has scores. */
   readonly code: string;
   /** What people call the type, one of its members, and several. */
   readonly nouns: readonly [type: string, one: string, several: string];

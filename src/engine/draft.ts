@@ -3,20 +3,16 @@
  * bitmap as often as one does.
  */
 import { createTextBytes, type TextBytes } from "../base/utf8.ts";
+import type { Bytes } from "../entries/value.ts";
 
-export function createDraft(
-  key: string,
-  old: string | TextBytes,
-  length: number,
-  expiresAtMs?: number,
-) {
+export function createDraft(key: string, old: Bytes, length: number, expiresAtMs?: number) {
   // Many bitmaps grow a byte at a time.
   let room: TextBytes | undefined = createTextBytes(length + (length >>> 4) + 64).fill(
     0,
     old.length,
   );
-  if (typeof old === "string") room.write(old, "latin1");
-  else room.set(old);
+  if (old instanceof Uint8Array) room.set(old);
+  else room.write(old.slice(0, old.length), "latin1");
   let [end, text] = [length, ""];
   return {
     write: {

@@ -13,6 +13,7 @@
 import type { Evictor } from "../api/memory.ts";
 import type { Proposer } from "../api/proposer.ts";
 import { bodyLength } from "../entries/body.ts";
+import { outlined } from "../entries/chunks.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import { memoryOfMembers } from "../entries/collections/metadata.ts";
 import type { Outline, Write } from "../entries/entry.ts";
@@ -166,7 +167,8 @@ function growthOf(
 /** The memory that a key counts for, or 0 if it does not exist. */
 export function bytesOf(write: Outline | undefined): number {
   if (write?.value === undefined) return 0;
-  const { key, value, type, valueBytes = 0 } = write;
+  // What chunks add to a string is bounded, so a full group can still change it in part.
+  const { key, value = "", type, valueBytes = 0 } = outlined(write);
   if (isCollection(type))
     return ENTRY_BYTES + key.length + VALUE_BYTES_MIN + memoryOfMembers(value);
   const bodyBytes = bodyLength({ key, value, type }) + valueBytes;

@@ -8,6 +8,7 @@ import type { SlotAttempt } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import { keysIn, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
 import type { KvError } from "../base/errors.ts";
+import { chunkedBytes, joined } from "../entries/chunks.ts";
 import { type Entry, versionOf } from "../entries/entry.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
@@ -138,14 +139,14 @@ export class TransactionRequest implements Request {
     const results = runOperations(operations, view);
     const collection = valuesOnly && results.find(({ type }) => isCollection(type));
     if (collection) throw wrongType(collection.key);
-    if (!this.versioned) dropRenewedValues(operations, results);
+    completeRenewals(operations, results, this.versioned ? view : undefined);
     this.#results = results;
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);
     if (INJECTED_BUG === "no-op-unrecorded" && !this.#wrote) return;
     // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
     if (attempt !== undefined && (this.#wrote || this.isInDoubt)) {
-      this.#record(encodeResults({ results, wrote: this.#wrote }, operations), view);
+      this.#record(encodeResults({ results, wrote: this.#wrote }, operations, view), view);
     }
   }
 
@@ -178,7 +179,7 @@ export class TransactionRequest implements Request {
     const reply = recordedReply(attempt, view, this.#leader);
     if (reply === undefined) return false;
     if (!this.isInDoubt) throw OUTDATED;
-    const { results, wrote } = decodeOutcome(reply, this.#transaction.operations);
+    const { results, wrote } = decodeOutcome(reply, this.#transaction, view);
     this.#results = results;
     this.#wrote = wrote;
     if (wrote && !isInBatch) {
@@ -223,9 +224,16 @@ export class TransactionRequest implements Request {
   }
 }
 
-/** Unlike HTTP, no Redis command replies with the value of a key whose TTL it sets. */
-function dropRenewedValues(operations: readonly Operation[], results: DraftResult[]): void {
+/** Unlike HTTP, which passes a view, no Redis command replies with the value whose TTL it sets. */
+function completeRenewals(operations: readonly Operation[], results: DraftResult[], view?: View) {
   for (let at = 0; at < results.length; at++) {
-    if (operations[at]?.do === "renew") (results[at] as DraftResult).value = undefined;
+    if (operations[at]?.do !== "renew") continue;
+    const result = results[at] as DraftResult;
+    if (view === undefined) results[at] = { ...result, value: undefined, type: undefined };
+    else if (result.type === "chunks") {
+      view.work.touched(chunkedBytes(result));
+      view.work.checkTouched();
+      results[at] = joined(result, view.chunks);
+    }
   }
 }

@@ -8,8 +8,17 @@ import { checkWritable } from "../api/keys.ts";
 import type { Operation, RedisCall } from "../api/operations.ts";
 import type { ReadSource } from "../api/proposer.ts";
 import { type KvError, refusal } from "../base/errors.ts";
+import { madeProgress } from "../base/progress.ts";
 import { type TextBytes, utf8Length } from "../base/utf8.ts";
-import { type BodyBytes, plainBytesIn } from "../entries/body.ts";
+import { type BodyBytes, valueBytesIn } from "../entries/body.ts";
+import {
+  CHUNK_BYTES,
+  CHUNKED_ABOVE,
+  type ChunkSource,
+  Chunks,
+  chunkKey,
+  joined,
+} from "../entries/chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import {
   type Entry,
@@ -19,7 +28,8 @@ import {
   type Write,
 } from "../entries/entry.ts";
 import { isInternal } from "../entries/internal-keys.ts";
-import { bytesOf, isCollection, type PresentValue } from "../entries/value.ts";
+import { contentsOf, piecesOf } from "../entries/json-string.ts";
+import { type Bytes, bytesOf, isCollection, type PresentValue, sliceOf } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 import { ByKey } from "./by-key.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
@@ -141,7 +151,8 @@ export class View {
 
   /** Returns undefined if the key does not exist or has expired. */
   get(key: string): Item | undefined {
-    return this.live(this.written(key) ?? this.#committed(key));
+    const item = this.live(this.written(key) ?? this.#committed(key));
+    return item?.type === "chunks" ? joined(item, this.chunks) : item;
   }
 
   has(key: string): boolean {
@@ -192,17 +203,26 @@ export class View {
     return this.written(key) ?? this.#asRead(this.#source.replica.outline(key));
   }
 
-  /** The bytes of an outlined string, valid until the next write. Only escapes force a copy. */
-  bytesOf(item: Item): string | TextBytes {
-    if (item.valueBytes === undefined) return bytesOf(item);
-    const plain = plainBytesIn(this.#source.replica.peek(item.key) as BodyBytes);
-    if (plain !== undefined) return plain;
-    this.work.touched(item.valueBytes);
-    return bytesOf(this.get(item.key) ?? {});
+  /** The bytes of an outlined string as Redis shows them. A large one is not copied. */
+  bytesOf(item: Item): Bytes {
+    const chunks = item.type === "chunks" ? new Chunks(item.value, this.chunks) : undefined;
+    if (chunks === undefined && item.valueBytes === undefined) return bytesOf(item);
+    const stored = chunks ?? this.storedBytes(item.key);
+    if ((chunks ?? item).type !== undefined || sliceOf(stored, 0, 1) !== '"') return stored;
+    if (stored.length <= CHUNKED_ABOVE) return bytesOf(this.get(item.key) ?? {});
+    // The chunks of JSON never change, so the first one stands for all.
+    const key = chunks === undefined ? item.key : chunkKey(chunks.id, 0);
+    const divide = () => piecesOf(sliceOf(stored, 0, stored.length));
+    return contentsOf(stored, this.#source.replica.piecesOf(key, divide));
+  }
+
+  /** The value that the replica has for this key, which must exist. */
+  storedBytes(key: string): TextBytes {
+    return valueBytesIn(this.#source.replica.peek(key) as BodyBytes);
   }
 
   /** Like `bytesOf`. Returns undefined if the key is absent, and throws for a collection. */
-  string(key: string): string | TextBytes | undefined {
+  string(key: string): Bytes | undefined {
     const drafted = this.#drafts?.get(key)?.bytes();
     if (drafted !== undefined) return drafted;
     const item = this.live(this.outline(key));
@@ -278,7 +298,7 @@ export class View {
     }
   }
 
-  // The following methods are for types/collection.ts.
+  // The following methods are for the classes in types/.
 
   get pending(): PendingMembers {
     return this.#batch.pending;
@@ -290,6 +310,17 @@ export class View {
 
   getMember(key: string): string | undefined {
     return (this.written(key) ?? this.#source.replica.get(key))?.value;
+  }
+
+  get chunks(): ChunkSource {
+    return { get: (key) => this.written(key) ?? this.#source.replica.get(key) };
+  }
+
+  /** A chunk counts once, however often a request changes it, as the string of `edit` does. */
+  putChunk(key: string, value: string): void {
+    if (this.#write({ key, value, type: "bytes" })) this.work.writtenBytes += CHUNK_BYTES;
+    this.work.stored();
+    madeProgress();
   }
 
   outlineMember(key: string): Outline | undefined {

@@ -1,5 +1,6 @@
 /** Reads a replica for a backup that does not wait for a leader to say what is committed. */
 import { refusal } from "../base/errors.ts";
+import { isChunkKey } from "./chunks.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
 import { isInternal } from "./internal-keys.ts";
@@ -19,7 +20,7 @@ export function* walkForBackup(
   const read = (entry: Entry) => {
     const { key } = entry;
     const isData = isMemberKey(key)
-      ? replica.collections.isOwned(idOfMember(key))
+      ? !isChunkKey(key) && replica.collections.isOwned(idOfMember(key))
       : !isInternal(key);
     return isData ? readEntry(entry, clockMs) : undefined;
   };

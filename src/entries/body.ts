@@ -4,7 +4,7 @@
  *
  * | bytes | content |
  * |---|---|
- * | 1 | the type: 0 tombstone, 1 JSON, 2 string, 3 bytes, 4–8 the metadata of a collection |
+ * | 1 | the type: 0 tombstone, 1 JSON, 2 string, 3 bytes; metadata of 4–8 a collection, 16 chunks |
  * | 1 | flags: 1 has an expiry time, 2 has a client version |
  * | 8 | the expiry time, if flagged |
  * | 16 | the client version's epoch and sequence, if flagged |
@@ -15,7 +15,7 @@
 
 import { COLLECTION_TYPES } from "../base/collection-types.ts";
 import { isUtf8Between, type TextBytes, utf8Length } from "../base/utf8.ts";
-import { ID_LENGTH } from "./collections/metadata.ts";
+import { ID_LENGTH, parseMetadata } from "./collections/metadata.ts";
 import type { Entry, Write } from "./entry.ts";
 import type { ValueType } from "./value.ts";
 import type { Version } from "./version.ts";
@@ -24,13 +24,15 @@ export const TOMBSTONE_TYPE = 0;
 export const JSON_TYPE = 1;
 const STRING_TYPE = 2;
 const BYTES_TYPE = 3;
-const TYPES: readonly (ValueType | undefined)[] = [
+const TYPES: (ValueType | undefined)[] = [
   undefined,
   undefined,
   "string",
   "bytes",
   ...COLLECTION_TYPES,
 ];
+// The gap is for further collections.
+TYPES[16] = "chunks";
 
 const HAS_EXPIRY = 1;
 const HAS_VERSION = 2;
@@ -107,18 +109,22 @@ export function valueIn({ bytes, bodyStart, bodyEnd }: BodyBytes): string | unde
   return type === JSON_TYPE ? bytes.utf8Slice(start, bodyEnd) : bytes.latin1Slice(start, bodyEnd);
 }
 
-/** A string's bytes as Redis shows them, without a copy. Undefined for JSON with escapes. */
-export function plainBytesIn({ bytes, bodyStart, bodyEnd }: BodyBytes): TextBytes | undefined {
-  const value = bytes.subarray(valueStartAt(bytes, bodyStart), bodyEnd) as TextBytes;
-  if (bytes[bodyStart] !== JSON_TYPE || value[0] !== '"'.charCodeAt(0)) return value;
-  return value.includes("\\") ? undefined : (value.subarray(1, -1) as TextBytes);
+/** The stored value, without a copy. */
+export function valueBytesIn({ bytes, bodyStart, bodyEnd }: BodyBytes): TextBytes {
+  return bytes.subarray(valueStartAt(bytes, bodyStart), bodyEnd) as TextBytes;
+}
+
+/** The size of the body, with the chunks that it stands for. */
+export function wholeBytesIn(body: BodyBytes): number {
+  const isChunked = typeAt(body.bytes, body.bodyStart) === "chunks";
+  return isChunked ? parseMetadata(valueIn(body) as string).bytes : body.bodyEnd - body.bodyStart;
 }
 
 export function typeAt(bytes: TextBytes, start: number): ValueType | undefined {
   return TYPES[bytes[start] as number];
 }
 
-export function isCollectionAt(bytes: TextBytes, start: number): boolean {
+export function hasMetadataAt(bytes: TextBytes, start: number): boolean {
   return (bytes[start] as number) > BYTES_TYPE;
 }
 
@@ -148,8 +154,7 @@ export function isValidBody({ bytes, bodyStart, bodyEnd }: BodyBytes): boolean {
   const flags = bytes[bodyStart + 1] as number;
   if (type === TOMBSTONE_TYPE) return flags === 0 && bodyEnd === bodyStart + FIXED_BYTES;
   const valueStart = valueStartAt(bytes, bodyStart);
-  if (type >= TYPES.length || flags > (HAS_EXPIRY | HAS_VERSION) || valueStart > bodyEnd)
-    return false;
+  if (!(type in TYPES) || flags > (HAS_EXPIRY | HAS_VERSION) || valueStart > bodyEnd) return false;
   for (let at = bodyStart + FIXED_BYTES; at < valueStart; at += 8) {
     const number = bytes.readDoubleLE(at);
     if (!(number >= 0 && number <= Number.MAX_SAFE_INTEGER)) return false;

@@ -3,6 +3,7 @@
 import { madeProgress } from "../base/progress.ts";
 import type { DigestWalk } from "./digest.ts";
 import type { Entry } from "./entry.ts";
+import type { Piece } from "./json-string.ts";
 import { LiveKeys } from "./live-keys.ts";
 import { unpacked } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
@@ -31,6 +32,8 @@ export class IndexedStore {
   readonly collections = new CollectionIndex(this.store);
   /** The digests in progress. */
   readonly digests = new Set<DigestWalk>();
+  /** Those of the large JSON strings that were read in part, by record number. */
+  readonly pieces = new Map<number, readonly Piece[]>();
   /** Set while watchers need the recent history. */
   recent: Recent | undefined;
   #tombstoneBytes = 0;
@@ -92,6 +95,7 @@ export class IndexedStore {
     }
     this.collections.renumber(from, to);
     this.live.renumber(from, to);
+    this.pieces.delete(from);
   }
 
   put(entry: Entry, current = this.store.findFor(entry)): void {
@@ -131,6 +135,7 @@ export class IndexedStore {
 
   /** Removes a record's entry from the indexes and digests before it leaves the store. */
   #takeOut(number: number): void {
+    if (this.pieces.size > 0) this.pieces.delete(number);
     if (this.digests.size > 0) {
       const entry = this.records.entry(number);
       for (const walk of this.digests) {

@@ -20,6 +20,7 @@ import type { Entry, WalkedEntry } from "./entry.ts";
 import type { ExpiryIndex } from "./expiry-index.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import { isInternal } from "./internal-keys.ts";
+import type { Piece } from "./json-string.ts";
 import { KeyRanks } from "./key-ranks.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
 import { unpacked, weightOf } from "./packed-entry.ts";
@@ -212,6 +213,13 @@ export class Replica {
     const { store, records } = this.#data;
     const number = store.find(key);
     return number === NO_RECORD ? undefined : records.body(number);
+  }
+
+  /** Divides a JSON string once, and keeps the result as long as this key keeps its entry. */
+  piecesOf(key: string, divide: () => readonly Piece[]): readonly Piece[] {
+    const { store, pieces } = this.#data;
+    const number = store.find(key);
+    return number === NO_RECORD ? divide() : pieces.getOrInsertComputed(number, divide);
   }
 
   /** The sequence number of the key's entry, or 0 if it has none. */

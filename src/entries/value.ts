@@ -13,15 +13,33 @@
  */
 
 import type { CollectionType } from "../base/collection-types.ts";
-import { holdsUtf8, toByteString, utf8Length } from "../base/utf8.ts";
+import { holdsUtf8, type TextBytes, toByteString, utf8Length } from "../base/utf8.ts";
 import { hasManyControls, type JsonValue, textIn, toBytes } from "../base/value-bytes.ts";
 import { parseMetadata } from "./collections/metadata.ts";
 
-/** A collection's value is its metadata; see collections/metadata.ts. */
-export type ValueType = "string" | "bytes" | CollectionType;
+/** The value of a collection is its metadata. So is that of `chunks`, which clients never see. */
+export type ValueType = "string" | "bytes" | "chunks" | CollectionType;
+
+export function hasMetadata(type: ValueType | undefined): boolean {
+  return type !== undefined && type !== "string" && type !== "bytes";
+}
 
 export function isCollection(type: ValueType | undefined): type is CollectionType {
-  return type !== undefined && type !== "string" && type !== "bytes";
+  return hasMetadata(type) && type !== "chunks";
+}
+
+/** Bytes that are read a part at a time, such as a byte string. */
+export interface Sliced {
+  readonly length: number;
+  slice(from: number, to: number): string;
+}
+
+/** Whichever form needs no copy. */
+export type Bytes = Sliced | TextBytes;
+
+/** Like `slice` of a byte string, for offsets that are not negative. */
+export function sliceOf(bytes: Bytes, from: number, to: number): string {
+  return bytes instanceof Uint8Array ? bytes.toString("latin1", from, to) : bytes.slice(from, to);
 }
 
 export interface Value {

@@ -17,6 +17,7 @@ import { walkForBackup } from "../entries/backup-walk.ts";
 import { type BodyBytes, expiryAt } from "../entries/body.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import { storedKey } from "../entries/databases.ts";
+import type { Entry } from "../entries/entry.ts";
 import { generationOf } from "../entries/epoch.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import type { QuorumState } from "../entries/quorum-entry.ts";
@@ -46,6 +47,7 @@ import { moveMembers } from "./members.ts";
 import type { Roster } from "./membership/roster.ts";
 import type { Sightings } from "./membership/sightings.ts";
 import type { GroupOptions } from "./options.ts";
+import { awaitedEntry, wholeEntries, wholeEntry } from "./shown-strings.ts";
 
 export class Group implements Participant {
   readonly barriers: ReadBarriers;
@@ -160,14 +162,16 @@ export class Group implements Participant {
     return { tombstones, tombstoneBytes, catchingUp, rebuilding, rolledBack: this.rolledBack };
   }
 
-  /** Reads a key from this replica. Throws if it may have expired while this node was down. */
+  /** Reads this replica. Throws if the key is INCOMPLETE, or may have expired in a downtime. */
   read(key: string): ReadEntry | undefined {
     const entry = this.#state.shown.get(key);
     const read = readAt(entry, this.#hiddenUpToMs);
     if (read === undefined && entry?.expiresAtMs !== undefined) {
       this.#state.clock.checkExpiry(entry.expiresAtMs);
     }
-    return read;
+    return read?.type === "chunks"
+      ? readAt(wholeEntry(entry as Entry, this.#state), this.#hiddenUpToMs)
+      : read;
   }
 
   databaseStats(database: number): DatabaseStats {
@@ -205,7 +209,7 @@ export class Group implements Participant {
 
   /** Yields this replica's keys in order. Deleted and expired ones have no value. */
   walk(range: KeyRange): Iterable<ReadEntry> {
-    return readAll(this.#state.shown.walk(range), this.#hiddenUpToMs);
+    return readAll(wholeEntries(range, this.#state), this.#hiddenUpToMs);
   }
 
   /** The next `count` entries of a range, for adding up their sizes. */
@@ -216,14 +220,16 @@ export class Group implements Participant {
   /** Yields this replica's live entries; see KvService.entries. */
   *entries(scope: ReadScope = 0): Generator<ReadEntry | undefined> {
     const { replica } = this;
-    if (scope === "backup") {
-      yield* walkForBackup(replica, this.#clockMs);
-      return;
-    }
-    const range = { prefix: storedKey(scope, ""), after: null };
-    const entries = readAll(replica.walk(range), this.#hiddenUpToMs);
+    const isBackup = scope === "backup";
+    const range = { prefix: storedKey(isBackup ? 0 : scope, ""), after: null };
+    const entries = isBackup
+      ? walkForBackup(replica, this.#clockMs)
+      : readAll(replica.walk(range), this.#hiddenUpToMs);
     for (const entry of entries) {
-      yield entry.value === undefined ? undefined : entry;
+      if (entry?.type === "chunks") {
+        const whole = yield* awaitedEntry(entry.key, this.#state);
+        yield whole && readEntry(whole, this.#clockMs);
+      } else yield isBackup || entry?.value !== undefined ? entry : undefined;
     }
   }
 

@@ -19,6 +19,7 @@ import type { Wait, Waiting } from "../api/wait.ts";
 import { checkOldKeys } from "../engine/legacy/old-features.ts";
 import { mayWrite } from "../engine/operations/table.ts";
 import type { BodyBytes } from "../entries/body.ts";
+import { INCOMPLETE } from "../entries/chunks.ts";
 import type { DatabaseStats } from "../entries/database-counts.ts";
 import type { ReadEntry, ReadScope } from "../entries/reading.ts";
 import type { Version } from "../entries/version.ts";
@@ -172,7 +173,12 @@ export class Service {
     const group = this.#topology.replicaOf(partition);
     if (group === undefined) return this.#atLeader(partition, this.#readLocal, key, timing);
     this.#topology.checkReadable();
-    return group.read(key);
+    try {
+      return group.read(key);
+    } catch (error) {
+      if (error !== INCOMPLETE || this.#router === undefined) throw error;
+      return this.#atLeader(partition, this.#readLocal, key, timing);
+    }
   }
 
   readonly #readLocal: LeaderCall<string, FoundEntry | undefined> = {
@@ -210,7 +216,9 @@ export class Service {
   }
 
   backupLines(): number {
-    const lines = sumOver(this.#node, ({ replica }) => replica.keys + replica.collections.members);
+    const lines = sumOver(this.#node, ({ replica: { keys, collections } }) => {
+      return keys + collections.members - collections.chunks;
+    });
     return (lines * this.#topology.partitionsWith("").length) / Math.max(1, this.#node.groups.size);
   }
 

@@ -16,6 +16,7 @@
  */
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { WatchOptions } from "../api/watch.ts";
+import { isChunkKey, joined } from "../entries/chunks.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
 import type { Entry } from "../entries/entry.ts";
@@ -27,6 +28,7 @@ import { isCollection } from "../entries/value.ts";
 import type { Scheduler } from "../scheduling/scheduler.ts";
 import { GroupWatch, type Page, type Scanner, type Feed as WatchedFeed } from "./group-watch.ts";
 import { formatToken } from "./token.ts";
+import type { UnreadEvents } from "./unread-events.ts";
 import { Watches } from "./watches.ts";
 
 /** What the feed needs from its group. */
@@ -52,6 +54,7 @@ const PAGE_BUDGET_MAX = 4 * 1024 * 1024;
 export class Feed implements WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
   position = 0;
+  readonly unread = new Set<UnreadEvents>();
   readonly #source: FeedSource;
   readonly #scheduler: Scheduler;
   readonly #watches = new Watches();
@@ -141,8 +144,10 @@ export class Feed implements WatchedFeed {
     }
   }
 
-  committedAt(key: string): Entry | undefined {
-    return this.#recent.at(key, this.position, this.#source.replica.get(key));
+  committedAt(key: string, sequence = this.position): Entry | undefined {
+    const current = this.#source.replica.get(key);
+    const isUnchanged = current !== undefined && current.sequence <= sequence;
+    return isUnchanged ? current : this.#recent.at(key, sequence, current);
   }
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
@@ -185,12 +190,13 @@ export class Feed implements WatchedFeed {
 
   /**
    * Returns a test of whether a prefix covers a key, which is valid until the next write. A backup
-   * also gets members, unless the removal of their collection is committed.
+   * also gets members, unless the removal of their collection is committed, but no chunks.
    */
   #visibility(): (prefix: string, key: string) => boolean {
     let replacedIds: ReadonlySet<string> | undefined;
     return (prefix, key) => {
       if (prefix !== EVERY_DATABASE || !isMemberKey(key)) return covers(prefix, key);
+      if (isChunkKey(key)) return false;
       const id = idOfMember(key);
       if (this.#source.replica.collections.isOwned(id)) return true;
       replacedIds ??= new Set(
@@ -244,6 +250,9 @@ export class Feed implements WatchedFeed {
   }
 
   #moveTo(committed: number): void {
+    for (const unread of this.unread) {
+      for (const entry of this.#recent.changedSince(this.position)) unread.keep(entry);
+    }
     this.position = committed;
     this.#recent.raise(committed);
   }
@@ -261,7 +270,9 @@ export class Feed implements WatchedFeed {
         return;
       }
       this.#watches.notify(this.#shown(write), isShown, (entries) => {
-        return { type: "changes", token: this.token(sequence), entries: this.read(entries) };
+        const chunks = { get: (key: string) => this.committedAt(key, sequence) };
+        const whole = entries.map((entry) => joined(entry, chunks));
+        return { type: "changes", token: this.token(sequence), entries: this.read(whole) };
       });
     }
     this.#moveTo(committed);

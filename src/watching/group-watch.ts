@@ -5,6 +5,7 @@
 
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { NOW, type Watch, type WatchEvent, type WatchOptions } from "../api/watch.ts";
+import { chunkedBytes } from "../entries/chunks.ts";
 import type { Entry } from "../entries/entry.ts";
 import { EVERY_DATABASE } from "../entries/internal-keys.ts";
 import { Quota } from "../entries/quota.ts";
@@ -13,6 +14,7 @@ import type { Replica } from "../entries/replica.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";
 import { BEGUN, readToken, shorten } from "./token.ts";
+import { hasChunks, UnreadEvents } from "./unread-events.ts";
 
 /**
  * Limits on unread live events: the number of entries, and their values' size in UTF-16 code units.
@@ -23,6 +25,8 @@ const WAITING_MAX = { entries: 1_000, units: 1024 * 1024 };
  * keys.
  */
 const GATHERED_MAX = { entries: 10_000, units: 8 * 1024 * 1024 };
+/** Only a write to many strings in chunks can be larger. Its watchers scan instead. */
+const EVENT_UNITS_MAX = 128 * 1024 * 1024;
 
 /** One page of the entries above a position. */
 export interface Page {
@@ -45,6 +49,8 @@ export interface Feed {
   readonly forgotten: number;
   /** When this changes, committed writes may have been lost and their sequence numbers reused. */
   readonly historyId: string;
+  /** The feed gives these the committed entries that later commits replace. */
+  readonly unread: Set<UnreadEvents>;
   token(sequence: number): string;
   read(entries: Iterable<Entry>): ReadEntry[];
   committedAt(key: string): Entry | undefined;
@@ -82,6 +88,8 @@ export class GroupWatch implements Watch {
   #owesGap: boolean;
   #waiting: WatchEvent[] = [];
   #waitingSize = NOTHING;
+  /** They come before all others. */
+  #unread: UnreadEvents | undefined;
   /**
    * The changes that a scan has collected for a client with a complete state, oldest first. A key
    * that changes again during the scan keeps only its later entry.
@@ -134,10 +142,28 @@ export class GroupWatch implements Watch {
 
   /** Returns the events that are available now. No more arrive until `onWake` is called. */
   take(): readonly WatchEvent[] {
+    if (this.#unread !== undefined) return this.#takeUnread(this.#unread);
     const opensGap = this.#owesGap && INJECTED_BUG !== "gap-unannounced";
     this.#owesGap = false;
-    const events = this.#takeEvents();
-    return opensGap ? [{ type: "catching-up" }, ...events] : events;
+    const taken = this.#takeEvents();
+    const events: readonly WatchEvent[] = opensGap ? [{ type: "catching-up" }, ...taken] : taken;
+    if (!events.some(hasChunks)) return events;
+    this.#unread = new UnreadEvents(events, (key) => this.#feed.committedAt(key));
+    this.#feed.unread.add(this.#unread);
+    return this.#takeUnread(this.#unread);
+  }
+
+  #takeUnread(unread: UnreadEvents): readonly WatchEvent[] {
+    // The replica has changed, and `scanAgain` will follow.
+    if (!this.#feed.started) return [];
+    const events = unread.take();
+    if (unread.isEmpty) this.#dropUnread();
+    return events;
+  }
+
+  #dropUnread(): void {
+    if (this.#unread !== undefined) this.#feed.unread.delete(this.#unread);
+    this.#unread = undefined;
   }
 
   #takeEvents(): readonly WatchEvent[] {
@@ -155,6 +181,7 @@ export class GroupWatch implements Watch {
 
   close(): void {
     if (this.#waiter.close()) {
+      this.#dropUnread();
       this.#feed.leave(this);
       this.onWake();
     }
@@ -163,16 +190,15 @@ export class GroupWatch implements Watch {
   /** Signals that the feed has advanced, so a scan can continue. */
   readonly wake = (): void => this.onWake();
 
-  /** Queues a committed write that matches this watch. `size` is that of its entries. */
-  notify(event: WatchEvent, size: Size): void {
-    if (!this.#live || (this.#exact && !concerns(event, this.prefix))) {
+  /** Queues a committed write whose entries match this watch's prefix. */
+  notify(entries: readonly Entry[], size: Size, eventOf: () => WatchEvent): void {
+    if (!this.#live || (this.#exact && !entries.some(({ key }) => key === this.prefix))) {
       return;
     }
-    this.#waiting.push(event);
     this.#waitingSize = sum(this.#waitingSize, size);
-    if (isAbove(this.#waitingSize, this.#waitingMax) && this.#waiting.length > 1) {
-      this.#leaveLive();
-    }
+    const isFull = isAbove(this.#waitingSize, this.#waitingMax) && this.#waiting.length > 0;
+    if (isFull || size.units > EVENT_UNITS_MAX) this.#leaveLive();
+    else this.#waiting.push(eventOf());
     this.onWake();
   }
 
@@ -192,6 +218,9 @@ export class GroupWatch implements Watch {
   scanAgain(): void {
     this.dropped?.abandon();
     this.#leaveLive();
+    // The chunks that its unread events need may be gone.
+    if (this.#unread !== undefined) this.#waiting = [this.#reset()];
+    this.#dropUnread();
   }
 
   /** The scan finds what has changed since the last read. */
@@ -247,7 +276,7 @@ export class GroupWatch implements Watch {
     if (page === undefined) {
       return [];
     }
-    const { position, live } = page;
+    const { position } = page;
     const token = feed.token(position);
     // A client that starts from nothing does not need deletions.
     const living = isFirst ? page.entries.filter(({ value }) => value !== undefined) : page.entries;
@@ -256,9 +285,13 @@ export class GroupWatch implements Watch {
     }
     const begin = isFirst ? BEGUN : feed.token(this.#position);
     this.#position = position;
-    const each = living.map((entry) => [entry]);
+    return this.#separately({ ...page, entries: living }, begin, token);
+  }
+
+  /** One event for each entry. A client that disconnects among them resumes at `begin`. */
+  #separately({ entries, live }: Page, begin: string, token: string): readonly WatchEvent[] {
+    const each = entries.map((entry) => [entry]);
     const events = live ? this.#caughtUp(token, each) : this.#eventsOf(token, each);
-    // A client that disconnects in the middle of the page resumes at its start.
     return events.map((event, index) =>
       event.type === "changes" && index < events.length - 1 ? { ...event, token: begin } : event,
     );
@@ -283,16 +316,18 @@ export class GroupWatch implements Watch {
       return [this.#reset()];
     }
     this.#position = position;
-    if (live) {
-      return this.#caughtUp(token, [[...this.#gathered.values()]]);
-    }
     if (!isFull) {
-      return [];
+      return live ? this.#caughtUp(token, [[...this.#gathered.values()]]) : [];
     }
-    // A backup needs a complete state only at its end, so it does not have to start again.
-    const events = this.#eventsOf(token, [[...this.#gathered.values()]]);
+    // A backup needs a complete state only at its end, so it does not have to start again. A string
+    // that has changed since it was gathered no longer has those chunks, and is on a later page.
+    const current = [...this.#gathered.values()].filter(
+      ({ key, type, sequence }) =>
+        type !== "chunks" || this.#feed.committedAt(key)?.sequence === sequence,
+    );
+    const begin = this.#feed.token(this.#gatheredFrom as number);
     this.#gather(undefined);
-    return events;
+    return this.#separately({ entries: current, position, live }, begin, token);
   }
 
   /** Collects these changes. With undefined, discards all collected changes. */
@@ -341,13 +376,12 @@ export class GroupWatch implements Watch {
   }
 }
 
-function concerns(event: WatchEvent, key: string): boolean {
-  return event.type !== "changes" || event.entries.some((entry) => entry.key === key);
-}
-
 /** How much of a watcher's buffer these entries take. */
 export function sizeOfEntries(entries: readonly Entry[]): Size {
-  const units = entries.reduce((total, { value = "" }) => total + value.length, 0);
+  const units = entries.reduce(
+    (total, entry) => total + (entry.value?.length ?? 0) + chunkedBytes(entry),
+    0,
+  );
   return { entries: entries.length, units };
 }
 

@@ -69,10 +69,12 @@ export class Watches {
       }
     }
     for (const [prefix, entries] of wanted ?? []) {
-      const event = make(entries);
+      // Joining the chunks of a large string is wasted on a watcher that has fallen behind.
+      let event: WatchEvent | undefined;
+      const eventOf = () => (event ??= make(entries));
       const size = sizeOfEntries(entries);
       for (const watch of this.#byPrefix.get(prefix) ?? []) {
-        watch.notify(event, size);
+        watch.notify(entries, size, eventOf);
       }
     }
   }

@@ -33,7 +33,7 @@ export class PendingMembers {
     this.#sequence = sequence;
   }
 
-  newId(type: CollectionType): string {
+  newId(type: CollectionType | "chunks"): string {
     const sequence = INJECTED_BUG === "collection-id-reused" ? 0 : this.#sequence;
     return collectionId(type, sequence, this.#ids++);
   }

@@ -54,7 +54,7 @@ export const TTL: Codec<TimeToLive | undefined> = {
   },
 };
 
-const VALUE_TYPE = oneOf([undefined, "string", "bytes", ...COLLECTION_TYPES]);
+const VALUE_TYPE = oneOf<PresentValue["type"]>([undefined, "string", "bytes", ...COLLECTION_TYPES]);
 
 export const VALUE: Codec<PresentValue> = {
   write(to, { value, type }) {

@@ -1,12 +1,15 @@
 /** Reads a fact about a string, or a part of it, without copying the rest. */
 
 import { FACTS, type Inspect, type Operation, type Result } from "../../api/operations.ts";
+import type { ReadSource } from "../../api/proposer.ts";
 import { constant, fields, NUMBER, oneOf, optional } from "../../base/codec.ts";
-import type { TextBytes } from "../../base/utf8.ts";
 import { bodyLength } from "../../entries/body.ts";
+import { CHUNKED_ABOVE, outlined } from "../../entries/chunks.ts";
+import { memoryOfMembers } from "../../entries/collections/metadata.ts";
 import type { Outline } from "../../entries/entry.ts";
-import { bytesOf, isCollection } from "../../entries/value.ts";
+import { type Bytes, bytesOf, isCollection, sliceOf } from "../../entries/value.ts";
 import { absent, shown } from "../results.ts";
+import { View } from "../view.ts";
 import { type Handlers, KEY } from "./handler.ts";
 
 export const INSPECT_HANDLERS: Handlers<Inspect> = {
@@ -32,6 +35,12 @@ export const INSPECT_HANDLERS: Handlers<Inspect> = {
   },
 };
 
+/** Runs these in a local replica. */
+export function inspectAt(operations: readonly Inspect[], source: ReadSource): Result[] {
+  const view = new View(source);
+  return operations.map((inspect) => INSPECT_HANDLERS.inspect.run(inspect, view));
+}
+
 /** The result of an operation, given that of a `get` in its place if it is an `inspect`. */
 export function narrowed<Found extends Partial<Result>>(operation: Operation, found: Found): Found {
   const { value, type } = found;
@@ -40,9 +49,15 @@ export function narrowed<Found extends Partial<Result>>(operation: Operation, fo
   return { ...found, value: factOf(operation, whole, () => bytesOf(whole)), type: "string" };
 }
 
-function factOf(inspect: Inspect, stored: Outline, read: () => string | TextBytes): string {
+function factOf(inspect: Inspect, stored: Outline, read: () => Bytes): string {
   const { fact, start = 0, end = -1 } = inspect;
-  if (fact === "type") return "";
+  if (fact === "type") {
+    const { type = "json", valueBytes = 0 } = outlined(stored);
+    return valueBytes > CHUNKED_ABOVE ? `${type} ${valueBytes}` : "";
+  }
+  if (fact === "size" && stored.type === "chunks") {
+    return String(memoryOfMembers(stored.value as string));
+  }
   if (fact === "size") {
     const { key, value, type, valueBytes = 0 } = stored;
     return String(bodyLength({ key, value, type }) - bodyLength({ key, value: "" }) + valueBytes);
@@ -54,5 +69,5 @@ function factOf(inspect: Inspect, stored: Outline, read: () => string | TextByte
   const [from, to] = [placeOf(start), Math.min(length, placeOf(end) + 1)];
   // Without the second test, two offsets before the start would both select the first byte.
   if (from >= to || (end < start && start < 0)) return "";
-  return typeof bytes === "string" ? bytes.slice(from, to) : bytes.latin1Slice(from, to);
+  return sliceOf(bytes, from, to);
 }

@@ -5,6 +5,7 @@ import { COUNT, constant, fields, NUMBER, oneOf, optional } from "../../base/cod
 import { refusal } from "../../base/errors.ts";
 import type { Version } from "../../entries/version.ts";
 import { absent, described, failed, OWN_VERSION, shown } from "../results.ts";
+import { putAgain } from "../types/strings.ts";
 import type { Item } from "../view.ts";
 import { type Handlers, KEY, TTL } from "./handler.ts";
 
@@ -36,11 +37,12 @@ export const KEY_HANDLERS: Handlers<KeyOperation> = {
   },
   renew: {
     run({ key, ttlMs }, view) {
-      const item = view.get(key);
+      const item = view.live(view.outline(key));
       if (item === undefined) {
         throw refusal("not_found", "There is no such key, so its TTL cannot be renewed.", { key });
       }
-      return shown(view.put(key, item, view.expiryOf(ttlMs), item.clientVersion), view);
+      const as = { key, expiresAtMs: view.expiryOf(ttlMs), clientVersion: item.clientVersion };
+      return shown(putAgain(view, item, as), view);
     },
     codec: {
       write(to, { key, ttlMs }) {

@@ -4,6 +4,8 @@ import type { StringOperation } from "../../api/operations.ts";
 import { checkValueBytes } from "../../api/transaction.ts";
 import { bytesOf, isCollection } from "../../entries/value.ts";
 import { absent, described, failed, shown } from "../results.ts";
+import { StringValue } from "../types/strings.ts";
+import type { Item } from "../view.ts";
 import { type Handlers, KEY, TTL, VALUE } from "./handler.ts";
 
 export const STRING_HANDLERS: Handlers<StringOperation> = {
@@ -50,12 +52,12 @@ export const STRING_HANDLERS: Handlers<StringOperation> = {
   append: {
     run(append, view) {
       const { key, bytesMax } = append;
-      const item = view.get(key);
-      if (isCollection(item?.type)) return failed(key, "wrong type");
-      const joined = { value: bytesOf(item ?? {}) + bytesOf(append), type: "string" } as const;
-      checkValueBytes(joined.value.length, bytesMax);
-      const result = described(view.put(key, joined, item?.expiresAtMs), view);
-      result.value = String(joined.value.length);
+      if (isCollection(view.outline(key)?.type) && view.has(key)) return failed(key, "wrong type");
+      const [string, added] = [new StringValue(view, key), bytesOf(append)];
+      checkValueBytes(string.bytes.length + added.length, bytesMax);
+      string.write(string.bytes.length, added);
+      const result = described(view.outline(key) as Item, view);
+      result.value = String(string.bytes.length);
       return result;
     },
     codec: {

@@ -12,6 +12,9 @@ export const ID_LENGTH = 1 + SEQUENCE_DIGITS + INDEX_DIGITS;
 /** What a member takes in memory besides its name and value: its record, key and indexes. */
 export const MEMBER_BYTES = 96;
 
+/** The first character of the ID of a string in chunks, which sorts before those of all types. */
+export const CHUNKS_CODE = "A";
+
 /** Follows the ID if the members are packed. That needs feature level 2. */
 export const PACKED_MARK = "+".charCodeAt(0);
 
@@ -32,8 +35,12 @@ export interface Metadata {
  * The digits use half of ASCII. Each bit of an index that is too large for its three digits moves
  * one digit of the ID to the other half, so a batch has 2²⁹ IDs of the same length.
  */
-export function collectionId(type: CollectionType, sequence: number, index: number): string {
-  const { code } = DESCRIPTORS[type];
+export function collectionId(
+  type: CollectionType | "chunks",
+  sequence: number,
+  index: number,
+): string {
+  const code = type === "chunks" ? CHUNKS_CODE : DESCRIPTORS[type].code;
   const digits = toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
   const excess = Math.floor(index / BASE ** INDEX_DIGITS);
   if (excess === 0) return code + digits;

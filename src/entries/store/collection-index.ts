@@ -15,9 +15,9 @@ import {
   prefixOf,
   SCORED_KIND,
 } from "../collections/member-entry.ts";
-import { ID_LENGTH, PACKED_MARK } from "../collections/metadata.ts";
+import { CHUNKS_CODE, ID_LENGTH, PACKED_MARK } from "../collections/metadata.ts";
 import type { Entry } from "../entry.ts";
-import { isCollection } from "../value.ts";
+import { hasMetadata } from "../value.ts";
 import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import type { EntryStore } from "./entry-store.ts";
 import { LazyIndex } from "./lazy-index.ts";
@@ -27,6 +27,8 @@ import { ScoreProbe, scoredWord } from "./score-probe.ts";
 
 /** Sorts after every byte. */
 export const AFTER_ALL = "\u0100";
+
+const AFTER_CHUNKS = CHUNKS_CODE + AFTER_ALL;
 
 /** All indexes share it, because searches are synchronous. */
 const scoreProbe = new ScoreProbe();
@@ -61,7 +63,12 @@ export class CollectionIndex {
 
   /** The number of keys that hold a collection. */
   get keys(): number {
-    return this.#owners.size + this.#packed;
+    return this.#owners.size - this.#ownersAt(AFTER_CHUNKS).rank() + this.#packed;
+  }
+
+  /** How many of the members are chunks of strings. */
+  get chunks(): number {
+    return this.rank(prefixOf(AFTER_CHUNKS));
   }
 
   /** How many of all members sort before this; see `sortKeyOf`. */
@@ -134,8 +141,8 @@ export class CollectionIndex {
 
   /** Whether this entry, which replaces the record, takes the same place in the indexes. */
   keepsPlace(number: number, entry: Entry): boolean {
-    if (this.#records.isCollection(number)) {
-      if (this.#records.isPacked(number) || !isCollection(entry.type)) return false;
+    if (this.#records.hasMetadata(number)) {
+      if (this.#records.isPacked(number) || !hasMetadata(entry.type)) return false;
       this.#ownerTarget = entry.value ?? "";
       const isPacked = this.#ownerTarget.charCodeAt(ID_LENGTH) === PACKED_MARK;
       return !isPacked && this.#compareOwner(number, 0) === 0;
@@ -151,7 +158,7 @@ export class CollectionIndex {
 
   /** Call this right after any entry is stored. */
   add(number: number): void {
-    if (!this.#records.isCollection(number)) {
+    if (!this.#records.hasMetadata(number)) {
       if (this.#isMember(number)) this.#addMember(number);
     } else if (this.#records.isPacked(number)) this.#packed += 1;
     else this.#ownersAt(this.#idIn(number)).add(number);
@@ -159,7 +166,7 @@ export class CollectionIndex {
 
   /** Call this after an entry was looked up, and before it is removed or replaced. */
   remove(number: number): void {
-    if (!this.#records.isCollection(number)) {
+    if (!this.#records.hasMetadata(number)) {
       if (this.#isMember(number)) this.#members.remove(number);
     } else if (this.#records.isPacked(number)) this.#packed -= 1;
     else {
@@ -171,7 +178,7 @@ export class CollectionIndex {
 
   /** Call this right after the store has given a record another number. */
   renumber(from: number, to: number): void {
-    if (!this.#records.isCollection(to)) {
+    if (!this.#records.hasMetadata(to)) {
       if (this.#isMember(to)) this.#members.renumber(from, to);
     } else if (!this.#records.isPacked(to)) this.#ownersAt(this.#idIn(to)).renumber(from, to);
   }
@@ -185,7 +192,7 @@ export class CollectionIndex {
       includes: (number) =>
         this.#defers(records.memberKind(number)) &&
         !records.isTombstone(number) &&
-        !records.isCollection(number),
+        !records.hasMetadata(number),
       wordOf(number, depth) {
         const from = KIND_AT + depth * WORD_BYTES;
         return from + WORD_BYTES > PREFIX_LENGTH && records.memberKind(number) === SCORED_KIND

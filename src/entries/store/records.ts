@@ -18,7 +18,7 @@ import {
   type BodyBytes,
   clientVersionAt,
   expiryAt,
-  isCollectionAt,
+  hasMetadataAt,
   readBody,
   TOMBSTONE_TYPE,
   typeAt,
@@ -76,8 +76,8 @@ export class Records {
     return this.#locate(number).bytes[this.#offset + HEADER] === 0 || this.#keyLength === 0;
   }
 
-  isCollection(number: number): boolean {
-    return isCollectionAt(this.#locate(number).bytes, this.#bodyStart);
+  hasMetadata(number: number): boolean {
+    return hasMetadataAt(this.#locate(number).bytes, this.#bodyStart);
   }
 
   /** For a collection, whether it holds its members itself. */
@@ -153,10 +153,10 @@ export class Records {
     return new PackedEntry(packed, this.epoch(number), this.sequence(number));
   }
 
-  /** Decodes the record with an empty value, unless that is a collection's metadata. */
+  /** Decodes the record with an empty value, unless that is metadata. */
   withoutValue(number: number, key = this.key(number)): WalkedEntry {
     const { bytes, bodyStart, bodyEnd } = this.body(number);
-    if (isCollectionAt(bytes, bodyStart)) return this.entry(number, key);
+    if (hasMetadataAt(bytes, bodyStart)) return this.entry(number, key);
     return {
       key,
       value: bytes[bodyStart] === TOMBSTONE_TYPE ? undefined : "",
@@ -202,7 +202,7 @@ export class Records {
   /** The bytes of the key and the value, or of the key and a collection's members. */
   dataBytes(number: number): number {
     const { bytes, words } = this.#locate(number);
-    if (isCollectionAt(bytes, this.#bodyStart)) {
+    if (hasMetadataAt(bytes, this.#bodyStart)) {
       return this.#keyLength + parseMetadata(valueIn(this.body(number)) as string).bytes;
     }
     const end = this.#offset + (words[(this.#offset >> 2) + 1] as number);

@@ -7,6 +7,7 @@
 import { anyObject, flag, optional, text, whole } from "../../api/schema.ts";
 import type { KvService } from "../../api/service.ts";
 import { printableKey } from "../../base/binary-keys.ts";
+import { CHUNKED_ABOVE } from "../../entries/chunks.ts";
 import { toJson } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import type { StatusExtra } from "../admin/status.ts";
@@ -121,17 +122,24 @@ export function statusData(service: KvService): StatusExtra {
     fields: {
       node_type: text("leader", "For compatibility: `leader` or `follower`."),
       data_count: whole(1, "For compatibility: the same as `keys`."),
-      data: optional(anyObject({ example: { greeting: "hello" } }), "Up to 1,000 keys and values."),
+      data: optional(
+        anyObject({ example: { greeting: "hello" } }),
+        "Up to 1,000 keys with values of up to 16 KiB.",
+      ),
       data_truncated: optional(flag(false)),
     },
   };
 }
 
 /** A node that is empty or was removed can't list keys, but must still report its status. */
-function readableItems(service: KvService) {
+function* readableItems(service: KvService) {
   const { keys, removed } = service.status();
-  if (keys === 0 || removed) return [];
-  const page = (service.here ?? service).list({ prefix: "", after: null, limit: STATUS_KEYS });
-  // Only a worker lists keys asynchronously, and workers have their own status route.
-  return page instanceof Promise ? [] : page.items;
+  if (keys === 0 || removed) return;
+  const here = service.here ?? service;
+  const page = here.list({ prefix: "", after: null, limit: STATUS_KEYS, values: false });
+  // Only a worker reads keys asynchronously, and workers have their own status route.
+  for (const { key, valueBytes = 0 } of page instanceof Promise ? [] : page.items) {
+    const item = valueBytes > CHUNKED_ABOVE ? undefined : here.readLocal(key);
+    if (item !== undefined && !(item instanceof Promise)) yield item;
+  }
 }

@@ -2,6 +2,8 @@
 import type { FoundEntry, KeyService, ReadLevel } from "../../api/service.ts";
 import { KvError, refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
+import { wholeBytesIn } from "../../entries/body.ts";
+import { CHUNKED_ABOVE } from "../../entries/chunks.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
@@ -22,6 +24,7 @@ import {
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { rawRoute } from "../route.ts";
 import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
+import { describe, withoutBody } from "./described.ts";
 import { DELETE_DOC, GET_DOC, PUT_DOC } from "./kv-docs.ts";
 import { createLeaderRead } from "./leader-read.ts";
 import { PAGE_PARAMETERS, type Paged, readMembers } from "./members.ts";
@@ -60,6 +63,11 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     const query = url.includes("?") ? strictQuery(url, READ_PARAMETERS) : undefined;
     if (query !== undefined && isBlocking(query)) return getBlocking(request, key, query);
     const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
+    const mayNeedNoValue = request.method === "HEAD" || request.headers.has("if-none-match");
+    return mayNeedNoValue ? getDescribed(request, key, level) : getWhole(request, key, level);
+  }
+
+  function getWhole(request: Request, key: string, level: ReadLevel) {
     if (level === "linearizable") return getLinearizable(request, key);
     // Only a worker may have to forward a local read.
     const timing = partitioned && parts.slow.timingOf(request);
@@ -68,6 +76,20 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
       return found.then((entry) => answerFound(request, key, entry, nameOf(entry?.node)));
     }
     return answerFound(request, key, found, ownName());
+  }
+
+  /** Answers HEAD, or with 304, without reading a large value. */
+  async function getDescribed(request: Request, key: string, level: ReadLevel): Promise<Response> {
+    const keys = keysOf(request).service;
+    const bytes = expectedBytes(keys, key);
+    if (bytes > 0 && bytes <= CHUNKED_ABOVE) return getWhole(request, key, level);
+    const timing = level === "local" ? undefined : parts.slow.timingOf(request);
+    const { entry, moreBytes, node } = (await describe(request, keys, key, timing)) ?? {};
+    const name = node === undefined && level === "local" ? ownName() : nameOf(node);
+    const bare = entry && answerRead(request, key, entry, name);
+    if (bare?.status === 304) return bare;
+    if (!bare || request.method !== "HEAD" || !moreBytes) return getWhole(request, key, level);
+    return withoutBody(bare, moreBytes);
   }
 
   async function getLinearizable(request: Request, key: string): Promise<Response> {
@@ -125,7 +147,8 @@ export function kv(calls: KeyHandlers) {
  * per-request context would take a tenth of the time of a read.
  */
 export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch {
-  const byMethod = new Map<string, Fetch>(Object.entries(calls));
+  // Elysia would also replace the Content-Length of a response to HEAD.
+  const byMethod = new Map<string, Fetch>([...Object.entries(calls), ["HEAD", calls.GET]]);
   const fail = (error: unknown, request: Request) => errorAnswer(toKvError(error, logger, request));
   return (request) => {
     const { url, method } = request;
@@ -147,7 +170,7 @@ export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch
 function expectedBytes(service: KeyService, key: string): number {
   try {
     const body = service.peekLocal?.(key);
-    return body === undefined ? 0 : body.bodyEnd - body.bodyStart;
+    return body === undefined ? 0 : wholeBytesIn(body);
   } catch (error) {
     // A node whose replica can't be read still forwards linearizable reads.
     if (error instanceof KvError) return 0;

@@ -102,7 +102,7 @@ async function readAtLeader(service: KeyService, asked: PageRead, timing: Timing
 }
 
 /** A transaction's errors are worded for writes. */
-function failAsRead(error: unknown): never {
+export function failAsRead(error: unknown): never {
   if (!(error instanceof KvError) || error.outcome !== "indeterminate") throw error;
   throw new KvError({ code: error.code, message: "The leader did not respond; retry the read." });
 }

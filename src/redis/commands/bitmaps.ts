@@ -2,8 +2,9 @@
 
 import { checkValueBytes } from "../../api/transaction.ts";
 import { madeProgress } from "../../base/progress.ts";
+import { StringValue } from "../../engine/types/strings.ts";
 import type { View } from "../../engine/view.ts";
-import { isCollection } from "../../entries/value.ts";
+import { isCollection, sliceOf } from "../../entries/value.ts";
 import { syntaxError } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { array, integer, nil, type Reply, ReplyError } from "../resp/reply.ts";
@@ -14,7 +15,7 @@ import {
   combine,
   countBits,
   findBit,
-  flipBits,
+  flipped,
   OPERATORS,
   readBits,
 } from "../values/bitmap.ts";
@@ -120,7 +121,7 @@ function holdsForever(key: string, bytes: Buffer, view: View): boolean {
   const item = view.live(view.outline(key));
   if (item === undefined || item.expiresAtMs !== undefined || isCollection(item.type)) return false;
   const old = view.bytesOf(item);
-  return typeof old === "string" ? old === bytes.toString("latin1") : old.equals(bytes);
+  return old.length === bytes.length && sliceOf(old, 0, old.length) === bytes.toString("latin1");
 }
 
 /** One subcommand of BITFIELD. */
@@ -174,20 +175,24 @@ function runFields(
 ): Reply[] {
   const key = toKey(name, session);
   const length = Math.ceil(endOfWrites(fields) / 8);
-  const before = (length > 0 ? view.string(key) : readString(name, session, view)) ?? "";
+  const string = new StringValue(
+    view,
+    key,
+    length > 0 ? undefined : readString(name, session, view),
+  );
   checkValueBytes(length, session.server.maxValueBytes);
   // The string grows even if no bit changes.
-  let edited = length > before.length ? view.edit(key, length) : undefined;
+  if (length > string.bytes.length) string.write(length, "");
   return fields.map((field) => {
     madeProgress();
     const { verb, start, width, isSigned } = field;
-    const bits = readBits(edited ?? before, [start, start + width]);
+    const bits = readBits(string.bytes, [start, start + width]);
     const old = isSigned ? BigInt.asIntN(width, bits) : bits;
     const value = verb === "GET" ? old : updated(old, field);
     if (value === undefined) return nil(session.protocol);
     if (value !== old) {
-      edited ??= view.edit(key);
-      flipBits(edited, start + width, BigInt.asUintN(width, value ^ old));
+      const mask = BigInt.asUintN(width, value ^ old);
+      string.write(start >>> 3, flipped(string.bytes, [start, start + width], mask));
     }
     return `:${verb === "SET" ? old : value}\r\n`;
   });

@@ -1,10 +1,11 @@
 /** Commands that estimate the number of distinct elements. */
 
+import type { TextBytes } from "../../base/utf8.ts";
 import type { View } from "../../engine/view.ts";
+import type { Bytes } from "../../entries/value.ts";
 import type { Args } from "../resp/parser.ts";
 import { integer, OK, type Reply } from "../resp/reply.ts";
 import type { Commands, Session } from "../session/client.ts";
-import type { Bytes } from "../values/bitmap.ts";
 import {
   countOf,
   denseRank,
@@ -32,7 +33,7 @@ function add([, name, ...elements]: Args, session: Session, view: View): Reply {
     for (const element of elements) registers.raise(...placeOf(element));
     return integer(store(key, registers, session, view));
   }
-  let edited: Buffer | undefined;
+  let edited: TextBytes | undefined;
   for (const element of elements) {
     const [index, rank] = placeOf(element);
     if (rank <= denseRank(edited ?? bytes, index)) continue;

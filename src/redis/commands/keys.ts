@@ -3,6 +3,7 @@ import { hasIds } from "../../base/collection-types.ts";
 import { utf8Length } from "../../base/utf8.ts";
 import { Collection } from "../../engine/types/collection.ts";
 import { Stream } from "../../engine/types/streams.ts";
+import { putAgain } from "../../engine/types/strings.ts";
 import type { Item, View } from "../../engine/view.ts";
 import { bodyLength } from "../../entries/body.ts";
 import { memoryOfMembers } from "../../entries/collections/metadata.ts";
@@ -53,8 +54,8 @@ function moveToDatabase(args: Args, session: Session, view: View): Reply {
 }
 
 function move(from: string, to: string, view: View): true {
-  const item = view.get(from) as Item;
-  view.put(to, item, item.expiresAtMs);
+  const item = view.outline(from) as Item;
+  putAgain(view, item, { key: to, expiresAtMs: item.expiresAtMs });
   view.delete(item.key);
   return true;
 }

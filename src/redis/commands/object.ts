@@ -2,7 +2,7 @@
 import { Collection } from "../../engine/types/collection.ts";
 import type { Item, View } from "../../engine/view.ts";
 import { parseMetadata } from "../../entries/collections/metadata.ts";
-import { isCollection } from "../../entries/value.ts";
+import { isCollection, sliceOf } from "../../entries/value.ts";
 import { bulk, integer, nil, type Reply } from "../resp/reply.ts";
 import type { Command, Commands } from "../session/client.ts";
 import { isInteger, toKey } from "./arguments.ts";
@@ -42,7 +42,7 @@ function encodingOf(item: Item, view: View): string {
   if (!isCollection(type)) {
     const bytes = view.bytesOf(item);
     if (bytes.length > EMBEDDED_BYTES_MAX) return "raw";
-    return isInteger(bytes.toString()) ? "int" : "embstr";
+    return isInteger(sliceOf(bytes, 0, bytes.length)) ? "int" : "embstr";
   }
   if (type === "stream") return type;
   if (type === "list") return "quicklist";

@@ -1,7 +1,7 @@
 /** Builds a GET reply directly from the store's bytes, without creating a string. */
 import {
   type BodyBytes,
-  isCollectionAt,
+  hasMetadataAt,
   JSON_TYPE,
   TOMBSTONE_TYPE,
   valueStartAt,
@@ -18,7 +18,7 @@ const ZERO = 0x30;
 const RETURN = 0x0d;
 const LINE_FEED = 0x0a;
 
-/** Returns undefined for a tombstone, a collection, and a JSON string with escapes. */
+/** Returns undefined for a tombstone, metadata, and a JSON string with escapes. */
 export function storedBulk(stored: BodyBytes): Buffer | undefined {
   const length = plainLengthOf(stored);
   if (length === undefined) return undefined;
@@ -39,7 +39,7 @@ export function copyBulk(stored: BodyBytes, target: Buffer, start: number): numb
 
 function plainLengthOf({ bytes, bodyStart, bodyEnd }: BodyBytes): number | undefined {
   const type = bytes[bodyStart];
-  if (type === TOMBSTONE_TYPE || isCollectionAt(bytes, bodyStart)) return undefined;
+  if (type === TOMBSTONE_TYPE || hasMetadataAt(bytes, bodyStart)) return undefined;
   const from = valueStartAt(bytes, bodyStart);
   if (type !== JSON_TYPE || bytes[from] !== QUOTE) return bodyEnd - from;
   return bytes.subarray(from, bodyEnd).includes(BACKSLASH) ? undefined : bodyEnd - from - 2;

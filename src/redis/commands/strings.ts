@@ -2,6 +2,7 @@
 
 import type { Operation, Put } from "../../api/operations.ts";
 import { checkValueBytes } from "../../api/transaction.ts";
+import { StringValue } from "../../engine/types/strings.ts";
 import type { View } from "../../engine/view.ts";
 import { isCollection } from "../../entries/value.ts";
 import { exceedsLimit, syntaxError, WRONG_TYPE, wrongArity } from "../resp/errors.ts";
@@ -176,15 +177,12 @@ function setRange([, name, at, patch = ""]: Args, session: Session, view: View):
   const { maxValueBytes } = session.server;
   const offset = toInteger(at);
   if (offset < 0) throw new ReplyError("ERR offset is out of range");
-  const key = toKey(name, session);
-  const item = view.get(key);
-  const old = stringIn(item ?? {});
-  if (patch === "") return integer(old.length);
-  checkValueBytes(Math.max(old.length, offset + patch.length), maxValueBytes);
-  const patched =
-    old.slice(0, offset).padEnd(offset, "\0") + patch + old.slice(offset + patch.length);
-  view.put(key, { value: patched, type: "string" }, item?.expiresAtMs);
-  return integer(patched.length);
+  const string = new StringValue(view, toKey(name, session));
+  if (patch !== "") {
+    checkValueBytes(Math.max(string.bytes.length, offset + patch.length), maxValueBytes);
+    string.write(offset, patch);
+  }
+  return integer(string.bytes.length);
 }
 
 function ttlMsOf(arg: string | undefined, unit: TimeUnit, command: string): number {

@@ -103,9 +103,13 @@ export class Keyspace {
     const { bytesMax } = this.#room;
     let units = 0;
     for (const operation of operations) {
-      // Only a worker's `readLocal` can be asynchronous.
-      const whole = this.service.readLocal(operation.key) as Found | undefined;
-      const found = narrowed(operation, whole ?? NOTHING);
+      const whole = this.service.readLocal(operation.key);
+      if (whole instanceof Promise) {
+        // This follower may lack a change of a string in chunks. All keys go to the leader then.
+        whole.catch(() => {});
+        return undefined;
+      }
+      const found = narrowed<Found>(operation, whole ?? NOTHING);
       units += found.value?.length ?? 0;
       if (units > bytesMax) throw touchesTooMuch(bytesMax, units);
       results.push(found);
@@ -216,7 +220,7 @@ export class Keyspace {
     if (reads.isBehind) await this.#watchTogether([ANYWHERE.key]);
     await reads.caughtUp();
     // This fails if the node has no data yet.
-    await this.service.list({ prefix: "", after: null, limit: 1 });
+    await this.service.list({ prefix: "", after: null, limit: 1, values: false });
   }
 
   /** Deletes the keys of a database that the token may access. Resolves to their number. */

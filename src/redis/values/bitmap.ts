@@ -1,14 +1,16 @@
 /** Strings as arrays of bits. Bit 0 is the highest of the first byte; those past the end are 0. */
 import type { Work } from "../../engine/work.ts";
+import type { Bytes } from "../../entries/value.ts";
 
-/** A byte string or a buffer, whichever needs no copy. */
-export type Bytes = string | Buffer;
 /** In bits, excluding the end. */
 export type BitRange = readonly [start: number, end: number];
 
 export function byteAt(bytes: Bytes, at: number): number {
   if (at >= bytes.length) return 0;
-  return typeof bytes === "string" ? bytes.charCodeAt(at) : (bytes[at] as number);
+  if (typeof bytes === "string") return bytes.charCodeAt(at);
+  return bytes instanceof Uint8Array
+    ? (bytes[at] as number)
+    : bytes.slice(at, at + 1).charCodeAt(0);
 }
 
 export function bitAt(bytes: Bytes, at: number): number {
@@ -21,12 +23,14 @@ export function readBits(bytes: Bytes, [start, end]: BitRange): bigint {
   return BigInt.asUintN(end - start, value >> BigInt(-end & 7));
 }
 
-/** Inverts those bits before `end` that are set in `mask`. */
-export function flipBits(bytes: Buffer, end: number, mask: bigint): void {
-  let at = (end - 1) >>> 3;
-  for (let rest = mask << BigInt(-end & 7); rest > 0n; rest >>= 8n, at--) {
-    bytes[at] = byteAt(bytes, at) ^ Number(rest & 0xffn);
+/** The bytes that the range touches, with those of its bits inverted that are set in `mask`. */
+export function flipped(bytes: Bytes, [start, end]: BitRange, mask: bigint): string {
+  let patch = "";
+  for (let at = (end - 1) >>> 3, rest = mask << BigInt(-end & 7); at >= start >>> 3; at--) {
+    patch = String.fromCharCode(byteAt(bytes, at) ^ Number(rest & 0xffn)) + patch;
+    rest >>= 8n;
   }
+  return patch;
 }
 
 const WORDS = new Int32Array(4_096);
@@ -42,8 +46,8 @@ function* chunksOf(bytes: Bytes, [start, end]: BitRange, work: Work) {
     const words = Math.ceil((to - from) / 4);
     work.scanned(to - from);
     WORDS[words - 1] = 0;
-    if (typeof bytes === "string") CHUNK.write(bytes.slice(from, to), "latin1");
-    else bytes.copy(CHUNK, 0, from, to);
+    if (bytes instanceof Uint8Array) bytes.copy(CHUNK, 0, from, to);
+    else CHUNK.write(bytes.slice(from, to), "latin1");
     yield { from, words };
   }
 }

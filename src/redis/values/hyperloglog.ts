@@ -9,9 +9,11 @@
  */
 import { HASH_SEED as PROCESS_SEED } from "../../base/hash.ts";
 import { madeProgress } from "../../base/progress.ts";
+import type { TextBytes } from "../../base/utf8.ts";
 import type { Work } from "../../engine/work.ts";
+import type { Bytes } from "../../entries/value.ts";
 import { ReplyError } from "../resp/reply.ts";
-import { type Bytes, byteAt } from "./bitmap.ts";
+import { byteAt } from "./bitmap.ts";
 
 const INDEX_BITS = 14;
 const RANK_BITS = 64 - INDEX_BITS;
@@ -52,7 +54,7 @@ export function denseRank(bytes: Bytes, index: number): number {
   return ((byteAt(bytes, at) | (byteAt(bytes, at + 1) << 8)) >> ((6 * index) & 7)) & 63;
 }
 
-export function setDenseRank(bytes: Buffer, index: number, rank: number): void {
+export function setDenseRank(bytes: TextBytes, index: number, rank: number): void {
   const at = HEADER.bytes + ((6 * index) >> 3);
   const flipped = (denseRank(bytes, index) ^ rank) << ((6 * index) & 7);
   bytes[at] = byteAt(bytes, at) ^ flipped;
@@ -63,7 +65,7 @@ export function setDenseRank(bytes: Buffer, index: number, rank: number): void {
 /** Commands run one at a time, and allocating these would take longer than most of them. */
 const RANKS = new Uint8Array(REGISTERS);
 const COUNTS = new Int32Array(64);
-const ENCODED = Buffer.alloc(DENSE_BYTES);
+const ENCODED = Buffer.alloc(DENSE_BYTES) as TextBytes;
 
 /** Decoded registers. Only the latest instance may be used. */
 export class Registers {
@@ -173,7 +175,7 @@ export function countOf(values: Iterable<Bytes | undefined>, work: Work): bigint
 }
 
 function asBuffer(bytes: Bytes): Buffer {
-  return typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes;
+  return bytes instanceof Uint8Array ? bytes : Buffer.from(bytes.slice(0, bytes.length), "latin1");
 }
 
 /** Later terms of the two series are below the precision of a double. */

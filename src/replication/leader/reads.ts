@@ -5,6 +5,7 @@
  */
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { KvError } from "../../base/errors.ts";
+import { joined } from "../../entries/chunks.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
@@ -44,7 +45,8 @@ export class Reads {
   async read(key: string, deadlineMs: number): Promise<Entry | undefined> {
     const { leader, leadership } = this.#parts;
     await this.confirmed(deadlineMs);
-    const entry = leadership.replica.get(key);
+    const stored = leadership.replica.get(key);
+    const entry = stored && joined(stored, leadership.replica);
     if (entry !== undefined && !leader.isCommitted(entry.sequence)) {
       const waits = this.#commits.get(entry.sequence) ?? [];
       this.#commits.set(entry.sequence, waits);

@@ -7,7 +7,7 @@ import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import { type DraftFile, StorageError } from "../../api/storage.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { generationOf } from "../../entries/epoch.ts";
-import { isCollection } from "../../entries/value.ts";
+import { hasMetadata } from "../../entries/value.ts";
 import type { Holding } from "../holding.ts";
 import type { GroupOptions } from "../options.ts";
 import { type Fork, forkOf, type Lineage } from "./history.ts";
@@ -150,7 +150,7 @@ export class LostWrites {
         const missing = page.flatMap((entry) => {
           const lost = toSave(entry, rescue);
           if (lost === undefined || saved.has(lost.key)) return [];
-          if (isCollection(lost.type)) saved.add(lost.key);
+          if (hasMetadata(lost.type)) saved.add(lost.key);
           return [lost];
         });
         yield* this.#append(file, missing, old);
@@ -170,7 +170,7 @@ export class LostWrites {
     for (const entry of entries) {
       for (const part of lineOf(entry, replica, clockMs)) {
         text += part;
-        if (text.length < PAGE_BUDGET || !isCollection(entry.type)) continue;
+        if (text.length < PAGE_BUDGET || !hasMetadata(entry.type)) continue;
         file.append(text);
         text = "";
         yield 0;

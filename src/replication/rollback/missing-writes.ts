@@ -1,6 +1,7 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
 
 import { keyFields } from "../../base/binary-keys.ts";
+import { joined } from "../../entries/chunks.ts";
 import { RECORDS } from "../../entries/collections/group-records.ts";
 import {
   idOfMember,
@@ -56,7 +57,7 @@ function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolea
 
 /**
  * Yields an entry's line for `kvnode import` in parts. One that has expired counts as deleted.
- * `replica` has the members of a collection.
+ * `replica` has the members of a collection, and the chunks of a string.
  */
 export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Generator<string> {
   const database = databaseOf(entry.key);
@@ -72,7 +73,7 @@ export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Genera
     else yield* membersOf(id, replica);
     yield "]}\n";
   } else {
-    const { value, raw } = toJson(entry);
+    const { value, raw } = toJson(joined(entry, replica));
     // In JSON text, a line break can only be white space.
     yield `{${key},"${raw ? "base64" : "value"}":${value.replace(/[\r\n]+/g, " ")}${ttl}}\n`;
   }

@@ -4,6 +4,7 @@ import type { LeaderForward } from "../../api/forward-port.ts";
 import type { UsageStep } from "../../api/prefixes.ts";
 import type { KvService, ListPage } from "../../api/service.ts";
 import type { WatchOptions } from "../../api/watch.ts";
+import { INCOMPLETE } from "../../entries/chunks.ts";
 import { EVERY_DATABASE } from "../../entries/internal-keys.ts";
 import { isLeaving } from "../../entries/membership.ts";
 import type { ListOptions } from "../../entries/replica.ts";
@@ -50,7 +51,9 @@ export function createForwardingService(
   const forwarding = {
     here,
     list: (page, atLeader) =>
-      atLeader || here.readLevel === "linearizable" ? routed(list, page) : here.list(page),
+      atLeader || here.readLevel === "linearizable"
+        ? routed(list, page)
+        : listHere(here, page, () => routed(list, page)),
     readBarrier: (reader) => node.group.barriers.request(reader),
     async configure(change, options = {}) {
       const local = () => here.configure(change, options);
@@ -91,7 +94,18 @@ export function createRedirectingService(
     execute: (transaction, timing) => forWrites().execute(transaction, timing),
     settle: (request, timing) => forWrites().settle(request, timing),
     deletePrefix: (options) => forWrites().deletePrefix(options),
+    readLocal: (key, timing) => forwarding.readLocal(key, timing),
+    list: (page) => listHere(forwarding.here, page, () => forwarding.list(page, true)),
   } satisfies Partial<KvService>);
+}
+
+function listHere(here: Ranges, page: ListOptions, atLeader: () => ReturnType<Ranges["list"]>) {
+  try {
+    return here.list(page);
+  } catch (error) {
+    if (error !== INCOMPLETE) throw error;
+    return atLeader();
+  }
 }
 
 function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {

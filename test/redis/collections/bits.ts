@@ -1,4 +1,5 @@
 import fc from "fast-check";
+import { CHUNK_BYTES, CHUNKED_ABOVE } from "../../../src/entries/chunks.ts";
 import { times } from "../wire.ts";
 import { key, line, member, of, often, type RandomCommands, some } from "./random-lines.ts";
 
@@ -31,6 +32,29 @@ export const BITMAPS: RandomCommands = {
     often(line(of("BITFIELD|BITFIELD|BITFIELD_RO"), key, some(field, 5))),
     line(of("BITFIELD|BITFIELD_RO"), key, field, oddField),
     of("SET @a \xff\xff\xff\xff\xff EX 5000|SET @b |DEL @c|SADD @c x|INCR @c"),
+  ),
+  dump: (name) => `GET ${name}`,
+};
+
+/** The first edge of a chunk, the size above which a string has chunks, and a later edge. */
+const near = (unit: number) =>
+  fc
+    .tuple(fc.constantFrom(CHUNK_BYTES, CHUNKED_ABOVE, 21 * CHUNK_BYTES), fc.nat(6 * unit))
+    .map(([edge, step]) => String(unit * (edge - 4) + step));
+const patch = of(`|a|\xff\x00\xe9|${"0123456789".repeat(500)}`);
+
+export const LARGE_STRINGS: RandomCommands = {
+  command: fc.oneof(
+    often(line(of("SETRANGE"), key, near(1), patch), 2),
+    line(of("APPEND|SET"), key, patch),
+    line(of("SETBIT"), key, near(8), of("1|0")),
+    line(of("BITFIELD"), key, some(line(of("SET|INCRBY"), type, near(8), amount))),
+    line(of("BITFIELD_RO"), key, of("GET"), type, near(8)),
+    line(of("GETRANGE|BITCOUNT"), key, near(1), fc.oneof(near(1), index)),
+    line(of("BITPOS"), key, of("0|1"), near(1)),
+    line(of("BITOP"), of("AND|XOR|NOT"), key, some(key)),
+    line(of("GETEX"), key, of("EX 5000|PERSIST")),
+    line(of("PFADD|PFCOUNT|HLEN|STRLEN"), key),
   ),
   dump: (name) => `GET ${name}`,
 };

@@ -10,7 +10,7 @@ import { SEED } from "../../support/seed.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { hasRedis70, portOf, redisNodes } from "../nodes.ts";
 import { times, Wire } from "../wire.ts";
-import { BITMAPS, HYPERLOGLOGS } from "./bits.ts";
+import { BITMAPS, HYPERLOGLOGS, LARGE_STRINGS } from "./bits.ts";
 import { HASHES } from "./hashes.ts";
 import { LISTS } from "./lists.ts";
 import { key, LONG, line, of, often, type RandomCommands } from "./random-lines.ts";
@@ -22,6 +22,7 @@ import { STREAMS } from "./streams.ts";
 const TYPES: Readonly<Record<string, RandomCommands>> = {
   bitmaps: BITMAPS,
   HyperLogLogs: HYPERLOGLOGS,
+  "large strings": LARGE_STRINGS,
   hashes: HASHES,
   sets: SETS,
   lists: LISTS,

@@ -43,6 +43,7 @@ async function run(node: GroupNode, words: string[], stdin = "") {
 /** Leaves 10 keys in database 0. */
 async function fill(redis: Redis): Promise<void> {
   await redis.set("string", BINARY);
+  await redis.setrange("string", 40_000, BINARY);
   await redis.hset("hash", BINARY, BINARY, LONG, LONG, "", "", "gone", "1");
   await redis.hdel("hash", "gone");
   await redis.sadd("set", BINARY, LONG, `${LONG}2`, ...SOME);

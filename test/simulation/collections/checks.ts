@@ -5,6 +5,7 @@ import type { Proposer, ReadSource } from "../../../src/api/proposer.ts";
 import { MemberOrder } from "../../../src/engine/collections/member-order.ts";
 import { createEngine } from "../../../src/engine/engine.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
+import { CHUNKED_ABOVE, joined } from "../../../src/entries/chunks.ts";
 import {
   GROUP_MARK,
   parentOf,
@@ -15,12 +16,13 @@ import { type CollectionMember, prefixOf } from "../../../src/entries/collection
 import { MEMBER_BYTES, parseMetadata } from "../../../src/entries/collections/metadata.ts";
 import { PackedMembers } from "../../../src/entries/collections/packed-members.ts";
 import { nameOfId, splitId } from "../../../src/entries/collections/stream-entry.ts";
-import { isCollection } from "../../../src/entries/value.ts";
+import { hasMetadata } from "../../../src/entries/value.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
 import type { Group } from "../../../src/replication/group.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { SCRIPT_INTERPRETER } from "../transactions/scripts.ts";
+import { isClientError } from "../world/node-call.ts";
 import { History } from "./history.ts";
 
 type Replica = ReadSource["replica"];
@@ -55,8 +57,9 @@ export class CollectionChecks {
     const propose = leader.propose.bind(leader);
     leader.propose = (writes, waiter) => {
       const sequence = propose(writes, waiter);
-      for (const { key, type } of writes) {
-        if (!isCollection(type)) continue;
+      for (const { key, type, value = "" } of writes) {
+        if (value.length > CHUNKED_ABOVE) this.#written.add(textOf(key, value));
+        if (!hasMetadata(type)) continue;
         const { text = "", records = [] } = read(leader.replica, key) ?? {};
         this.#written.add(text);
         if (!agree(records)) this.#broken("pending", `the group records disagree: ${text}`, key);
@@ -70,6 +73,8 @@ export class CollectionChecks {
 
   /** Call it after each step. It checks what a command would read at this node. */
   look(name: string, group: Group): void {
+    if (this.#written.size > 0 && !group.blank && !group.showsHalf)
+      this.#lookAtStrings(name, group);
     const replica = this.#written.size > 0 ? group.readSource()?.replica : undefined;
     if (replica === undefined || group.blank) return;
     const state = `${group.follower.core.holding.epoch} ${replica.newest} ${replica.bytes}`;
@@ -80,6 +85,19 @@ export class CollectionChecks {
       if (shown === undefined || (shown.isWhole && this.#written.has(shown.text))) continue;
       const fault = shown.isWhole ? "no leader had" : "does not match its metadata";
       this.#broken("collection", `${name} shows a collection that ${fault}: ${shown.text}`, key);
+    }
+  }
+
+  /** Unlike a collection, a string in chunks is also read where there are gaps. */
+  #lookAtStrings(name: string, group: Group): void {
+    for (const key of this.keys.filter((each) => group.replica.get(each)?.type === "chunks")) {
+      try {
+        const { value = "" } = group.read(key) ?? {};
+        if (value.length <= CHUNKED_ABOVE || this.#written.has(textOf(key, value))) continue;
+        this.#broken("collection", `${name} shows a string that no leader had`, key);
+      } catch (error) {
+        if (!isClientError(error)) throw error;
+      }
     }
   }
 
@@ -101,8 +119,11 @@ export class CollectionChecks {
 /** The collection under this key, even if it has expired. `size` counts its own entries. */
 function read(replica: Replica, key: string) {
   const entry = replica.get(key);
-  if (entry?.value === undefined || !isCollection(entry.type)) return undefined;
+  if (entry?.value === undefined || !hasMetadata(entry.type)) return undefined;
   const { id, size, bytes, extra, isPacked } = parseMetadata(entry.value);
+  if (entry.type === "chunks") {
+    return { text: textOf(key, joined(entry, replica).value), records: [], size, isWhole: true };
+  }
   const stored = (start: string) => {
     const order = new MemberOrder(replica.collections, prefixOf(id) + start);
     return Array.from({ length: order.size }, (_, rank) => order.at(rank));
@@ -115,6 +136,10 @@ function read(replica: Replica, key: string) {
   const text = `${key}, a ${entry.type} of ${size}, has ${JSON.stringify(items)}`;
   const isWhole = own.length === size && found + records.length * MEMBER_BYTES === bytes;
   return { text, records, size: isPacked ? 0 : size + records.length, isWhole };
+}
+
+function textOf(key: string, value = ""): string {
+  return `${key}, a string, has the checksum ${Bun.hash.crc32(value)}`;
 }
 
 /** Whether each record has its group and consumer, and the derived ones match the pending ones. */

@@ -80,11 +80,14 @@ export class CollectionClients {
     const random = this.#random;
     const { clock, parameters, collections } = this.#world;
     const { thinkMs, wholeShare } = parameters.collections;
+    // invariants/bounds.ts allows only small messages on top of a short queue.
+    const strings = parameters.collections.strings && parameters.linkQueueBytes > 2 ** 20;
     clock.after(untilNextMs(random, 1_000 / thinkMs), () => {
       if (!this.#working) return;
       const drawing = {
         random,
         wholeShare,
+        strings,
         keys: collections.history.keys,
         unique: () => this.#unique++,
       };

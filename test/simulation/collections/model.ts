@@ -81,6 +81,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     return listed(first);
   },
   ZRANGE: (keys, key) => listed(byScore(keys, key).map(([name = ""]) => name)),
+  BITFIELD: (keys, key, args) => counted(keys, key, args, 4),
+  BITFIELD_RO: (keys, key, args) => counted(keys, key, args, 3),
   RENAME(keys, key, [target = ""]) {
     const held = keys[key];
     if (held === undefined) throw new Failure();
@@ -95,12 +97,25 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   },
 };
 
-function itemsOf(keys: Keys, key: string, type: CollectionType): readonly string[] {
+/** Runs INCRBY or GET subcommands of this many words each. A string's items are its counters. */
+function counted(keys: Keys, key: string, args: readonly string[], words: number): string {
+  const replies: string[] = [];
+  for (let at = 0; at < args.length; at += words) {
+    const [, , offset = "", added] = args.slice(at, at + words);
+    const old = itemsOf(keys, key, "string").find((item) => item.startsWith(`${offset}=`));
+    const sum = Number(old?.split("=")[1] ?? 0) + Number(added ?? 0);
+    if (added !== undefined) setPairs(keys, key, "string", [[offset, `${sum}`]]);
+    replies.push(`:${sum}`);
+  }
+  return listed(replies);
+}
+
+function itemsOf(keys: Keys, key: string, type: Held["type"]): readonly string[] {
   if ((keys[key]?.type ?? type) !== type) throw new Failure();
   return keys[key]?.items ?? [];
 }
 
-function store(keys: Keys, key: string, type: CollectionType, items: readonly string[]): void {
+function store(keys: Keys, key: string, type: Held["type"], items: readonly string[]): void {
   keys[key] = items.length === 0 ? undefined : { type, items, hasTtl: keys[key]?.hasTtl ?? false };
 }
 
@@ -111,7 +126,7 @@ function resize(keys: Keys, key: string, items: readonly string[]): string {
 }
 
 interface Change {
-  readonly type: CollectionType;
+  readonly type: Held["type"];
   /** The members that are removed or replaced. */
   readonly names: readonly string[];
   readonly added: readonly string[];
@@ -126,7 +141,7 @@ function change(keys: Keys, key: string, { type, names, added }: Change): string
   return `:${Math.abs(after.length - before.length)}`;
 }
 
-function setPairs(keys: Keys, key: string, type: CollectionType, pairs: readonly string[][]) {
+function setPairs(keys: Keys, key: string, type: Held["type"], pairs: readonly string[][]) {
   const names = pairs.map(([name = ""]) => name);
   return change(keys, key, { type, names, added: pairs.map((pair) => pair.join("=")) });
 }

@@ -3,6 +3,7 @@
 import type { Operation } from "../../../src/api/operations.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
+import { CHUNK_BYTES, CHUNKED_ABOVE } from "../../../src/entries/chunks.ts";
 import { INLINE_LENGTH } from "../../../src/entries/collections/member-entry.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { between, chance, createStream, logUniform, pick } from "../draw.ts";
@@ -24,6 +25,8 @@ export interface CollectionParameters {
   readonly blocks: boolean;
   /** Whether their queue is a stream instead of a list. */
   readonly streams: boolean;
+  /** Whether the first two keys hold strings in chunks instead of lists. */
+  readonly strings: boolean;
 }
 
 export function drawCollections(seed: number): CollectionParameters {
@@ -35,6 +38,7 @@ export function drawCollections(seed: number): CollectionParameters {
     wholeShare: pick(random, [0.03, 0.15, 0.4]),
     blocks: clients > 0 && chance(random, 0.8),
     streams: chance(random, 0.5),
+    strings: chance(random, 0.3),
   };
 }
 
@@ -42,6 +46,7 @@ export interface Drawing {
   readonly random: Random;
   readonly keys: readonly string[];
   readonly wholeShare: number;
+  readonly strings: boolean;
   /** Returns a number that no earlier call has returned. */
   unique(): number;
 }
@@ -49,6 +54,9 @@ export interface Drawing {
 const TWO_KEYS = ["RPOPLPUSH", "BRPOPLPUSH", "RENAME", "COPY"];
 /** The long one turns a packed collection into one entry per member. */
 const NAMES = ["a", "b", "c", "d", "e", "f".repeat(INLINE_LENGTH + 1)];
+
+/** Counters in a string, in bits. Each spans two chunks, and the last makes the string large. */
+const COUNTERS = [1, 2, 5, CHUNKED_ABOVE / CHUNK_BYTES].map((at) => `${8 * at * CHUNK_BYTES - 24}`);
 
 /** A Redis command as the port hands it to the engine. */
 export function call(...args: string[]): Operation {
@@ -80,6 +88,7 @@ export function readAll(keys: readonly string[]): Transaction {
       call("SMEMBERS", key),
       call("HGETALL", key),
       call("ZRANGE", key, "0", "-1"),
+      call("BITFIELD_RO", key, ...COUNTERS.flatMap((offset) => ["GET", "u32", offset])),
     ]),
   );
 }
@@ -91,11 +100,13 @@ export function drawRequest(drawing: Drawing): Transaction {
   return requestOf(...Array.from({ length }, draw));
 }
 
-function onMembers({ random, keys, unique }: Drawing): Operation {
+function onMembers({ random, keys, unique, strings }: Drawing): Operation {
   const [, , set = "", hash = "", zset = ""] = keys;
   const list = () => pick(random, keys.slice(0, 2));
   const names = () => [...new Set([1, 2, 3].map(() => pick(random, NAMES)))];
   const elements = () => Array.from({ length: between(random, 1, 3) }, () => `e${unique()}`);
+  const add = () => ["INCRBY", "u32", pick(random, COUNTERS), `${between(random, 1, 999)}`];
+  if (strings) return call("BITFIELD", list(), ...add(), ...(chance(random, 0.5) ? add() : []));
   return pick(random, [
     () => call("RPUSH", list(), ...elements()),
     () => call("LPUSH", list(), ...elements()),

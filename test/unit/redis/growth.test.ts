@@ -9,6 +9,7 @@ import type { GroupNodeSettings } from "../../../src/config/settings.ts";
 import { ByKey } from "../../../src/engine/by-key.ts";
 import { PendingMembers } from "../../../src/engine/collections/pending-members.ts";
 import { bodyLength } from "../../../src/entries/body.ts";
+import { CHUNK_BYTES } from "../../../src/entries/chunks.ts";
 import type { Write } from "../../../src/entries/entry.ts";
 import { Records } from "../../../src/entries/store/records.ts";
 import { MANUAL } from "../../../src/redis/commands/catalog.ts";
@@ -30,8 +31,17 @@ const inScript = (each: string): Row => ({ in: "script", each });
 
 /** By family of the command catalog. */
 const ROWS: Record<string, Row[]> = {
-  string: ["SET plain 1; GET plain; INCR plain; DEL plain", "MGET key1 gone1"],
-  bitmap: ["GETBIT text 7"],
+  string: [
+    ...["SET plain 1; GET plain; INCR plain; DEL plain", "MGET key1 gone1"],
+    "SETRANGE text 1023 ab; APPEND text a; STRLEN text; GETRANGE text 9 99",
+    // `web` is a JSON string with escapes, which gets its chunks from EXPIRE.
+    ...["STRLEN web; GETRANGE web 9 99", "HEAD /kv/web", "EXPIRE web 900"],
+    ...["GETRANGE web -99 -9; GETBIT web 7", "HEAD /kv/web?raw"],
+  ],
+  bitmap: [
+    "BITFIELD text INCRBY u16 8184 257; SETBIT text 7 1; SETBIT text 7 0",
+    "GETBIT text 7; BITFIELD_RO text GET u8 9; BITCOUNT text 9 99; BITPOS text 1 9 99",
+  ],
   hyperloglog: ["PFADD counter a; PFCOUNT counter"],
   hash: ["HSET hash a 1; HDEL hash a; HRANDFIELD hash; HSCAN hash 0"],
   set: ["SADD set a; SREM set a; SRANDMEMBER set; SSCAN set 0"],
@@ -42,6 +52,7 @@ const ROWS: Record<string, Row[]> = {
   ],
   generic: [
     "EXPIRE hash 900; PERSIST hash; RENAME hash moved; RENAME moved hash",
+    "EXPIRE text 900; PERSIST text; RENAME text moved; RENAME moved text; TYPE text",
     ...["SCAN 0", "KEYS gone*", "RANDOMKEY", "/kv?limit=5", "/usage?prefix=gone"],
     "DELETE /kv?prefix=gone",
   ],
@@ -69,7 +80,8 @@ function fill(numbers: readonly number[]): Line[] {
   return [
     ...[all("MSET", "key# 1"), all("MSET", "gone# 1"), all("DEL", "gone#")],
     ...[all("HSET hash", "# 1"), all("SADD set", "#"), all("RPUSH list", "#")],
-    ...[all("ZADD zset", "# #"), all("PFADD counter", "#"), `APPEND text ${numbers.join()}`],
+    ...[all("ZADD zset", "# #"), all("PFADD counter", "#")],
+    `APPEND text ${"x".repeat((CHUNK_BYTES / 4) * numbers.length)}`,
     // Only a few members are left among the tombstones, with names too long for a single page.
     ...[
       all("ZADD thinned", "# #"),
@@ -139,6 +151,12 @@ async function send(lines: readonly Line[]): Promise<void> {
   expect(errors).toEqual([]);
 }
 
+async function grow(from: number, size: number): Promise<void> {
+  const body = JSON.stringify({ value: "line\n".repeat(30 * size) });
+  await fetch(`http://127.0.0.1:${leader.port}/kv/web`, { method: "PUT", body });
+  await send(fill(times(size - from, (at) => from + at)));
+}
+
 /** Returns the number of repetitions. */
 async function run(row: Row, size: number): Promise<number> {
   if (typeof row !== "string") {
@@ -181,10 +199,10 @@ beforeAll(async () => {
   await follower.stop();
   // /status lists this many keys.
   await send([`MSET ${times(1_000, (at) => `other${at} 1`).join(" ")}`]);
-  await send(fill(times(SMALL, (at) => at)));
+  await grow(0, SMALL);
   startCounting();
   for (const row of Object.values(ROWS).flat()) atSmall.set(row, await measure(row, SMALL));
-  await send(fill(times(LARGE - SMALL, (at) => SMALL + at)));
+  await grow(SMALL, LARGE);
 });
 afterAll(() => stack.disposeAsync());
 

@@ -1,0 +1,49 @@
+/**
+ * Joins the chunks of large strings for reads of one replica. A follower applies batches in any
+ * order, so above its watermark it may have a change without the one before it.
+ */
+import { INCOMPLETE, joined, outlined } from "../entries/chunks.ts";
+import type { Entry } from "../entries/entry.ts";
+import type { KeyRange } from "../entries/key-walk.ts";
+import type { Shown } from "./follower/before.ts";
+import type { GroupState } from "./group-state.ts";
+import { requestTimeoutOf } from "./options.ts";
+
+/** Throws INCOMPLETE if the metadata or a chunk is above the watermark. */
+export function wholeEntry(entry: Entry, state: GroupState, shown: Shown = state.shown): Entry {
+  if (entry.type !== "chunks" || state.leader !== undefined) return joined(entry, shown);
+  const { shownUpTo } = state.follower.core.view;
+  const checked = (found: Entry | undefined) => {
+    if (found !== undefined && found.sequence > shownUpTo) throw INCOMPLETE;
+    return found;
+  };
+  // After a rename that has not arrived yet, only the chunks show that there were later changes.
+  return joined(checked(entry) as Entry, { get: (key) => checked(shown.get(key)) });
+}
+
+export function* wholeEntries(range: KeyRange, state: GroupState): Generator<Entry> {
+  const { shown } = state;
+  for (const entry of shown.walk(range)) {
+    yield range.values === false ? outlined(entry) : wholeEntry(entry, state, shown);
+  }
+}
+
+/**
+ * Returns the key's current entry for a dump or local backup, and yields while it is incomplete.
+ * Without a leader no gap is ever filled, so it then returns the chunks as they are.
+ */
+export function* awaitedEntry(key: string, state: GroupState) {
+  const { clock } = state.options;
+  const deadlineMs = clock.nowMs() + requestTimeoutOf(state.options);
+  for (; ; yield undefined) {
+    const { replica } = state.holding;
+    const entry = replica.get(key);
+    if (entry?.value === undefined) return undefined;
+    if (state.follower.leadership === undefined) return joined(entry, replica);
+    try {
+      return wholeEntry(entry, state, replica);
+    } catch (error) {
+      if (error !== INCOMPLETE || clock.nowMs() > deadlineMs) throw error;
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/** Strings in chunks, over HTTP. compare.test.ts has their Redis commands. */
+import { beforeAll, expect, test } from "bun:test";
+import type { GroupNode } from "../../support/kvnode-process.ts";
+import { dial, redisNodes } from "../nodes.ts";
+
+const { nodes, directory } = redisNodes();
+let group: readonly [GroupNode, GroupNode, GroupNode];
+let worker: GroupNode;
+
+beforeAll(async () => {
+  // Delays leave gaps at the follower that is not needed for the quorum.
+  const delayed = nodes.group({ WRITE_QUORUM: "1", MIN_DELAY: "0ms", MAX_DELAY: "30ms" });
+  [
+    group,
+    {
+      workers: [worker],
+    },
+  ] = await Promise.all([delayed, nodes.cluster(directory(), {})]);
+});
+
+test.each([
+  ["a JSON string", "", `{"value":"${"\\u00e9é\\n".repeat(9_000)}"}`],
+  ["a JSON array", "", `{"value":[${"1.0, ".repeat(9_000)}"é"]}`],
+  ["raw bytes", "&raw", "x".repeat(40_000)],
+])("a TTL changes nothing else about %s, nor does HEAD", async (_, raw, body) => {
+  for (const node of [group[1], worker]) {
+    const ask = async (method: string, path: string, init?: RequestInit) => {
+      const answer = await fetch(node.url + path, { method, ...init });
+      const named = ["etag", "content-type", "content-length"].map((it) => answer.headers.get(it));
+      return { status: answer.status, named, text: await answer.text() };
+    };
+    const key = "/kv/big?db=1";
+    const paths = ["", "&raw"].map((more) => `${key}&level=linearizable${more}`);
+    const lists = ["/kv?db=1", "/kv?db=1&values=false&type=string", "/usage?db=1"];
+    async function shown() {
+      const read = await Promise.all(paths.map((path) => ask("GET", path)));
+      const heads = await Promise.all(paths.map((path) => ask("HEAD", path)));
+      expect(heads).toEqual(read.map((one) => ({ ...one, text: "" })));
+      const headers = { "if-none-match": read[0]?.named[0] ?? "" };
+      await ask("GET", `${key}&atleast=${headers["if-none-match"]}`);
+      expect((await ask("GET", key, { headers })).status).toBe(304);
+      return [read, await Promise.all(lists.map((path) => ask("GET", path)))];
+    }
+    await ask("PUT", key + raw, { body });
+    const before = await shown();
+    await ask("PATCH", key, { body: '{"ttl":"1h"}' });
+    const { text } = await ask("PATCH", key, { body: '{"ttl":null}' });
+    expect(text).toContain(raw ? btoa(body) : body.slice(1, -1));
+    expect(await shown()).toEqual(before);
+  }
+});
+
+test("no read, event or backup has a change without those before it", async () => {
+  const [leader, follower] = group;
+  using writer = dial(leader);
+  using reader = dial(follower);
+  const CHANGES = 45;
+  // The changes go round three chunks, and each leaves one more "x".
+  const offsetOf = (change: number) => 9_000 * (change % 3) + change;
+  const states = ["-".repeat(20_000)];
+  await writer.oneByOne([["SET", "hot", states[0] as string], "WAIT 2 0"]);
+  const watch = await nodes.open(follower, "GET /watch?prefix=hot");
+  const paths = ["/kv/hot?level=local", "/kv", "/dump", "/backup", "/backup?level=local"];
+  const texts: Promise<string>[] = [];
+  for (let change = 0; change < CHANGES; change++) {
+    const [last = "", at] = [states.at(-1), offsetOf(change)];
+    states.push(`${last.slice(0, at)}x${last.slice(at + 1)}`);
+    await writer.ask(`SETRANGE hot ${at} x`);
+    texts.push(...paths.map(async (path) => (await nodes.open(follower, `GET ${path}`)).text()));
+    if (change % 9 === 0) texts.push(Promise.resolve(await reader.ask("GET hot")));
+  }
+  let events = "";
+  for await (const text of watch.body!.pipeThrough(new TextDecoderStream())) {
+    events += text;
+    if (events.includes(states.at(-1) as string)) break;
+  }
+  for (const text of [events, ...(await Promise.all(texts))]) {
+    const values = text.match(/[-x]{20000}/g) ?? [text];
+    expect(values.filter((value) => !states.includes(value))).toEqual([]);
+  }
+});

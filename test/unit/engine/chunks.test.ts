@@ -1,0 +1,102 @@
+/** Large strings in chunks, at one leader. test/redis/collections has them on real nodes. */
+import { expect, test } from "bun:test";
+import fc from "fast-check";
+import { toByteString } from "../../../src/base/utf8.ts";
+import { StringValue } from "../../../src/engine/types/strings.ts";
+import { CHUNK_BYTES, chunkKey } from "../../../src/entries/chunks.ts";
+import { parseMetadata } from "../../../src/entries/collections/metadata.ts";
+import { EVERY_DATABASE } from "../../../src/entries/internal-keys.ts";
+import { contentsOf, piecesOf } from "../../../src/entries/json-string.ts";
+import { bytesOf } from "../../../src/entries/value.ts";
+import { lineOf } from "../../../src/replication/rollback/missing-writes.ts";
+import { Feed } from "../../../src/watching/feed.ts";
+import { TurnClock } from "../../support/turn-clock.ts";
+import { ViewLeader } from "./view-leader.ts";
+
+const SIZE = 2 ** 21;
+const TEXT = `"${"x".repeat(SIZE)}"`;
+const RENEW = { do: "renew", key: "a", ttlMs: 9_000 } as const;
+
+function leaderWith(...keys: string[]) {
+  const leader = new ViewLeader();
+  void leader.finish(
+    leader.redis(...keys.map((key) => ({ do: "put", key, value: TEXT }) as const)),
+  );
+  const change = (key: string, patch: string) =>
+    leader.run(key, (view) => new StringValue(view, key).write(CHUNK_BYTES - 1, patch));
+  return { leader, change };
+}
+
+test("a full group converts a string and changes it, but does not extend it", async () => {
+  const { leader, change } = leaderWith("a");
+  Object.assign(leader.memory, { tight: true, full: true });
+  Object.assign(leader, { workBytesMax: SIZE });
+  await leader.finish(leader.redis(RENEW));
+  await change("a", "first");
+  await change("a", "second");
+  expect(leader.batches.at(-1)?.map(({ type }) => type)).toEqual(["bytes", "bytes", "chunks"]);
+  await expect(change("a", TEXT)).rejects.toMatchObject({ code: "out_of_memory" });
+});
+
+test("a forwarded renewal records no value, and is repeated while the key has it", async () => {
+  const { leader, change } = leaderWith("a");
+  const send = async (doubtMs?: number) =>
+    leader.finish(leader.http(RENEW, { attempt: { slot: "node:0", serial: 1, doubtMs } }));
+  const { results } = await send();
+  expect(leader.batches.at(-1)?.filter(({ value = "" }) => value.length > CHUNK_BYTES)).toEqual([]);
+  expect([results[0]?.value, (await send(0)).results]).toEqual([TEXT, results]);
+  await change("a", "other");
+  await expect(send(0)).rejects.toMatchObject({ outcome: "indeterminate" });
+});
+
+test("a backup joins one string at a time, as it was when the last page was made", async () => {
+  const keys = ["a", "b", "c", "d", "e"];
+  const { leader, change } = leaderWith(...keys);
+  for (const key of keys) await change(key, "old");
+  await leader.finish(leader.redis(...keys.map((key) => ({ ...RENEW, key }))));
+  const { replica, epoch, commitWatermark: committed } = leader;
+  const read = <T>(entries: Iterable<T>) => [...entries];
+  const source = { replica, epoch, committed, compactedTo: 0, historyId: "life", read };
+  const feed = new Feed(source, new TurnClock().scheduler);
+  const watch = feed.watch({ prefix: EVERY_DATABASE, after: undefined });
+  const seen: unknown[] = [];
+  while (seen.at(-1) !== "caught-up") {
+    const events = await watch.next();
+    const texts = events.map((it) => (it.type === "changes" ? it.entries[0]?.value : it.type));
+    expect(texts.join().length).toBeLessThan(2 * SIZE);
+    seen.push(...texts.map((text = "") => text.replaceAll("x", "")));
+    if (seen.length === 0) continue;
+    await change("d", "new");
+    await leader.finish(leader.redis({ do: "delete", key: "e" }));
+    leader.cleanUp();
+    source.committed = leader.commitWatermark;
+    feed.turn();
+  }
+  expect(seen).toEqual([...keys.map(() => "old"), "caught-up"]);
+});
+
+test("a lost write is saved as its value, and as a string if JSON has lost a chunk", async () => {
+  const { leader } = leaderWith("a");
+  await leader.finish(leader.redis(RENEW));
+  const { replica } = leader;
+  const entry = replica.get("a")!;
+  const saved = () => JSON.parse([...lineOf(entry, replica, 1)].join(""));
+  expect(saved()).toEqual({ key: "a", value: JSON.parse(TEXT), ttl: "9000ms" });
+  replica.forget(chunkKey(parseMetadata(entry.value!).id, 0));
+  expect(saved().value).toBe(TEXT.slice(CHUNK_BYTES).padStart(TEXT.length, "\0"));
+});
+
+test("any part of a JSON string is read as the whole would be", () => {
+  const token = fc.constantFrom(
+    ..."x|é|😀|\\n|\\\\|\\\\u|\\u00e9|\\ud83d\\ude00|\\udc00".split("|"),
+  );
+  const run = fc.tuple(fc.array(token), fc.nat(2_000)).map(([all, n]) => all.join("").repeat(n));
+  const property = fc.property(fc.array(run), fc.nat(), fc.nat(9_000), (runs, place, count) => {
+    const value = `"${runs.join("")}"`;
+    const [text, whole] = [toByteString(value), bytesOf({ value })];
+    const [contents, from] = [contentsOf(text, piecesOf(text)), place % (whole.length + 1)];
+    expect(contents.length).toBe(whole.length);
+    expect(contents.slice(from, from + count)).toBe(whole.slice(from, from + count));
+  });
+  fc.assert(property);
+});
