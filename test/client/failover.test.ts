@@ -1,19 +1,15 @@
 /** The client finds the leader, also after the leader is killed and another node is promoted. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { connect } from "../../src/client/connect.ts";
 import { call } from "../support/call.ts";
 import { errorOf } from "../support/client-error.ts";
-import { type HttpGroup, startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, placesOf, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpGroup } from "../support/http-group.ts";
+import { placesOf, startHttpWorkers } from "../support/http-workers.ts";
 import { waitUntil } from "../support/wait-until.ts";
-
-let running: HttpGroup | HttpCluster;
-afterEach(() => running.stop());
 
 describe("a client", () => {
   test("finds the leader from any node's address", async () => {
-    const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-    running = group;
+    await using group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
     for (const { url, port } of group.nodes) {
       const kv = connect(url);
       expect(await kv.put("greeting", port)).toMatchObject({ node: "leader" });
@@ -22,8 +18,7 @@ describe("a client", () => {
   });
 
   test("continues after the leader is killed and another node is promoted", async () => {
-    const group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
-    running = group;
+    await using group = await startHttpGroup({ followers: 2, writeQuorum: 1 });
     const [next, other] = group.followers;
     const kv = connect(group.nodes.map(({ url }) => url));
     const watch = connect(group.leader.url.concat(",", other!.url)).watch({ prefix: "sold" });
@@ -53,8 +48,7 @@ describe("a client", () => {
   });
 
   test("reports that no node is reachable", async () => {
-    const group = await startHttpGroup({ followers: 1, writeQuorum: 0 });
-    running = group;
+    await using group = await startHttpGroup({ followers: 1, writeQuorum: 0 });
     await group.stop();
     const kv = connect([group.leader.url], { timeout: "300ms" });
     const read = await errorOf(kv.get("a"));
@@ -66,8 +60,7 @@ describe("a client", () => {
 
 describe("a client of a partitioned cluster", () => {
   test("works with any worker, and continues after one is killed", async () => {
-    const cluster = await startHttpWorkers({ workers: 4, failsFast: true });
-    running = cluster;
+    await using cluster = await startHttpWorkers({ workers: 4, failsFast: true });
     const urls = cluster.workers.map(({ url }) => url);
     for (const url of urls) expect(await connect(url).add("sold")).toMatchObject({ key: "sold" });
     expect((await connect(urls).get("sold"))?.value).toBe(urls.length);
@@ -80,8 +73,7 @@ describe("a client of a partitioned cluster", () => {
   });
 
   test("gets an error for unsupported requests", async () => {
-    const cluster = await startHttpWorkers({ workers: 3 });
-    running = cluster;
+    await using cluster = await startHttpWorkers({ workers: 3 });
     const kv = connect(cluster.workers[0]!.url);
     const apart = { do: Array.from({ length: 20 }, (_, at) => ({ put: `k${at}`, value: at })) };
     expect(await errorOf(kv.batch(apart))).toMatchObject({ code: "many_partitions" });

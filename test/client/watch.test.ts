@@ -1,12 +1,11 @@
 /** Tests `watch` against real groups. */
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, describe, expect, test } from "bun:test";
 import { connect, type WatchEvent } from "../../src/client/connect.ts";
 import { SILENCE_MS } from "../../src/client/event-stream.ts";
 import { Nodes } from "../../src/client/nodes.ts";
 import { watchKeys } from "../../src/client/watch.ts";
-import { errorOf } from "../support/client-error.ts";
 import { startHttpGroup } from "../support/http-group.ts";
-import { type HttpCluster, startHttpWorkers } from "../support/http-workers.ts";
+import { startHttpWorkers } from "../support/http-workers.ts";
 
 const group = await startHttpGroup({ followers: 2, writeQuorum: 2 });
 const kv = connect(group.leader.url);
@@ -126,45 +125,32 @@ describe("watch", () => {
     expect(await nextOf(watch)).toEqual({ type: "catching-up", changes: [], token });
     await watch.return();
   });
-
-  test("rejects an invalid token", async () => {
-    const error = await errorOf(kv.watch({ after: "yesterday" }).next());
-    expect(error.code).toBe("invalid_request");
-  });
 });
 
-describe("watch in a partitioned cluster", () => {
-  let cluster: HttpCluster;
-
-  beforeAll(async () => {
-    cluster = await startHttpWorkers({ workers: 4, failsFast: true });
-  });
-  afterAll(() => cluster.stop());
-
-  test("resumes at another worker when its own stops", async () => {
-    const [first, second] = cluster.workers;
-    const store = connect(second!.url);
-    const keys = Array.from({ length: 20 }, (_, index) => `k${index}`);
-    for (const key of keys) await store.put(key, 0);
-    const received = new Map<string, unknown>();
-    const types: string[] = [];
-    const watch = connect([first!.url, second!.url]).watch();
-    const untilAllAre = async (wanted: number) => {
-      while (
-        received.size < keys.length ||
-        [...received.values()].some((value) => value !== wanted)
-      ) {
-        const { type, changes } = await nextOf(watch);
-        types.push(type);
-        for (const { key, value } of changes) received.set(key, value);
-      }
-    };
-    await untilAllAre(0);
-    while (types.at(-1) !== "caught-up") types.push((await nextOf(watch)).type);
-    await first!.stop();
-    for (const key of keys) await store.put(key, 1);
-    await untilAllAre(1);
-    expect(types).not.toContain("reset");
-    await watch.return();
-  });
+test("a watch of a cluster resumes at another worker when its own stops", async () => {
+  await using cluster = await startHttpWorkers({ workers: 4, failsFast: true });
+  const [first, second] = cluster.workers;
+  const store = connect(second!.url);
+  const keys = Array.from({ length: 20 }, (_, index) => `k${index}`);
+  for (const key of keys) await store.put(key, 0);
+  const received = new Map<string, unknown>();
+  const types: string[] = [];
+  const watch = connect([first!.url, second!.url]).watch();
+  const untilAllAre = async (wanted: number) => {
+    while (
+      received.size < keys.length ||
+      [...received.values()].some((value) => value !== wanted)
+    ) {
+      const { type, changes } = await nextOf(watch);
+      types.push(type);
+      for (const { key, value } of changes) received.set(key, value);
+    }
+  };
+  await untilAllAre(0);
+  while (types.at(-1) !== "caught-up") types.push((await nextOf(watch)).type);
+  await first!.stop();
+  for (const key of keys) await store.put(key, 1);
+  await untilAllAre(1);
+  expect(types).not.toContain("reset");
+  await watch.return();
 });

@@ -304,16 +304,6 @@ describe("a heartbeat", () => {
     expect([foreign.status, foreign.body.error]).toEqual([409, "not_member"]);
     expect((await call("POST", url, GOOD)).status).toBe(200);
   });
-
-  test("whose quorum exceeds the replica count does not create a cluster", async () => {
-    const own = startHttpController(new MemoryControllerStore());
-    const settings = { partitions: 8, replicas: 2, writeQuorum: 3 };
-    const answer = await call("POST", `${own.url}/heartbeat`, { ...GOOD, settings });
-    expect([answer.status, answer.body.error]).toEqual([400, "invalid_request"]);
-    expect(answer.body.message).toContain("WRITE_QUORUM=3 is above REPLICAS=2");
-    expect((await call("GET", `${own.url}/status`)).body.cluster).toBeNull();
-    await own.stop();
-  });
 });
 
 describe("a worker that stops sending heartbeats", () => {

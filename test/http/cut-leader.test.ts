@@ -2,16 +2,14 @@
 import { beforeEach, describe, expect, test } from "bun:test";
 import { silentLogger } from "../../src/base/log.ts";
 import { createApp } from "../../src/http/app.ts";
-import { MemoryCluster } from "../support/memory-cluster.ts";
+import { type MemoryCluster, startMemoryCluster } from "../support/memory-cluster.ts";
 
 let group: MemoryCluster;
 
 beforeEach(async () => {
-  group = new MemoryCluster({ followers: 2, writeQuorum: 1, replicationTimeoutMs: 1_000 });
-  await group.start();
+  group = await startMemoryCluster({ followers: 2, writeQuorum: 1, replicationTimeoutMs: 1_000 });
   await group.outcome(group.write("present", "1"));
-  group.stall(0);
-  group.stall(1);
+  group.stall(0, 1);
 });
 
 async function ask(method: string, path: string, body?: unknown) {

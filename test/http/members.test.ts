@@ -134,7 +134,6 @@ test("a leader without these routes gives upgrade_first", async () => {
   const old = startScriptedNode(() =>
     Response.json({ error: "not_found", message: "There is no such route." }, { status: 404 }),
   );
-  extra.push(old);
   const forwarding = createMemberForwarding({ service: {}, forwardTimeoutMs: 1_000 } as HttpParts);
   const here = () => Promise.reject(refusal("not_leader", "", { leader: old.url }));
   const request = new Request(`${members}/follower1`, { method: "DELETE" });

@@ -2,15 +2,12 @@
 import { expect, test } from "bun:test";
 import { silentLogger } from "../../src/base/log.ts";
 import { createApp } from "../../src/http/app.ts";
-import { MemoryCluster } from "../support/memory-cluster.ts";
+import { startWithKey } from "../support/memory-cluster.ts";
 
 const SETTINGS = { maxValueBytes: 1024, pendingBytes: 1024, forwardTimeoutMs: 1_000, version: "1" };
 
 test("every response has a staleness warning until there is a leader again", async () => {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-  await group.start();
-  await group.outcome(group.write("key", "1"));
-  await group.untilEqual();
+  const group = await startWithKey({ followers: 2, writeQuorum: 1 });
   const { service } = group.follower(0);
   const app = createApp({ service, logger: silentLogger, ...SETTINGS });
   const ask = async (path: string, headers: Record<string, string> = {}) =>

@@ -162,7 +162,6 @@ describe("the command line", () => {
     const status = statusOf({ leader, members: [leader], ready: true });
     const follower = startScriptedNode(() => Response.json(status));
     const { code, stdout, stderr } = await runKvnode(["status", "--node", follower.url]);
-    await follower.stop();
     expect(code).toBe(0);
     expect(stdout).toContain(`following ${leader}`);
     expect(stderr).toContain("does not resolve here");

@@ -1,20 +1,8 @@
 /** How `kvnode promote` and commands that follow a leader handle each kind of response. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { freePort } from "../support/free-port.ts";
 import { runKvnode, startGroup } from "../support/kvnode-process.ts";
-import { type ScriptedNode, startScriptedNode, statusOf } from "../support/scripted-node.ts";
-
-const running: ScriptedNode[] = [];
-
-afterEach(async () => {
-  await Promise.all(running.splice(0).map((node) => node.stop()));
-});
-
-function scripted(answer: Parameters<typeof startScriptedNode>[0]): ScriptedNode {
-  const node = startScriptedNode(answer);
-  running.push(node);
-  return node;
-}
+import { startScriptedNode, statusOf } from "../support/scripted-node.ts";
 
 const promote = (url: string, ...args: string[]) => runKvnode(["promote", "--node", url, ...args]);
 
@@ -39,7 +27,7 @@ describe("kvnode promote", () => {
   test("prints the node's error if promotion is unsafe, also as JSON", async () => {
     const missing = ["http://a:5000", "http://b:5000"];
     const error = { error: "unsafe", message: "Start a.", outcome: "refused", missing };
-    const node = scripted(() => Response.json(error, { status: 409 }));
+    const node = startScriptedNode(() => Response.json(error, { status: 409 }));
     const { code, stdout, stderr } = await promote(node.url);
     expect({ code, stdout, stderr }).toEqual({ code: 1, stdout: "", stderr: "kvnode: Start a.\n" });
     const json = await promote(node.url, "--json");
@@ -95,8 +83,8 @@ describe("a command that is redirected from one leader to the next", () => {
 
   test("follows the redirects to the last leader", async () => {
     const group = await startGroup({ followers: 0 });
-    const second = scripted(() => notLeader(group.leader.url));
-    const first = scripted(() => notLeader(second.url));
+    const second = startScriptedNode(() => notLeader(group.leader.url));
+    const first = startScriptedNode(() => notLeader(second.url));
     const put = await runKvnode(["put", "a", "1", "--node", first.url]);
     expect(put.code).toBe(0);
     expect(put.stderr).toBe(
@@ -110,7 +98,7 @@ describe("a command that is redirected from one leader to the next", () => {
 
   test("stops if the redirects form a loop", async () => {
     const urls: string[] = [];
-    const nodes = [0, 1].map((index) => scripted(() => notLeader(urls[1 - index] ?? "")));
+    const nodes = [0, 1].map((index) => startScriptedNode(() => notLeader(urls[1 - index] ?? "")));
     urls.push(...nodes.map(({ url }) => url));
     const { code, stderr } = await runKvnode(["delete", "a", "--node", urls[0] ?? "", "--json"]);
     expect(code).toBe(1);

@@ -4,7 +4,6 @@ import { Credentials, type Holder } from "../support/credentials.ts";
 import { freePorts } from "../support/free-port.ts";
 import { startKvnode } from "../support/kvnode-process.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
-import { waitUntil } from "../support/wait-until.ts";
 
 const credentials = new Credentials(temporaryDirectories()());
 const env = { ...credentials.env, TLS_CLIENT_CA: credentials.tls.TLS_CA };
@@ -19,10 +18,7 @@ function startCluster(flags: string) {
   return {
     url,
     said,
-    async until(text: string) {
-      const says = () => said().includes(text) || Promise.reject(new Error(said()));
-      await waitUntil(says, { what: text, timeoutMs: 30_000 });
-    },
+    until: run.untilPrinted,
     async status(call: string, as?: Holder, body: string | null = null) {
       const [method = "", path] = call.split(" ");
       const headers = as === undefined ? {} : credentials.as(as);

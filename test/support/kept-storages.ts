@@ -2,24 +2,26 @@
  * Storage that outlives its nodes, for a group in one process. It uses real files, on tmpfs if
  * available, and can fail on demand.
  */
+import { afterEach } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Storage, StorageError } from "../../src/api/storage.ts";
 import { openSqliteStorage } from "../../src/storage/sqlite.ts";
+import { FAST_ROOT, temporaryDirectories } from "./temporary-directory.ts";
 
 export class KeptStorages {
-  readonly #root: string;
+  readonly root: string;
   readonly #open = new Map<string, Storage>();
   readonly #failing = new Set<string>();
 
   constructor(root: string) {
-    this.#root = root;
+    this.root = root;
   }
 
   /** Opens what the node's previous run stored. That run must have stopped. */
   readonly create = (nodeId: string): Storage => {
     this.#open.get(nodeId)?.close();
-    const storage = openSqliteStorage({ directory: join(this.#root, nodeId), nodeId });
+    const storage = openSqliteStorage({ directory: join(this.root, nodeId), nodeId });
     this.#open.set(nodeId, storage);
     return {
       durable: storage.durable,
@@ -48,7 +50,7 @@ export class KeptStorages {
   lose(nodeId: string): void {
     this.#open.get(nodeId)?.close();
     this.#open.delete(nodeId);
-    rmSync(join(this.#root, nodeId), { recursive: true });
+    rmSync(join(this.root, nodeId), { recursive: true });
   }
 
   closeAll(): void {
@@ -57,4 +59,18 @@ export class KeptStorages {
     }
     this.#open.clear();
   }
+}
+
+/** Returns a function that makes storages, which are closed after each test. Call it once. */
+export function keptStorages(): () => KeptStorages {
+  const opened: KeptStorages[] = [];
+  afterEach(() => {
+    for (const storages of opened.splice(0)) storages.closeAll();
+  });
+  const newDirectory = temporaryDirectories(FAST_ROOT);
+  return () => {
+    const storages = new KeptStorages(newDirectory());
+    opened.push(storages);
+    return storages;
+  };
 }

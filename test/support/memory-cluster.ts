@@ -154,6 +154,11 @@ export class MemoryCluster extends VirtualWorld {
     return followers.filter(({ connected, synced }) => connected && synced).length;
   }
 
+  /** The leader and its followers. */
+  get members(): Member[] {
+    return [this.leader, ...this.followers];
+  }
+
   follower(index: number): Member {
     const member = this.followers[index];
     if (member === undefined) {
@@ -162,13 +167,13 @@ export class MemoryCluster extends VirtualWorld {
     return member;
   }
 
-  /** Silently holds all traffic to and from this follower until `resume`. */
-  stall(index: number): void {
-    this.network.stall(this.follower(index).settings.address);
+  /** Silently holds all traffic to and from these followers until `resume`. */
+  stall(...indexes: number[]): void {
+    for (const index of indexes) this.network.stall(this.follower(index).settings.address);
   }
 
-  resume(index: number): void {
-    this.network.resume(this.follower(index).settings.address);
+  resume(...indexes: number[]): void {
+    for (const index of indexes) this.network.resume(this.follower(index).settings.address);
   }
 
   /** Closes the link to this follower. Both ends are notified. */
@@ -182,7 +187,7 @@ export class MemoryCluster extends VirtualWorld {
 
   /** The digest of every running node, the leader's first. */
   digests(): string[] {
-    const running = [this.leader, ...this.followers].filter((member) => member.running);
+    const running = this.members.filter((member) => member.running);
     return running.map(({ service }) => {
       const { keys, digest } = lastOf(service.digest());
       return `${keys} ${digest}`;
@@ -199,4 +204,19 @@ export class MemoryCluster extends VirtualWorld {
       return level && new Set(this.digests()).size === 1;
     }, timeoutMs);
   }
+}
+
+/** Resolves when the leader accepts writes and every follower is synced. */
+export async function startMemoryCluster(options: MemoryClusterOptions): Promise<MemoryCluster> {
+  const group = new MemoryCluster(options);
+  await group.start();
+  return group;
+}
+
+/** Starts a group in which every node has `key` with the value 1. */
+export async function startWithKey(options: MemoryClusterOptions): Promise<MemoryCluster> {
+  const group = await startMemoryCluster(options);
+  await group.outcome(group.write("key", "1"));
+  await group.untilEqual();
+  return group;
 }

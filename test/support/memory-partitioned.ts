@@ -304,6 +304,15 @@ export class MemoryPartitioned extends VirtualWorld {
   }
 }
 
+/** Resolves when every worker is ready. */
+export async function startPartitioned(
+  options: MemoryPartitionedOptions,
+): Promise<MemoryPartitioned> {
+  const cluster = new MemoryPartitioned(options);
+  await cluster.start();
+  return cluster;
+}
+
 async function attempt<T>(ask: () => T | Promise<T>): Promise<Sent<T>> {
   try {
     return { kind: "answer", answer: await ask() };

@@ -1,4 +1,5 @@
 /** A fake node for states that are hard to produce in a real one, to test how commands react. */
+import { onTestFinished } from "bun:test";
 import type { Server } from "bun";
 
 export interface ScriptedNode {
@@ -31,7 +32,7 @@ export function statusOf(fields: Readonly<Record<string, unknown>>): Record<stri
   };
 }
 
-/** Serves on a free port what `answer` returns for a method and path, or 404 for undefined. */
+/** Serves what `answer` returns for a method and path, or 404, until the test ends. */
 export function startScriptedNode(
   answer: (call: string, url: string) => Response | undefined,
 ): ScriptedNode {
@@ -45,6 +46,7 @@ export function startScriptedNode(
       return answer(call, url) ?? Response.json({ error: "not_found" }, { status: 404 });
     },
   });
+  onTestFinished(() => server.stop(true));
   const url = `http://127.0.0.1:${server.port}`;
   return { url, asked, stop: () => server.stop(true) };
 }

@@ -1,5 +1,5 @@
 /** Which of several nodes a command uses. */
-import { afterAll, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import { parseNodes } from "../../../src/cli/client-options.ts";
 import { chooseNode } from "../../../src/cli/nodes/choose-node.ts";
 import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
@@ -16,16 +16,14 @@ function nodeWith(health: object, ready: boolean) {
 }
 
 const NODES = {
-  leader: nodeWith({ role: "leader" }, true),
-  follower: nodeWith({ role: "follower" }, true),
-  isolated: nodeWith({ role: "follower" }, false),
-  loading: nodeWith({ role: "follower", loading: true }, false),
-  controller: nodeWith({ role: "controller" }, true),
-  stranger: nodeWith({ status: "ok" }, true),
+  leader: () => nodeWith({ role: "leader" }, true),
+  follower: () => nodeWith({ role: "follower" }, true),
+  isolated: () => nodeWith({ role: "follower" }, false),
+  loading: () => nodeWith({ role: "follower", loading: true }, false),
+  controller: () => nodeWith({ role: "controller" }, true),
+  stranger: () => nodeWith({ status: "ok" }, true),
 };
 type Name = keyof typeof NODES;
-
-afterAll(() => Promise.all(Object.values(NODES).map((node) => node.stop())));
 
 test.each<[string, Name | undefined, boolean]>([
   ["follower leader", "follower", false],
@@ -36,12 +34,13 @@ test.each<[string, Name | undefined, boolean]>([
   ["stranger loading", "loading", false],
   ["stranger", undefined, false],
 ])("among %s, it chooses %s (a controller will do: %p)", async (list, best, acceptsController) => {
-  const urls = list.split(" ").map((name) => NODES[name as Name].url);
+  const names = list.split(" ") as Name[];
+  const urls = names.map((name) => NODES[name]().url);
   const nodes = urls.map((url) => new NodeClient(url, HOUR_MS));
   const patienceMs = { ready: HOUR_MS, unready: HOUR_MS };
   const chosen = chooseNode(nodes, new Map(), { acceptsController, patienceMs });
   if (best === undefined) await expect(chosen).rejects.toThrow("None of the nodes can be reached");
-  else expect(await chosen).toBe(NODES[best].url);
+  else expect(await chosen).toBe(urls[names.indexOf(best)] as string);
 });
 
 test("an invalid address in a list is identified by its position", () => {
@@ -50,7 +49,7 @@ test("an invalid address in a list is identified by its position", () => {
 });
 
 test("a token is not sent to a plain address that is listed beside an HTTPS one", async () => {
-  const { url } = NODES.leader;
+  const { url } = NODES.leader();
   const transport = new ClientTransport({ nodes: [url, "https://127.0.0.1:1"], token: "t" });
   const sent = transport.send(`${url}/health`, { signal: AbortSignal.timeout(HOUR_MS) });
   await expect(sent).rejects.toThrow("the token is meant for HTTPS");

@@ -1,16 +1,10 @@
 /** How commands discover a group's members from any one node. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { findGroup } from "../../../src/cli/nodes/discovery.ts";
 import { NodeClient } from "../../../src/cli/nodes/node-client.ts";
 import { candidateUrls, requestAtLeader } from "../../../src/cli/nodes/reach.ts";
 import type { Group } from "../../../src/diagnosis/group.ts";
 import { type ScriptedNode, startScriptedNode, statusOf } from "../../support/scripted-node.ts";
-
-const running: ScriptedNode[] = [];
-
-afterEach(async () => {
-  await Promise.all(running.splice(0).map((node) => node.stop()));
-});
 
 /** A scripted node. The `members` of its status are filled in once all nodes have started. */
 function node(fields: Record<string, unknown>): ScriptedNode & { status: Record<string, unknown> } {
@@ -19,7 +13,6 @@ function node(fields: Record<string, unknown>): ScriptedNode & { status: Record<
     call === "GET /status" ? Response.json(status) : undefined,
   );
   status.address ??= started.url;
-  running.push(started);
   return { ...started, status };
 }
 
@@ -106,13 +99,11 @@ describe("a group", () => {
     const endless = startScriptedNode(() =>
       Response.json(statusOf({ members: [`http://127.0.0.1:${next++}`] })),
     );
-    running.push(endless);
     expect((await findGroup(new NodeClient(endless.url, 200))).members.length).toBeLessThan(100);
   });
 
   test("is not read from a server that is not a kvnode", async () => {
     const stranger = startScriptedNode(() => Response.json({ role: "boss" }));
-    running.push(stranger);
     await expect(findGroup(new NodeClient(stranger.url, 1_000))).rejects.toThrow(
       "not a compatible kvnode",
     );
@@ -128,7 +119,6 @@ test("a write goes to the leader on the same host, not to an unrelated node", as
   const follower = startScriptedNode(() =>
     Response.json({ error: "not_leader", leader: named }, { status: 409 }),
   );
-  running.push(leader, follower);
   const write = () =>
     requestAtLeader(
       new NodeClient(follower.url, 1_000),

@@ -1,5 +1,5 @@
 /** Tests the commands for a partitioned cluster against scripted nodes. */
-import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test";
+import { afterEach, beforeEach, describe, expect, onTestFinished, spyOn, test } from "bun:test";
 import type { ControllerStatus } from "../../../src/api/status.ts";
 import { checkCluster } from "../../../src/cli/check/check-cluster.ts";
 import { findPartitioned } from "../../../src/cli/nodes/discovery.ts";
@@ -11,7 +11,6 @@ const NO_REPORTS = { statuses: new Map(), loading: [] };
 type Json = Readonly<Record<string, unknown>>;
 type Routes = Readonly<Record<string, () => Json>>;
 
-const stops: (() => void)[] = [];
 let printed = "";
 let print: { mockRestore: () => void };
 
@@ -23,10 +22,7 @@ beforeEach(() => {
   });
 });
 
-afterEach(() => {
-  print.mockRestore();
-  for (const stop of stops.splice(0)) stop();
-});
+afterEach(() => print.mockRestore());
 
 /** Starts a node with these responses by path and query. Other requests get a 404. */
 function listen(routes: Routes): string {
@@ -41,7 +37,7 @@ function listen(routes: Routes): string {
         : Response.json(answer());
     },
   });
-  stops.push(() => void server.stop(true));
+  onTestFinished(() => server.stop(true));
   return server.url.origin;
 }
 

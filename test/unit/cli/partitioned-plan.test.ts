@@ -39,14 +39,10 @@ describe("the plan of a local partitioned cluster", () => {
     expect(workers[3]?.env).toMatchObject({ ROLE: "worker", CONTROLLER: controller.address });
   });
 
-  test("has no network delay", () => {
-    expect(plan().worker).toMatchObject({ minDelayMs: 0, maxDelayMs: 0 });
-  });
-
-  test("keeps the controller's state on disk and the workers' replicas in memory", () => {
+  test("has the controller on disk, and workers in memory without a network delay", () => {
     const { controller, worker } = plan();
     expect(controller.env.DATA_DIR).toBe("/tmp/none/controller");
-    expect(worker.dataDirectory).toBeUndefined();
+    expect(worker).toMatchObject({ dataDirectory: undefined, minDelayMs: 0, maxDelayMs: 0 });
   });
 
   test("gives each node its own subdirectory", () => {

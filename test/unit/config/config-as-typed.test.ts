@@ -7,8 +7,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readSettings } from "../../../src/config/read-settings.ts";
-import { SettingError } from "../../../src/config/setting.ts";
 import type { SettingName } from "../../../src/config/table.ts";
+import { refusalOf, type Texts } from "./refusal.ts";
 
 const FIVE = "f1:1,f2:1,f3:1,f4:1,f5:1";
 
@@ -18,13 +18,8 @@ function understood(name: SettingName, text: string, env: Record<string, string>
   return described[name] ?? "";
 }
 
-function refusalOf(name: SettingName, text: string, env: Record<string, string> = {}): string {
-  try {
-    return `taken as ${understood(name, text, env)}`;
-  } catch (error) {
-    if (error instanceof SettingError) return error.message;
-    throw error;
-  }
+function refusalFor(name: SettingName, text: string, env: Texts = {}): string {
+  return refusalOf({ FOLLOWERS: FIVE, ...env, [name]: text });
 }
 
 describe("a setting is read as intended", () => {
@@ -54,6 +49,8 @@ describe("a setting is read as intended", () => {
 
   test.each([
     "[::1]:5001,[::1]:5002",
+    "[::1]:5001,[::1]:5002,",
+    "http://[::1]:5001, http://[::1]:5002/",
     "[::1]:5001;[::1]:5002",
     "[::1]:5001 [::1]:5002",
     "[::1]:5001\n[::1]:5002\n",
@@ -102,7 +99,7 @@ describe("a refused setting explains the problem", () => {
     ["FOLLOWERS", '"f1:5000,f2:5000', "it contains a stray quote"],
     ["NODE_ID", "caf\ufffd", "it is not valid UTF-8"],
   ])("%s=%p: %s", (name, text, sentence) => {
-    const refusal = refusalOf(name, text);
+    const refusal = refusalFor(name, text);
     expect(refusal).toContain(sentence);
     expect(refusal).toEndWith(".");
   });
@@ -145,7 +142,7 @@ describe("DATA_DIR as users type it", () => {
     ["none", "leave it unset"],
     ["/caf\ufffd", "it is not valid UTF-8"],
   ])("%p is refused: %s", (text, sentence) => {
-    expect(refusalOf("DATA_DIR", text, env)).toContain(sentence);
+    expect(refusalFor("DATA_DIR", text, env)).toContain(sentence);
   });
 
   test("is taken literally if that exact directory exists, because it may hold data", () => {

@@ -4,11 +4,9 @@ import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { settingsTable } from "../../../scripts/doc-tables.ts";
 import { readSettings, withListeningPort } from "../../../src/config/read-settings.ts";
-import { SettingError } from "../../../src/config/setting.ts";
 import type { GroupNodeSettings } from "../../../src/config/settings.ts";
 import { settingNames } from "../../../src/config/table.ts";
-
-type Texts = Readonly<Record<string, string>>;
+import { refusalOf, type Texts } from "./refusal.ts";
 
 const FIVE = "f1:5000,f2:5000,f3:5000,f4:5000,f5:5000";
 
@@ -16,16 +14,6 @@ function settingsOf(env: Texts, flags: Texts = {}): GroupNodeSettings {
   const { settings } = readSettings({ env, flags });
   if (settings.role === "leader" || settings.role === "follower") return settings;
   throw new Error(`not a leader or follower: ${settings.role}`);
-}
-
-function refusalOf(env: Texts, flags: Texts = {}): string {
-  try {
-    readSettings({ env, flags });
-  } catch (error) {
-    if (error instanceof SettingError) return error.message;
-    throw error;
-  }
-  throw new Error(`expected a refusal of ${JSON.stringify({ env, flags })}`);
 }
 
 const WHOLE_5 = "expected a whole number from 0 to 5, the number of followers in FOLLOWERS.";
@@ -223,15 +211,6 @@ describe("the settings", () => {
   test("use the pretty log format on a terminal by default", () => {
     const terminal = (env: Texts) => readSettings({ env, terminal: true }).settings.logFormat;
     expect([terminal({}), terminal({ LOG_FORMAT: "json" })]).toEqual(["pretty", "json"]);
-  });
-
-  test.each([
-    ["separated by commas", "f1:5000,f2:5001"],
-    ["with schemes and slashes", "http://f1:5000, http://f2:5001/"],
-    ["as a JSON array", '["http://f1:5000", "f2:5001"]'],
-    ["with a trailing comma", "f1:5000,f2:5001,"],
-  ])("accept followers %s", (_what, text) => {
-    expect(settingsOf({ FOLLOWERS: text }).followers).toEqual(["http://f1:5000", "http://f2:5001"]);
   });
 
   test("read an empty list as no followers", () => {

@@ -2,25 +2,13 @@
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import { readSettings, withListeningPort } from "../../../src/config/read-settings.ts";
-import { SettingError } from "../../../src/config/setting.ts";
-
-type Texts = Readonly<Record<string, string>>;
+import { refusalOf, type Texts } from "./refusal.ts";
 
 const WORKER = { ROLE: "worker", CONTROLLER: "http://controller:8000" };
 const CONTROLLER = { ROLE: "controller" };
 
 function settingsOf(env: Texts) {
   return readSettings({ env }).settings;
-}
-
-function refusalOf(env: Texts): string {
-  try {
-    readSettings({ env });
-  } catch (error) {
-    if (error instanceof SettingError) return error.message;
-    throw error;
-  }
-  throw new Error(`expected a refusal of ${JSON.stringify(env)}`);
 }
 
 const QUORUM_3 = "expected a whole number from 1 to 3, the value of REPLICAS";

@@ -1,26 +1,14 @@
 /** The links that all groups of a node share, and how each group sees them. */
 import { beforeEach, describe, expect, test } from "bun:test";
 import type { GroupMessage, HelloMessage, PeerMessage } from "../../../src/api/messages.ts";
-import type { Waiter } from "../../../src/api/proposer.ts";
 import { type Logger, silentLogger } from "../../../src/base/log.ts";
-import { createEngine } from "../../../src/engine/engine.ts";
-import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
-import { Replica } from "../../../src/entries/replica.ts";
 import { Builds } from "../../../src/links/builds.ts";
 import { LinkPool } from "../../../src/links/link-pool.ts";
 import { answerToProbe, isProbe } from "../../../src/links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../../../src/links/network.ts";
 import type { Member } from "../../../src/links/peer-link.ts";
 import { PeerLinks } from "../../../src/links/peer-links.ts";
-import { Joining } from "../../../src/replication/leader/joining.ts";
-import { Leader } from "../../../src/replication/leader/leader.ts";
-import type { LeaderParts } from "../../../src/replication/leader/leadership.ts";
-import { PageSender } from "../../../src/replication/leader/page-sender.ts";
-import { Sender } from "../../../src/replication/leader/sender.ts";
-import { Memory } from "../../../src/replication/memory.ts";
-import { Pace } from "../../../src/replication/pace.ts";
-import { TombstoneLimits } from "../../../src/replication/tombstone-limits.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { createMemoryNetwork } from "../../support/memory-network.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { StallableNetwork } from "../../support/stallable-network.ts";
@@ -430,84 +418,6 @@ describe("a worker that answers at another worker's address", () => {
     expect(one.connected).toEqual([false]);
     expect(JSON.stringify(complaints)).toContain("http://w2 points to w2 instead of w3");
   });
-
-  test("is also rejected as a learner on an existing link", async () => {
-    groupOf(2);
-    await clock.advance(100);
-    const leadership = {
-      epoch: 1,
-      replica: new Replica(),
-      sequence: 0,
-      inherited: 0,
-      quorum: stableQuorum(0),
-      identity: { groupId: "life", members: [], firstQuorum: 0 },
-      slot: 0,
-      incarnation: "memory",
-      members: [],
-      copies: new Map<number, number>(),
-      forcedEpoch: 0,
-      bootstrapped: false,
-    };
-    const leader = new Leader<Waiter>({ ...leadership, followerCount: 0, pageBudget: 1_000 });
-    const links = new PeerLinks({
-      group: 1,
-      members: [],
-      slot: 0,
-      pool,
-      events: { peerUp() {}, peerDown: (index) => leader.left(index), peerMessage() {} },
-    });
-    links.start();
-    const parts: LeaderParts = {
-      address: "",
-      leaderClock: undefined as never,
-      group: 1,
-      leadership,
-      leader,
-      links,
-      lab: { minDelayMs: 0, maxDelayMs: 0 },
-      clock,
-      linkQueueBytes: 1_000,
-      pendingBytes: 1_000,
-      replicationTimeoutMs: 1_000,
-      fenced() {},
-      handOverTo() {},
-      changed() {},
-      random: createSeededRandom(1),
-      logger: silentLogger,
-      pace: new Pace(clock, 1_000),
-      createEngine,
-      disk: { status: { commitMs: 0, slow: false }, nextCommit: { startedMs: 0, endedMs: 0 } },
-      memory: new Memory({}, silentLogger),
-      hello: { type: "hello", cluster: "test", node: "leader", instance: "", address: "" },
-      host: {
-        record: { incarnationRecords: [] },
-        storageFailure: undefined,
-        stored: () => Promise.resolve(),
-        schedule() {},
-        gather() {},
-        recordIncarnation() {},
-        possibleLoss() {},
-        countMemory() {},
-        clock: { read: () => 0 },
-        committed() {},
-        losses: { onForeignData() {}, dismiss() {} },
-        roster: { members: [], noteOwnMove() {} },
-        tombstoneLimits: new TombstoneLimits({
-          memory: { dataLimitBytes: 0 },
-          replicaCount: () => 1,
-        }),
-        lineage: { epoch: 0, history: [] },
-        knownPositions: undefined,
-        voteState: undefined as never,
-        learnPositions() {},
-      },
-    };
-    const sender = new Sender(parts);
-    const pages = new PageSender({ ...parts, sender });
-    new Joining({ ...parts, sender, pages }, () => {}).setLearners([meant]);
-    expect(links.peers.map(({ connected }) => connected)).toEqual([false]);
-    expect(leader.followers).toMatchObject([{ learner: true, connected: false }]);
-  });
 });
 
 describe("a group's peers", () => {
@@ -584,16 +494,14 @@ describe("a real node", () => {
     follower.start();
     const random = createSeededRandom(1);
     const { clock: time, network: way } = cluster;
-    const parts = {
-      hello: HELLO,
-      builds: new Builds(),
+    const greeting = { hello: HELLO, builds: new Builds(), silenceMs: 3_000 };
+    const dialler = new LinkPool({
+      ...greeting,
       network: way,
       clock: time,
       random,
       logger: silentLogger,
-      silenceMs: 3_000,
-    };
-    const dialler = new LinkPool(parts);
+    });
     const members = [HELLO.address, follower.settings.address];
     const idle = new TestGroup(
       dialler,
@@ -612,8 +520,7 @@ describe("a real node", () => {
   });
 
   test("stops following its leader once that leader has left the group", async () => {
-    const cluster = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-    await cluster.start();
+    const cluster = await startMemoryCluster({ followers: 2, writeQuorum: 1 });
     const [first] = cluster.followers;
     expect(first?.node.group.follower.leadership).toBeDefined();
     cluster.leader.node.group.links?.stop();

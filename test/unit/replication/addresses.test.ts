@@ -2,38 +2,29 @@
  * Addresses that point to the wrong node. A member is identified by who answers, not by its
  * address.
  */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { type LogFields, silentLogger } from "../../../src/base/log.ts";
 import { inPlace, ownSlot } from "../../../src/replication/members.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { keptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
+import { recordedLog } from "../../support/recorded-log.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
-const opened: KeptStorages[] = [];
+const newStorages = keptStorages();
 
-afterEach(() => {
-  for (const storages of opened.splice(0)) storages.closeAll();
-});
-
-/** Starts a group with disks. `rejected` collects the reasons why its leader rejected followers. */
+/** Starts a group with disks. `rejected` returns the reasons why its leader rejected followers. */
 async function withDisks(followers: number, writeQuorum: number) {
-  const root = newDirectory();
-  const storages = new KeptStorages(root);
-  opened.push(storages);
-  const rejected: string[] = [];
-  const error = (event: string, fields?: LogFields) => {
-    if (event === "follower.rejected") rejected.push(String(fields?.reason));
+  const storages = newStorages();
+  const { logger, reasons } = recordedLog();
+  const options = { followers, writeQuorum, logger, replicationTimeoutMs: 20_000 };
+  const group = await startMemoryCluster({ ...options, createStorage: storages.create });
+  return {
+    group,
+    storages,
+    root: storages.root,
+    rejected: () => reasons("error", "follower.rejected"),
   };
-  const logger = { ...silentLogger, error };
-  const createStorage = storages.create;
-  const options = { followers, writeQuorum, createStorage, logger, replicationTimeoutMs: 20_000 };
-  const group = new MemoryCluster(options);
-  await group.start();
-  return { group, storages, root, rejected };
 }
 
 describe("a follower reached at another member's address (N=4, W=2)", () => {
@@ -106,7 +97,7 @@ test("a follower with a copy of another's data directory counts once and is repo
   await group.clock.advance(10_000);
   const error = await kvErrorOf(() => group.write("key", "1"));
   expect(error.details).toMatchObject({ connected: 1, required: 2 });
-  expect(rejected.join()).toContain("stop the copy and start it with an empty DATA_DIR");
+  expect(rejected().join()).toContain("stop the copy and start it with an empty DATA_DIR");
 });
 
 describe("a member's slot", () => {

@@ -1,16 +1,18 @@
 /** Groups whose leader and members are assigned by a controller, one generation after another. */
 import { describe, expect, test } from "bun:test";
+import type { AssignedReplica } from "../../../src/api/assignment.ts";
 import { AppointedWorkers, copies } from "../../support/assigned-workers.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { keptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
+const newStorages = keptStorages();
 const ABC = copies("abc");
 
-async function bootstrapped(options: { writeQuorum?: number } = {}): Promise<AppointedWorkers> {
-  const workers = new AppointedWorkers({ replicas: 3, writeQuorum: options.writeQuorum ?? 2 });
+type Options = Partial<ConstructorParameters<typeof AppointedWorkers>[0]>;
+
+async function bootstrapped(options: Options = {}): Promise<AppointedWorkers> {
+  const workers = new AppointedWorkers({ replicas: 3, writeQuorum: 2, ...options });
   workers.start(..."abcd");
   workers.assign({ generation: 1, primary: "a", members: ABC });
   await workers.untilOpen("a");
@@ -70,12 +72,7 @@ describe("a partition's group", () => {
   });
 
   test("has a leader as soon as one more member with data is back", async () => {
-    const storages = new KeptStorages(newDirectory());
-    const { create: createStorage } = storages;
-    const workers = new AppointedWorkers({ replicas: 3, writeQuorum: 2, createStorage });
-    workers.start(..."abc");
-    workers.assign({ generation: 1, primary: "a", members: ABC });
-    await workers.untilOpen("a");
+    const workers = await bootstrapped({ createStorage: newStorages().create });
     await write(workers, "a", "k");
     workers.stop("a");
     workers.stop("b");
@@ -88,15 +85,7 @@ describe("a partition's group", () => {
   });
 
   test("is led again by a primary that restarted with its data, without other votes", async () => {
-    const storages = new KeptStorages(newDirectory());
-    const workers = new AppointedWorkers({
-      replicas: 3,
-      writeQuorum: 2,
-      createStorage: storages.create,
-    });
-    workers.start(..."abc");
-    workers.assign({ generation: 1, primary: "a", members: ABC });
-    await workers.untilOpen("a");
+    const workers = await bootstrapped({ createStorage: newStorages().create });
     await write(workers, "a", "k");
     workers.stop("a");
     workers.start("a");
@@ -143,12 +132,9 @@ describe("a new primary", () => {
 
 describe("a partition with data, on workers with disks", () => {
   test("is not bootstrapped again while a member that may have the data is down", async () => {
-    const storages = new KeptStorages(newDirectory());
-    const workers = new AppointedWorkers({
-      replicas: 3,
-      writeQuorum: 2,
-      createStorage: storages.create,
-    });
+    const storages = newStorages();
+    const createStorage = storages.create;
+    const workers = new AppointedWorkers({ replicas: 3, writeQuorum: 2, createStorage });
     workers.start(..."ab");
     workers.assign({ generation: 1, primary: "a", members: ABC, begun: false });
     await workers.untilOpen("a");
@@ -247,6 +233,18 @@ describe("a replica that moves", () => {
     await write(workers, "a", "l");
     expect(workers.valueAt("d", "l")).toBe('"l"');
     expect(() => workers.group("c")).toThrow();
+  });
+
+  test("is rejected if an existing link shows another worker at its address", async () => {
+    const workers = await bootstrapped();
+    const learn = (learners: readonly AssignedReplica[]) =>
+      workers.assign({ generation: 1, primary: "a", members: ABC, learners }, ["a"]);
+    learn(copies("d"));
+    await workers.clock.advance(100);
+    learn(copies("e").map((replica) => ({ ...replica, address: "http://d" })));
+    const { followers } = workers.group("a").report().leads!;
+    expect(followers.find(({ worker }) => worker === "e")).toMatchObject({ connected: false });
+    await write(workers, "a", "k");
   });
 
   test("is discarded and starts empty when its replica number changes", async () => {

@@ -1,20 +1,17 @@
 /** Checks the guarantee that all nodes have the same keys, values and versions once writes stop. */
 import { describe, expect, test } from "bun:test";
 import { randomBelow } from "../../../src/base/random.ts";
-import { MemoryCluster, type MemoryClusterOptions } from "../../support/memory-cluster.ts";
+import {
+  type MemoryCluster,
+  type MemoryClusterOptions,
+  startMemoryCluster,
+} from "../../support/memory-cluster.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { deleteAt, type RemoveAnswer, type WriteAnswer } from "../../support/writes.ts";
 
-async function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<MemoryCluster> {
-  const started = new MemoryCluster({
-    followers: 5,
-    writeQuorum: 3,
-    minDelayMs: 0.1,
-    maxDelayMs: 1,
-    ...options,
-  });
-  await started.start();
-  return started;
+function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<MemoryCluster> {
+  const delays = { minDelayMs: 0.1, maxDelayMs: 1 };
+  return startMemoryCluster({ followers: 5, writeQuorum: 3, ...delays, ...options });
 }
 
 const QUORUMS = [0, 1, 2, 3, 4, 5];

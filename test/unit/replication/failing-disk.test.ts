@@ -2,26 +2,16 @@
  * A disk that rejects all writes, as clients and operators see it: what is refused, and how it
  * recovers.
  */
-import { afterEach, describe, expect, test } from "bun:test";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { describe, expect, test } from "bun:test";
+import { keptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { type Member, startWithKey } from "../../support/memory-cluster.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
-const opened: KeptStorages[] = [];
-
-afterEach(() => {
-  for (const storages of opened.splice(0)) storages.closeAll();
-});
+const newStorages = keptStorages();
 
 async function withDisks(writeQuorum: number) {
-  const storages = new KeptStorages(newDirectory());
-  opened.push(storages);
-  const group = new MemoryCluster({ followers: 2, writeQuorum, createStorage: storages.create });
-  await group.start();
-  await group.outcome(group.write("key", "1"));
-  await group.untilEqual();
+  const storages = newStorages();
+  const group = await startWithKey({ followers: 2, writeQuorum, createStorage: storages.create });
   return { group, storages };
 }
 

@@ -1,18 +1,15 @@
 /** When the feature level of a group rises, how it spreads, and whom it rejects. */
 
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import { FEATURE_LEVEL_MAX } from "../../../src/api/protocol.ts";
 import { type Logger, silentLogger } from "../../../src/base/log.ts";
 import type { Link } from "../../../src/links/network.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
-import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { type KeptStorages, keptStorages } from "../../support/kept-storages.ts";
+import { type Member, MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
+import { startPartitioned } from "../../support/memory-partitioned.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
-let disks: KeptStorages | undefined;
-afterEach(() => disks?.closeAll());
+const newStorages = keptStorages();
 
 /** A group of three on disk, in which nodes can pass for release 0.2. */
 class Mixed extends MemoryCluster {
@@ -21,14 +18,16 @@ class Mixed extends MemoryCluster {
   /** The addresses at which messages with the level are lost. */
   readonly deaf = new Set<string>();
   readonly lines: string[];
+  readonly disks: KeptStorages;
 
   constructor() {
     const lines: string[] = [];
     const log: Logger["info"] = (event, fields) => lines.push(`${event} ${fields?.reason ?? ""}`);
-    disks = new KeptStorages(newDirectory());
+    const disks = newStorages();
     const logger = { ...silentLogger, info: log, warn: log, error: log };
     super({ followers: 2, writeQuorum: 1, createStorage: disks.create, logger });
     this.lines = lines;
+    this.disks = disks;
     const connect = this.network.connect.bind(this.network);
     this.network.connect = (to, events) => {
       let isOld = this.old.has(to);
@@ -53,9 +52,7 @@ class Mixed extends MemoryCluster {
   }
 
   get marked(): boolean[] {
-    return [this.leader, ...this.followers].map(
-      ({ service }) => service.status().upgraded === true,
-    );
+    return this.members.map(({ service }) => service.status().upgraded === true);
   }
 
   restart(member: Member, release: "old" | "new"): void {
@@ -83,8 +80,7 @@ test("a new group gets the level without using a sequence number, and logs it on
 });
 
 test("a group of one gets it at once", async () => {
-  const group = new MemoryCluster({ followers: 0, writeQuorum: 0 });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 0, writeQuorum: 0 });
   expect(group.leader.node.featureLevel >= 1).toBe(true);
 });
 
@@ -143,7 +139,7 @@ test("afterward an old follower is rejected, and gets it back when it is upgrade
   await group.start();
   const follower = group.follower(0);
   follower.stop();
-  disks?.lose(follower.settings.nodeId);
+  group.disks.lose(follower.settings.nodeId);
   group.restart(follower, "old");
   await group.clock.advance(20_000);
   expect(follower.node.group.blank).toBe(true);
@@ -159,7 +155,7 @@ test("afterward an old leader or candidate gets no vote, and is told why", async
   const group = new Mixed();
   await group.start();
   group.leader.stop();
-  disks?.lose("leader");
+  group.disks.lose("leader");
   group.restart(group.leader, "old");
   await group.clock.advance(20_000);
   expect(group.leader.node.group.role).toBe("candidate");
@@ -168,9 +164,7 @@ test("afterward an old leader or candidate gets no vote, and is told why", async
 });
 
 test("workers get it from their controller, and keep it without one", async () => {
-  disks = new KeptStorages(newDirectory());
-  const cluster = new MemoryPartitioned({ workers: 3, createStorage: disks.create });
-  await cluster.start();
+  const cluster = await startPartitioned({ workers: 3, createStorage: newStorages().create });
   await cluster.untilHolds(() =>
     cluster.workers.every(({ worker }) => worker.node.featureLevel >= 1),
   );
@@ -236,7 +230,7 @@ describe("a level that only the next release supports", () => {
     await upgradeAll();
     const [, follower] = members;
     expect(() => restart(follower, NOW)).toThrow(`has feature level ${NEXT}`);
-    disks?.lose(follower.settings.nodeId);
+    group.disks.lose(follower.settings.nodeId);
     restart(follower, NOW);
     await group.clock.advance(10_000);
     expect([follower.node.group.blank, follower.node.featureLevel]).toEqual([true, 0]);
@@ -265,9 +259,7 @@ describe("a level that only the next release supports", () => {
   });
 
   test.each(["controller", "w3"])("waits in a partitioned cluster for %s", async (last) => {
-    disks = new KeptStorages(newDirectory());
-    const cluster = new MemoryPartitioned({ workers: 3, createStorage: disks.create });
-    await cluster.start();
+    const cluster = await startPartitioned({ workers: 3, createStorage: newStorages().create });
     const levels = () => cluster.workers.map(({ worker }) => worker.node.featureLevel);
     const upgrade = async (id: string) => {
       const place = cluster.workers.find((each) => each.id === id);

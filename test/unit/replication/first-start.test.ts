@@ -47,8 +47,7 @@ function createThree({ durable = true, failoverMs = 0 } = {}) {
 async function untilFounded({ group, members }: ReturnType<typeof createThree>): Promise<void> {
   for (const member of members.toReversed()) member.start();
   await group.untilHolds(() => group.leader.node.group.leader !== undefined);
-  group.stall(0);
-  group.stall(1);
+  group.stall(0, 1);
 }
 
 describe("an interrupted first start", () => {

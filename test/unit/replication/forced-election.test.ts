@@ -3,37 +3,39 @@
  * learn of it.
  */
 import { describe, expect, test } from "bun:test";
-import type { WatchEvent } from "../../../src/api/watch.ts";
+import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { lastOf } from "../../support/last-of.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { type MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { putAt } from "../../support/writes.ts";
+
+/** A group that has continued without its third follower. */
+async function withThirdCutOff(): Promise<MemoryCluster> {
+  const group = await startMemoryCluster({ followers: 3, writeQuorum: 2 });
+  await group.outcome(group.write("everywhere", "1"));
+  await group.untilEqual();
+  group.stall(2);
+  for (const key of ["lost", "everywhere", "more"]) {
+    await group.outcome(group.write(key, "2"));
+  }
+  await group.clock.advance(5_000);
+  return group;
+}
 
 describe("a forced election (N=4, W=2)", () => {
   test("removes the lost writes from nodes that held them, even one election later", async () => {
-    const group = new MemoryCluster({ followers: 3, writeQuorum: 2 });
-    await group.start();
-    await group.outcome(group.write("everywhere", "1"));
-    await group.untilEqual();
-    // The third node is cut off, and the group continues without it.
-    group.stall(2);
-    for (const key of ["lost", "everywhere", "more"]) {
-      await group.outcome(group.write(key, "2"));
-    }
-    await group.clock.advance(5_000);
+    const group = await withThirdCutOff();
     const [first, second, third] = [group.follower(0), group.follower(1), group.follower(2)];
     group.leader.stop();
-    group.stall(0);
-    group.stall(1);
+    group.stall(0, 1);
     group.resume(2);
     const refused = await group.outcome(kvErrorOf(() => third.service.promote({ force: false })));
     expect(refused).toMatchObject({ code: "unsafe", details: { needed: 1 } });
     await group.outcome(third.service.promote({ force: true }));
     expect(third.service.status().possibleLoss[0]).toContain("too few votes");
 
-    group.resume(0);
-    group.resume(1);
+    group.resume(0, 1);
     await group.untilHolds(() => third.service.readiness().ready, 30_000);
     await group.outcome(putAt(third.service, "new", "3"));
     await group.untilHolds(() => first.service.status().synced && second.service.status().synced);
@@ -49,35 +51,18 @@ describe("a forced election (N=4, W=2)", () => {
   });
 
   test("makes watchers discard the lost writes", async () => {
-    const group = new MemoryCluster({ followers: 3, writeQuorum: 2 });
-    await group.start();
-    await group.outcome(group.write("everywhere", "1"));
-    await group.untilEqual();
-    group.stall(2);
-    for (const key of ["lost", "everywhere", "more"]) {
-      await group.outcome(group.write(key, "2"));
-    }
-    await group.clock.advance(5_000);
+    const group = await withThirdCutOff();
     const [first, third] = [group.follower(0), group.follower(2)];
-    const received: WatchEvent[] = [];
     const watching = first.service.watch({ prefix: "", after: undefined });
-    const follow = async () => {
-      for (;;) {
-        const events = await watching.next();
-        if (events.length === 0) return;
-        received.push(...events);
-      }
-    };
-    const followed = follow();
+    const followed = followWatch(watching);
+    const received = followed.events;
     await group.untilHolds(() => heldAfter(received).get("more") === "2");
 
     group.leader.stop();
-    group.stall(0);
-    group.stall(1);
+    group.stall(0, 1);
     group.resume(2);
     await group.outcome(third.service.promote({ force: true }));
-    group.resume(0);
-    group.resume(1);
+    group.resume(0, 1);
     await group.untilHolds(() => third.service.readiness().ready, 30_000);
     await group.outcome(putAt(third.service, "new", "3"));
     await group.untilHolds(() => heldAfter(received).has("new"));
@@ -88,6 +73,6 @@ describe("a forced election (N=4, W=2)", () => {
       ]),
     );
     watching.close();
-    await followed;
+    await group.untilHolds(() => followed.ended);
   });
 });

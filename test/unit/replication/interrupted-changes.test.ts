@@ -1,9 +1,8 @@
 /** A change of members meets a failure, a move or another change. */
-import { afterEach, describe, expect, test } from "bun:test";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { describe, expect, test } from "bun:test";
+import { keptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import type { Member } from "../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 import { putAt } from "../../support/writes.ts";
 import { Changing } from "./changing-cluster.ts";
@@ -117,12 +116,10 @@ describe("a node is not added again", () => {
 });
 
 describe("the leader of a group that has never changed", () => {
-  const newDirectory = temporaryDirectories(FAST_ROOT);
-  let storages: KeptStorages;
-  afterEach(() => storages.closeAll());
+  const newStorages = keptStorages();
 
   test("is readmitted at the address that it has moved to", async () => {
-    storages = new KeptStorages(newDirectory());
+    const storages = newStorages();
     const group = await Changing.start(3, {}, { createStorage: storages.create });
     const moved = { address: "http://moved" };
     await group.outcome(group.write("a", "1"));

@@ -1,14 +1,8 @@
 /** A follower's lag, as reported in its leader's status. */
 import { expect, test } from "bun:test";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { startWithKey } from "../../support/memory-cluster.ts";
 
-async function cluster(writeQuorum: number): Promise<MemoryCluster> {
-  const group = new MemoryCluster({ followers: 3, writeQuorum });
-  await group.start();
-  await group.outcome(group.write("key", "1"));
-  await group.untilEqual();
-  return group;
-}
+const cluster = (writeQuorum: number) => startWithKey({ followers: 3, writeQuorum });
 
 test("is measured from a quorum change, however old the last write is", async () => {
   const group = await cluster(1);

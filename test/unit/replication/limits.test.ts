@@ -4,7 +4,7 @@
  */
 import { expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 
 const PENDING_BYTES = 10_000;
 const VALUE = JSON.stringify("x".repeat(1_000));
@@ -36,8 +36,7 @@ test("a write is refused as overloaded while too much is in flight to the follow
   for (const member of group.followers) member.start();
   group.leader.start({ linkQueueBytes: PENDING_BYTES });
   await group.untilHolds(() => group.synced === 2);
-  group.stall(0);
-  group.stall(1);
+  group.stall(0, 1);
   const waiting: Promise<unknown>[] = [];
   for (let count = 0; count < 12; count++) waiting.push(group.write(`key${count}`, VALUE));
   await group.untilHolds(() => group.leader.service.readiness().ready === false);
@@ -46,8 +45,7 @@ test("a write is refused as overloaded while too much is in flight to the follow
   expect(error).toMatchObject({ code: "overloaded", outcome: "refused", status: 503 });
   expect(error.message).toContain("LINK_QUEUE_BYTES");
   expect(group.leader.service.readLocal("key")).toBeUndefined();
-  group.resume(0);
-  group.resume(1);
+  group.resume(0, 1);
   await group.outcome(Promise.all(waiting));
   await group.untilHolds(() => group.leader.service.readiness().ready);
   await group.outcome(group.write("key", "1"));
@@ -80,8 +78,11 @@ test.each([
 
 /** Starts a group of three whose first follower is connected and synced, but lagging. */
 async function withOneBehind(writeQuorum: number): Promise<MemoryCluster> {
-  const group = new MemoryCluster({ followers: 3, writeQuorum, linkQueueBytes: PENDING_BYTES });
-  await group.start();
+  const group = await startMemoryCluster({
+    followers: 3,
+    writeQuorum,
+    linkQueueBytes: PENDING_BYTES,
+  });
   group.stall(0);
   for (let count = 0; count < 12; count++) {
     await group.outcome(group.write(`key${count}`, VALUE));

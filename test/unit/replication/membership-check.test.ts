@@ -2,11 +2,10 @@
 import { expect, test } from "bun:test";
 import type { Network } from "../../../src/links/network.ts";
 import { MembershipCheck } from "../../../src/replication/membership-check.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
 
 test("a member whose machine was off is dialed again", async () => {
-  const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });
   group.leader.stop();
   const { clock, logger } = group;
   await clock.advance(1_000);

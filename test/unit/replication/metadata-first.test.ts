@@ -1,13 +1,11 @@
 /** A transaction's writes depend on the group's metadata, so they never survive without it. */
 import { expect, test } from "bun:test";
 import { METADATA_KEY } from "../../../src/entries/group-metadata.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
 
 test("a transaction carries the metadata while the previous one is uncommitted", async () => {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-  await group.start();
-  group.stall(0);
-  group.stall(1);
+  const group = await startMemoryCluster({ followers: 2, writeQuorum: 1 });
+  group.stall(0, 1);
   const { service } = group.leader;
   const put = (key: string) =>
     service.execute({ conditions: [], operations: [{ do: "add", key, by: 1 }] });
@@ -23,8 +21,7 @@ test("a transaction carries the metadata while the previous one is uncommitted",
 });
 
 test("with metadata, a member unknown to the next leader blocks no transaction", async () => {
-  const group = new MemoryCluster({ followers: 4, writeQuorum: 2 });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 4, writeQuorum: 2 });
   const add = { conditions: [], operations: [{ do: "add", key: "n", by: 1 }] } as const;
   await group.outcome(group.leader.service.execute(add));
   group.follower(3).stop();

@@ -1,7 +1,7 @@
 /** Common mistakes in setting up a group, and entries that were inserted manually. */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 
 describe("a follower that is listed under two names", () => {
   test("counts once: a quorum of two needs two nodes", async () => {
@@ -51,8 +51,7 @@ describe("a manually inserted entry", () => {
 
 describe("an unknown node that sends a generation to a group without a controller", () => {
   test("does not disturb the leader", async () => {
-    const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
-    await group.start();
+    const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });
     const hello = { cluster: "test", node: "x", instance: "x", address: "http://x" };
     const link = group.network.connect(group.leader.settings.address, {
       opened: () => {

@@ -1,36 +1,21 @@
 /** Nodes that restart at an address that their group does not know. */
-import { afterEach, describe, expect, test } from "bun:test";
-import { type LogFields, silentLogger } from "../../../src/base/log.ts";
+import { describe, expect, test } from "bun:test";
 import { settingsThatDiffer } from "../../../src/replication/members.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
-import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { keptStorages } from "../../support/kept-storages.ts";
+import { type Member, startWithKey } from "../../support/memory-cluster.ts";
+import { recordedLog } from "../../support/recorded-log.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
-const opened: KeptStorages[] = [];
-
-afterEach(() => {
-  for (const storages of opened.splice(0)) storages.closeAll();
-});
+const newStorages = keptStorages();
 
 /**
- * Starts a group with disks and one key. `missing` collects the followers' reports of a missing
+ * Starts a group with disks and one key. `missing` returns the followers' reports of a missing
  * leader.
  */
 async function started() {
-  const storages = new KeptStorages(newDirectory());
-  opened.push(storages);
-  const missing: string[] = [];
-  const warn = (event: string, fields?: LogFields) => {
-    if (event === "leader.missing") missing.push(String(fields?.reason));
-  };
-  const logger = { ...silentLogger, warn };
-  const createStorage = storages.create;
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 1, createStorage, logger });
-  await group.start();
-  await group.outcome(group.write("key", "1"));
-  await group.untilEqual();
-  return { group, missing };
+  const { logger, reasons } = recordedLog();
+  const createStorage = newStorages().create;
+  const group = await startWithKey({ followers: 2, writeQuorum: 1, createStorage, logger });
+  return { group, missing: () => reasons("warn", "leader.missing") };
 }
 
 function stopAll(members: readonly Member[]): void {
@@ -44,24 +29,24 @@ describe("a follower that no leader reaches", () => {
     moved.stop();
     moved.start({ address: "http://elsewhere" });
     await group.clock.advance(5_000);
-    expect(missing).toHaveLength(1);
-    expect(missing[0]).toContain("expects it at http://follower1");
-    expect(missing[0]).toContain("ADDRESS is http://elsewhere");
+    expect(missing()).toHaveLength(1);
+    expect(missing()[0]).toContain("expects it at http://follower1");
+    expect(missing()[0]).toContain("ADDRESS is http://elsewhere");
     const { service } = moved;
     expect(service.readLocal("key")?.value).toBe("1");
-    expect(service.warning).toBe(missing[0]);
+    expect(service.warning).toBe(missing()[0]);
     const { reason } = service.readiness() as { reason?: string };
     expect(reason).toContain("MEMBERS=http://leader,http://elsewhere,http://follower2.");
-    expect(missing[0]).toEndWith(reason ?? "nothing");
+    expect(missing()[0]).toEndWith(reason ?? "nothing");
   });
 
   test("reports that its leader is down, and clears that when the leader returns", async () => {
     const { group, missing } = await started();
     group.leader.stop();
     await group.clock.advance(5_000);
-    expect(missing).toHaveLength(group.followers.length);
-    expect(missing[0]).not.toContain("ADDRESS");
-    expect(group.follower(0).service.warning).toBe(missing[0]);
+    expect(missing()).toHaveLength(group.followers.length);
+    expect(missing()[0]).not.toContain("ADDRESS");
+    expect(group.follower(0).service.warning).toBe(missing()[0]);
     group.leader.start();
     await group.untilHolds(() => group.follower(0).service.warning === undefined);
   });
@@ -71,7 +56,7 @@ describe("a follower that no leader reaches", () => {
     for (const index of [0, 1]) group.cut(index);
     group.leader.stop();
     await group.clock.advance(5_000);
-    expect(missing).toEqual([]);
+    expect(missing()).toEqual([]);
     expect(group.follower(0).service.warning).toContain("may be stale");
   });
 });
@@ -89,7 +74,7 @@ describe("a node's advice after members have moved", () => {
     moved.start({ address: "http://elsewhere" });
     await group.clock.advance(5_000);
     await group.outcome(group.write("key", "2"));
-    const members = advised(missing[0]);
+    const members = advised(missing()[0]);
     for (const member of [group.leader, ...group.followers]) {
       const address = member === moved ? "http://elsewhere" : member.settings.address;
       member.stop();

@@ -4,15 +4,9 @@ import { describe, expect, test } from "bun:test";
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import { OLD_PROTOCOL, type Protocol } from "../../../src/api/protocol.ts";
 import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
-import { silentLogger } from "../../../src/base/log.ts";
-import { createEngine } from "../../../src/engine/engine.ts";
 import type { Link } from "../../../src/links/network.ts";
-import { Node } from "../../../src/replication/node.ts";
 import { createGroupService } from "../../../src/routing/group/service.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
-import { createMemoryNetwork } from "../../support/memory-network.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** Records only the order of the calls. */
 class RecordingStorage implements Storage {
@@ -62,29 +56,10 @@ const MEMBERS = ["http://leader", "http://follower"];
 
 /** Opens a real follower, with links on which the test plays the leader. */
 function openFollower() {
-  const clock = new VirtualClock();
   const storage = new RecordingStorage();
-  const node = new Node({
-    createEngine,
-    settings: {
-      nodeId: "follower",
-      address: "http://follower",
-      cluster: "test",
-      role: "follower",
-      followers: [],
-      writeQuorum: 1,
-      minDelayMs: 0,
-      maxDelayMs: 0,
-      replicationTimeoutMs: 1_000,
-      linkQueueBytes: 1_000_000,
-      pendingBytes: 1_000_000,
-    },
-    clock,
-    random: createSeededRandom(1),
-    network: createMemoryNetwork(clock),
-    storage,
-    logger: silentLogger,
-  });
+  const group = new MemoryCluster({ followers: 1, writeQuorum: 1, createStorage: () => storage });
+  const { clock } = group;
+  const node = group.follower(0).create({ nodeId: "follower", address: "http://follower" });
   const open = (link: Link, ...messages: PeerMessage[]) => {
     const events = node.accept(link);
     const hello = { type: "hello", cluster: "test", node: "leader", instance: "one" } as const;

@@ -1,7 +1,7 @@
 /** A first installation is no data loss, and a real loss is not mistaken for one. */
 import { describe, expect, test } from "bun:test";
 import { PossibleLosses } from "../../../src/replication/possible-losses.ts";
-import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
+import { type Member, MemoryCluster, startWithKey } from "../../support/memory-cluster.ts";
 
 function lossesAt({ service }: Member) {
   return { all: service.status().possibleLoss.length, pending: service.counters().pendingLosses };
@@ -41,10 +41,7 @@ describe("the warning about members absent at bootstrap", () => {
   });
 
   test("stays when one holds an earlier group's data, even after it is emptied", async () => {
-    const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-    await group.start();
-    await group.outcome(group.write("key", "1"));
-    await group.untilEqual();
+    const group = await startWithKey({ followers: 2, writeQuorum: 1 });
     group.stall(1);
     group.leader.stop();
     group.follower(0).stop();

@@ -4,14 +4,15 @@
  */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import {
+  MemoryCluster,
+  type MemoryClusterOptions,
+  startMemoryCluster,
+} from "../../support/memory-cluster.ts";
 import { deleteAt } from "../../support/writes.ts";
 
-async function cluster(options: Partial<ConstructorParameters<typeof MemoryCluster>[0]> = {}) {
-  const started = new MemoryCluster({ followers: 3, writeQuorum: 1, ...options });
-  await started.start();
-  return started;
-}
+const cluster = (options: Partial<MemoryClusterOptions> = {}) =>
+  startMemoryCluster({ followers: 3, writeQuorum: 1, ...options });
 
 async function writeMany(group: MemoryCluster, count: number, value = "1"): Promise<void> {
   const writes = Array.from({ length: count }, (_, index) => group.write(`key${index}`, value));

@@ -2,41 +2,27 @@
  * Nodes that restart from disk: which data they have, which node leads, and which settings still
  * apply.
  */
-import { afterEach, describe, expect, test } from "bun:test";
-import { type LogFields, silentLogger } from "../../../src/base/log.ts";
+import { describe, expect, test } from "bun:test";
 import type { NodeSettings } from "../../../src/replication/options.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
+import { keptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { type MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
+import { recordedLog } from "../../support/recorded-log.ts";
 import { deleteAt } from "../../support/writes.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
-const opened: KeptStorages[] = [];
+const newStorages = keptStorages();
 
-afterEach(() => {
-  for (const storages of opened.splice(0)) storages.closeAll();
-});
-
-/** Starts a group with disks. `differ` collects its nodes' warnings about their settings. */
+/** Starts a group with disks. `differ` returns its nodes' warnings about their settings. */
 async function withDisks(followers: number, writeQuorum: number) {
-  const storages = new KeptStorages(newDirectory());
-  opened.push(storages);
-  const differ: string[] = [];
-  const warn = (event: string, fields?: LogFields) => {
-    if (event === "settings.differ") differ.push(String(fields?.reason));
-  };
-  const logger = { ...silentLogger, warn };
+  const storages = newStorages();
+  const { logger, reasons } = recordedLog();
   const createStorage = storages.create;
-  const group = new MemoryCluster({ followers, writeQuorum, createStorage, logger });
-  await group.start();
-  return { group, storages, differ };
+  const group = await startMemoryCluster({ followers, writeQuorum, createStorage, logger });
+  return { group, storages, differ: () => reasons("warn", "settings.differ") };
 }
 
-const membersOf = (group: MemoryCluster) => [group.leader, ...group.followers];
-
 function stopAll(group: MemoryCluster): void {
-  for (const member of membersOf(group)) member.stop();
+  for (const member of group.members) member.stop();
 }
 
 describe("a group whose nodes have disks", () => {
@@ -47,7 +33,7 @@ describe("a group whose nodes have disks", () => {
     }
     await group.outcome(deleteAt(group.leader.service, "key0"));
     stopAll(group);
-    for (const member of membersOf(group)) member.start();
+    for (const member of group.members) member.start();
     await group.untilHolds(() => group.leader.service.readiness().ready);
     await group.untilEqual();
     const { service } = group.leader;
@@ -122,7 +108,7 @@ describe("a node whose settings differ from its group's", () => {
   test("warns once about a different write quorum, and keeps the group's", async () => {
     const { group, differ } = await startedWith({ writeQuorum: 2 });
     expect(group.leader.service.config().writeQuorum).toBe(1);
-    expect(differ).toEqual([
+    expect(differ()).toEqual([
       "WRITE_QUORUM is 2, but it is ignored because the group already has a write quorum of 1. " +
         "Change it with PATCH /config.",
     ]);
@@ -133,10 +119,10 @@ describe("a node whose settings differ from its group's", () => {
     const { group, differ } = await startedWith({ followers });
     const members = ["http://leader", "http://follower1", "http://follower2"];
     expect(group.leader.service.status().members).toEqual(members);
-    expect(differ).toHaveLength(1);
-    expect(differ[0]).toContain("include the non-members http://follower3");
-    expect(differ[0]).toContain("omit the members http://follower2");
-    expect(differ[0]).toContain(members.join(", "));
+    expect(differ()).toHaveLength(1);
+    expect(differ()[0]).toContain("include the non-members http://follower3");
+    expect(differ()[0]).toContain("omit the members http://follower2");
+    expect(differ()[0]).toContain(members.join(", "));
   });
 
   test("does not warn if they match, including a quorum that was changed at run time", async () => {
@@ -146,20 +132,17 @@ describe("a node whose settings differ from its group's", () => {
     group.leader.stop();
     group.leader.start({ writeQuorum: 2 });
     await group.clock.advance(5_000);
-    expect(differ).toEqual([]);
+    expect(differ()).toEqual([]);
   });
 
   test("without a disk, warns as soon as it has recovered the state from the others", async () => {
-    const differ: string[] = [];
-    const warn = (event: string) => void differ.push(event);
-    const logger = { ...silentLogger, warn };
-    const group = new MemoryCluster({ followers: 2, writeQuorum: 1, logger });
-    await group.start();
+    const { logger, reasons } = recordedLog();
+    const group = await startMemoryCluster({ followers: 2, writeQuorum: 1, logger });
     group.leader.stop();
     group.leader.start({ writeQuorum: 2 });
     await group.untilHolds(() => group.leader.service.readiness().ready);
     await group.clock.advance(1_000);
     expect(group.leader.service.config().writeQuorum).toBe(1);
-    expect(differ.filter((event) => event === "settings.differ")).toHaveLength(1);
+    expect(reasons("warn", "settings.differ")).toHaveLength(1);
   });
 });

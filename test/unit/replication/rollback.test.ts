@@ -7,7 +7,7 @@ import { readBatch } from "../../../src/http/request/batch-body.ts";
 import type { Link } from "../../../src/links/network.ts";
 import { Disk } from "../../simulation/world/disk.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
+import { type Member, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 
 /** Long enough for the followers to learn what each member has confirmed. */
@@ -22,7 +22,7 @@ async function startThree(
   const disks = new Map(["leader", "follower1", "follower2"].map((id) => [id, new Disk()]));
   const diskOf = (id: string) => disks.get(id) as Disk;
   const errors: string[] = [];
-  const group = new MemoryCluster({
+  const group = await startMemoryCluster({
     followers: 2,
     writeQuorum: 1,
     ...settings,
@@ -30,7 +30,6 @@ async function startThree(
     createFile: (id, name) => diskOf(id).createFile(name),
     logger: { ...silentLogger, error: (event) => errors.push(event) },
   });
-  await group.start();
   const [a, b, c] = [group.leader, group.follower(0), group.follower(1)];
   const put = (at: Member, key: string, value = "1") =>
     group.outcome(putAt(at.service, key, value));

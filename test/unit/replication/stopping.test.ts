@@ -3,13 +3,9 @@
  */
 import { describe, expect, test } from "bun:test";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 
-async function cluster(): Promise<MemoryCluster> {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 2 });
-  await group.start();
-  return group;
-}
+const cluster = () => startMemoryCluster({ followers: 2, writeQuorum: 2 });
 
 describe("a draining leader", () => {
   test("waits for pending writes and refuses new ones", async () => {
@@ -60,8 +56,7 @@ describe("a stopped leader", () => {
 
   test("leaves nothing waiting, even with a write and a read in flight", async () => {
     const group = await cluster();
-    group.stall(0);
-    group.stall(1);
+    group.stall(0, 1);
     const write = kvErrorOf(() => group.write("key", "1"));
     const read = kvErrorOf(() => group.leader.service.readLinearizable("key"));
     await group.clock.advance(10);
@@ -81,13 +76,12 @@ describe("a stopped leader", () => {
   });
 
   test("leaves nothing waiting while entries are delayed", async () => {
-    const group = new MemoryCluster({
+    const group = await startMemoryCluster({
       followers: 1,
       writeQuorum: 0,
       minDelayMs: 50_000,
       maxDelayMs: 60_000,
     });
-    await group.start();
     await group.outcome(group.write("key", "1"));
     group.leader.stop();
     group.follower(0).stop();

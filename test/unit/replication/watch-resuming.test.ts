@@ -2,14 +2,13 @@
 import { describe, expect, test } from "bun:test";
 import type { Watch, WatchEvent } from "../../../src/api/watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { type MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { deleteAt } from "../../support/writes.ts";
 
 const KEYS = ["a", "b", "c", "d"];
 
 async function groupWithKeys(): Promise<MemoryCluster> {
-  const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });
   for (const key of KEYS) await group.outcome(group.write(key, "1"));
   return group;
 }
@@ -42,8 +41,7 @@ describe("a watcher that resumes from its last ID", () => {
 });
 
 test("a watcher of an empty group receives the first batch as one event", async () => {
-  const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 1, writeQuorum: 1 });
   const { service } = group.leader;
   const empty = await untilCaughtUp(group, service.watch({ prefix: "", after: undefined }));
   expect(empty).toMatchObject([{ type: "caught-up" }]);

@@ -3,12 +3,11 @@ import { expect, test } from "bun:test";
 import type { ReplicaTrace, WriteTrace } from "../../../src/api/write-trace.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { WriteTracer } from "../../../src/replication/leader/write-tracer.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { type MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { deleteAt } from "../../support/writes.ts";
 
 async function cluster(options: { writeQuorum: number; minDelayMs?: number; maxDelayMs?: number }) {
-  const group = new MemoryCluster({ followers: 5, ...options });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 5, ...options });
   expect(group.leader.service.traceWrite()).toBeUndefined();
   return group;
 }

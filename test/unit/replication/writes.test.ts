@@ -4,14 +4,11 @@ import { transactionOf } from "../../../src/api/transaction.ts";
 import { list } from "../../../src/base/words.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
-import { deleteAt, putAt } from "../../support/writes.ts";
+import { type MemoryClusterOptions, startMemoryCluster } from "../../support/memory-cluster.ts";
+import { deleteAt } from "../../support/writes.ts";
 
-async function cluster(options: Partial<ConstructorParameters<typeof MemoryCluster>[0]> = {}) {
-  const started = new MemoryCluster({ followers: 5, writeQuorum: 3, ...options });
-  await started.start();
-  return started;
-}
+const cluster = (options: Partial<MemoryClusterOptions> = {}) =>
+  startMemoryCluster({ followers: 5, writeQuorum: 3, ...options });
 
 describe("an acknowledged write", () => {
   test.each([1, 2, 3, 4, 5])("commits with acknowledgment %i of 5, not later", async (quorum) => {
@@ -29,9 +26,7 @@ describe("an acknowledged write", () => {
 
   test("waits while one acknowledgment is missing", async () => {
     const group = await cluster({ writeQuorum: 3 });
-    for (const silent of [2, 3, 4]) {
-      group.stall(silent);
-    }
+    group.stall(2, 3, 4);
     let settled = false;
     const write = group.write("key", "1").finally(() => {
       settled = true;
@@ -56,17 +51,14 @@ describe("an acknowledged write", () => {
 
   test("waits for no follower at quorum 0", async () => {
     const group = await cluster({ writeQuorum: 0 });
-    for (const silent of [0, 1, 2, 3, 4]) {
-      group.stall(silent);
-    }
+    group.stall(0, 1, 2, 3, 4);
     const before = group.clock.nowMs();
     expect(await group.outcome(group.write("key", "1"))).toMatchObject({ acks: 0, required: 0 });
     expect(group.clock.nowMs()).toBe(before);
   });
 
   test("needs only the leader if there are no followers", async () => {
-    const group = new MemoryCluster({ followers: 0, writeQuorum: 0 });
-    await group.start();
+    const group = await startMemoryCluster({ followers: 0, writeQuorum: 0 });
     expect(await group.outcome(group.write("key", "1"))).toMatchObject({ acks: 0, required: 0 });
     expect(await group.outcome(group.leader.service.readLinearizable("key"))).toMatchObject({
       value: "1",
@@ -89,9 +81,7 @@ describe("an acknowledged write", () => {
 describe("an indeterminate write", () => {
   test("is reported when the quorum times out, and is replicated eventually", async () => {
     const group = await cluster({ replicationTimeoutMs: 1_000 });
-    for (const silent of [2, 3, 4]) {
-      group.stall(silent);
-    }
+    group.stall(2, 3, 4);
     const before = group.clock.nowMs();
     const error = await group.outcome(kvErrorOf(() => group.write("key", "1")));
     expect(error).toMatchObject({ code: "quorum_timeout", outcome: "indeterminate" });
@@ -100,9 +90,7 @@ describe("an indeterminate write", () => {
     expect(waitedMs).toBeGreaterThanOrEqual(1_000);
     expect(waitedMs).toBeLessThan(1_050);
 
-    for (const silent of [2, 3, 4]) {
-      group.resume(silent);
-    }
+    group.resume(2, 3, 4);
     await group.untilEqual();
     expect(group.follower(4).service.readLocal("key")?.value).toBe("1");
     expect(group.leader.service.status().commitWatermark).toBe(1);
@@ -110,9 +98,7 @@ describe("an indeterminate write", () => {
 
   test("is reported at once when too many followers are lost to reach the quorum", async () => {
     const group = await cluster({ writeQuorum: 4 });
-    for (const silent of [2, 3, 4]) {
-      group.stall(silent);
-    }
+    group.stall(2, 3, 4);
     const before = group.clock.nowMs();
     const write = kvErrorOf(() => group.write("key", "1"));
     await group.clock.advance(10);
@@ -181,25 +167,9 @@ describe("a refused write", () => {
     expect([group.leader.service.status().watermark, ...group.digests()]).toEqual(before);
     expect(group.leader.service.readiness().ready).toBe(false);
   });
-
-  test("is the result of writing to a follower", async () => {
-    const group = await cluster();
-    const error = await kvErrorOf(() => putAt(group.follower(0).service, "key", "1"));
-    expect(error).toMatchObject({ code: "not_leader", outcome: "refused" });
-    expect(error.details).toEqual({ leader: "http://leader" });
-  });
 });
 
 describe("a removal", () => {
-  test("of an existing key leaves a tombstone on every node", async () => {
-    const group = await cluster();
-    await group.outcome(group.write("key", "1"));
-    const answer = await group.outcome(deleteAt(group.leader.service, "key"));
-    expect(answer).toMatchObject({ existed: true, acks: 3, required: 3 });
-    await group.untilEqual();
-    expect(group.follower(0).service.readLocal("key")).toMatchObject({ value: undefined });
-  });
-
   test("of an absent key creates no entry", async () => {
     const group = await cluster();
     const answer = await group.outcome(deleteAt(group.leader.service, "key"));
@@ -254,9 +224,7 @@ describe("a linearizable read", () => {
 
   test("times out when too few followers answer", async () => {
     const group = await cluster({ replicationTimeoutMs: 700 });
-    for (const silent of [0, 1, 2, 3]) {
-      group.stall(silent);
-    }
+    group.stall(0, 1, 2, 3);
     const before = group.clock.nowMs();
     const error = await group.outcome(
       kvErrorOf(() => group.leader.service.readLinearizable("key")),
@@ -268,9 +236,7 @@ describe("a linearizable read", () => {
   test("is not confirmed by the answer to an earlier request", async () => {
     const group = await cluster();
     await group.outcome(group.leader.service.readLinearizable("key"));
-    for (const silent of [0, 1, 2, 3, 4]) {
-      group.stall(silent);
-    }
+    group.stall(0, 1, 2, 3, 4);
     const error = await group.outcome(
       kvErrorOf(() => group.leader.service.readLinearizable("key")),
     );

@@ -5,7 +5,7 @@ import { refusal } from "../../../src/base/errors.ts";
 import { limitFor } from "../../../src/replication/memory.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
+import { startPartitioned } from "../../support/memory-partitioned.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
 
 const OLD = { prefix: "p/z", limit: 1 };
@@ -118,8 +118,7 @@ describe("a prefix delete in a group", () => {
 });
 
 test("in a cluster, a prefix delete is refused until every partition has a primary", async () => {
-  const cluster = new MemoryPartitioned({ workers: 4, partitions: 8 });
-  await cluster.start();
+  const cluster = await startPartitioned({ workers: 4, partitions: 8 });
   const { service } = cluster.place("w1");
   const keys = Array.from({ length: 200 }, (_, at) => `p/${at}`);
   await cluster.outcome(Promise.all(keys.map((key) => putAt(service, key, "1"))));

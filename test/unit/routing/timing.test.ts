@@ -5,7 +5,7 @@ import { Timing } from "../../../src/api/timing.ts";
 import { transactionOf } from "../../../src/api/transaction.ts";
 import { createMemoryStorage } from "../../../src/storage/memory.ts";
 import { MemoryCluster } from "../../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
+import { startPartitioned } from "../../support/memory-partitioned.ts";
 import type { VirtualWorld } from "../../support/virtual-world.ts";
 
 const PUT = transactionOf({ do: "put", key: "k", value: "1" });
@@ -78,8 +78,7 @@ test("requests that time out record what they were waiting for", async () => {
 });
 
 test("a worker records a forwarded request as one wait, and a pause as queueing", async () => {
-  const cluster = new MemoryPartitioned({ workers: 3, partitions: 3, replicas: 3 });
-  await cluster.start();
+  const cluster = await startPartitioned({ workers: 3, partitions: 3, replicas: 3 });
   const primary = cluster.primaryOf("k");
   const other = cluster.otherThan(primary);
   await cluster.outcome(primary.service.partitioned.hold({ id: "backup", does: "hold" }));

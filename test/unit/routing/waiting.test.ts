@@ -6,8 +6,8 @@ import { transactionOf } from "../../../src/api/transaction.ts";
 import { indeterminate } from "../../../src/replication/leader/indeterminate.ts";
 import { createForwardingService } from "../../../src/routing/group/service.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
+import { startMemoryCluster } from "../../support/memory-cluster.ts";
+import { startPartitioned } from "../../support/memory-partitioned.ts";
 import { putAt } from "../../support/writes.ts";
 
 const TIMEOUT_MS = 2_000;
@@ -16,8 +16,7 @@ const ADD = transactionOf({ do: "add", key: "counter", by: 1 });
 /** Starts a group with automatic failover, and returns the first leader's forwarding service. */
 async function startGroup() {
   const options = { followers: 2, writeQuorum: 1, replicationTimeoutMs: TIMEOUT_MS };
-  const group = new MemoryCluster({ ...options, failoverMs: 10_000 });
-  await group.start();
+  const group = await startMemoryCluster({ ...options, failoverMs: 10_000 });
   const execute: LeaderForward["execute"] = async (to, transaction) => {
     const [{ service } = group.leader] = group.followers.filter((at) => at.settings.address === to);
     try {
@@ -65,8 +64,7 @@ test("the time that a write was queued counts toward its timeout", async () => {
 });
 
 test("a write that a backup paused is not given to a primary that has been replaced", async () => {
-  const cluster = new MemoryPartitioned({ workers: 4, partitions: 8 });
-  await cluster.start();
+  const cluster = await startPartitioned({ workers: 4, partitions: 8 });
   const first = cluster.primaryOf("key");
   const { partitioned } = first.service;
   await cluster.outcome(partitioned.hold({ id: "backup", does: "hold" }));

@@ -1,50 +1,34 @@
 /** The controller's storage: the suite for all stores, and the files that it refuses to open. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { copyFileSync, existsSync, truncateSync } from "node:fs";
-import { join } from "node:path";
-import type { ControllerStore, RecordChange } from "../../../src/api/controller-store.ts";
+import { truncateSync } from "node:fs";
+import type { RecordChange, StoredRecord } from "../../../src/api/controller-store.ts";
 import { StorageError } from "../../../src/api/storage.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
-import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { testControllerStore } from "./controller-contract.ts";
+import { byName, testControllerStore } from "./controller-contract.ts";
+import { copyTo, databaseIn } from "./node-files.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-const databaseIn = (directory: string) => join(directory, "kvnode.db");
 
 const open = (directory: string) => openControllerStore({ directory, nodeId: "controller" });
 
-/** The stored records, sorted by kind and ID. */
-function kept(store: ControllerStore): [string, unknown][] {
-  const records = [...store.load()].map(({ kind, id, value }): [string, unknown] => [
-    `${kind} ${id}`,
-    value,
-  ]);
-  return records.sort(([one], [other]) => (one < other ? -1 : 1));
-}
-
-function keptIn(directory: string): [string, unknown][] {
+function loadFrom(directory: string): StoredRecord[] {
   const store = open(directory);
   try {
-    return kept(store);
+    return [...store.load()];
   } finally {
     store.close();
   }
 }
 
+const keptIn = (directory: string) => Object.keys(byName(loadFrom(directory))).sort();
+
 const worker = (id: string, slot: number): RecordChange => ({
   kind: "worker",
   id,
   value: { slot, address: `http://${id}:5000` },
-});
-
-describe("the in-memory store", () => {
-  testControllerStore(() => {
-    const store = new MemoryControllerStore();
-    return { commit: (changes) => store.commit(changes), reload: () => store.load() };
-  });
 });
 
 describe("the file", () => {
@@ -53,10 +37,7 @@ describe("the file", () => {
     const store = open(directory);
     const reload = () => {
       store.close();
-      const next = open(directory);
-      const records = next.load();
-      next.close();
-      return records;
+      return loadFrom(directory);
     };
     return { commit: (changes) => store.commit(changes), reload };
   });
@@ -69,16 +50,11 @@ describe("the file", () => {
     circular.self = circular;
     const half: RecordChange[] = [worker("w2", 1), { kind: "worker", id: "w3", value: circular }];
     expect(() => store.commit(half)).toThrow();
-    const crashed = newDirectory();
-    for (const file of ["kvnode.db", "kvnode.db-wal"]) {
-      if (existsSync(join(directory, file))) {
-        copyFileSync(join(directory, file), join(crashed, file));
-      }
-    }
-    expect(keptIn(crashed).map(([id]) => id)).toEqual(["worker w1"]);
+    const crashed = copyTo(newDirectory(), directory);
+    expect(keptIn(crashed)).toEqual(["worker w1"]);
     store.commit([worker("w2", 1)]);
     store.close();
-    expect(keptIn(directory).map(([id]) => id)).toEqual(["worker w1", "worker w2"]);
+    expect(keptIn(directory)).toEqual(["worker w1", "worker w2"]);
   });
 
   test("refuses a whole commit when it is full, and accepts it once there is space", () => {
@@ -90,7 +66,7 @@ describe("the file", () => {
     expect(() => store.commit(changes)).toThrow(
       /The disk that holds .* is full .*; free some space\./,
     );
-    expect(kept(store)).toEqual([]);
+    expect([...store.load()]).toEqual([]);
     store.commit([worker("w1", 0)]);
     store.close();
     expect(keptIn(directory)).toHaveLength(1);

@@ -5,14 +5,15 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
+import { StorageError } from "../../../src/api/storage.ts";
 import { openDatabase } from "../../../src/storage/database.ts";
 import { DirectFile } from "../../../src/storage/direct-file.ts";
 import { Sides } from "../../../src/storage/sides.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { Tables } from "../../../src/storage/tables.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
-import { changeOf, entriesOf, keptBy, StorageModel } from "./storage-model.ts";
+import { keptIn, openModeled } from "./node-files.ts";
+import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const spies: { mockRestore(): void }[] = [];
@@ -46,35 +47,21 @@ const FAILING = {
 function keptAfterCrash(directory: string) {
   const copy = newDirectory();
   cpSync(directory, copy, { recursive: true });
-  const storage = openSqliteStorage({ directory: copy, nodeId: "node" });
-  const kept = keptBy(storage.load());
-  storage.close();
-  return kept;
+  return keptIn(copy);
 }
 
-interface Opened {
-  readonly directory: string;
-  readonly storage: Storage;
-  commit(...changes: GroupChange[]): void;
-}
-
-function opened(model: StorageModel): Opened {
+function opened() {
   const directory = newDirectory();
-  const storage = openSqliteStorage({ directory, nodeId: "node", spanBytesMax: 4_096 });
-  const commit = (...changes: GroupChange[]) => {
-    storage.commit(changes);
-    model.commit(changes);
-  };
+  const modeled = openModeled(directory, { spanBytesMax: 4_096 });
   // The first commit creates a snapshot in the tables. The second is the first one in the log.
-  commit(changeOf(entriesOf("a", 2), 2));
-  commit(changeOf(entriesOf("b", 2), 4));
-  return { directory, storage, commit };
+  modeled.commit(changeOf(entriesOf("a", 2), 2));
+  modeled.commit(changeOf(entriesOf("b", 2), 4));
+  return { directory, ...modeled };
 }
 
 test("a failed append hides nothing, whether or not the next one fits in its span", () => {
   for (const count of [1, 5, 10, 15, 20, 30]) {
-    const model = new StorageModel();
-    const { directory, storage, commit } = opened(model);
+    const { directory, storage, model, commit } = opened();
     // Fill most of a span, so that it is not checkpointed as soon as the next one starts.
     commit(changeOf(entriesOf("b", 26), 26));
     FAILING.append();
@@ -89,8 +76,7 @@ test("a failed append hides nothing, whether or not the next one fits in its spa
 });
 
 test("a failed transaction hides nothing that is committed after it", () => {
-  const model = new StorageModel();
-  const { directory, storage, commit } = opened(model);
+  const { directory, storage, model, commit } = opened();
   FAILING.transaction();
   expect(() => storage.commit([{ group: 1, adopt: true }])).toThrow(StorageError);
   commit(changeOf(entriesOf("c", 2), 6));
@@ -116,8 +102,7 @@ function walAfter(directory: string, work: (sides: Sides) => void): Buffer {
 
 test("a failed transaction does not reappear underneath later commits", () => {
   for (const before of ["the log's", "the tables'"]) {
-    const model = new StorageModel();
-    const { directory, storage, commit } = opened(model);
+    const { directory, storage, model, commit } = opened();
     if (before === "the tables'") commit({ group: 0, incoming: entriesOf("new", 2) });
     const wal = join(directory, "kvnode.db-wal");
     const known = readFileSync(wal);

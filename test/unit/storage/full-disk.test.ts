@@ -2,36 +2,18 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { rmSync, statfsSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type GroupChange, type Storage, StorageError } from "../../../src/api/storage.ts";
-import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
+import { type GroupChange, StorageError } from "../../../src/api/storage.ts";
 import { has } from "../../support/needs.ts";
 import { mountSmallDisk, type SmallDisk } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
-import { compact } from "./node-files.ts";
-import { changeOf, entriesOf, type Kept, keptBy, StorageModel } from "./storage-model.ts";
+import { compact, keptIn, open, openModeled, refusalOf } from "./node-files.ts";
+import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories();
 const mounted = mountSmallDisk(2_048);
 const disk: SmallDisk | undefined = typeof mounted === "string" ? undefined : mounted;
 
 afterAll(() => disk?.unmount());
-
-function refusalOf(storage: Storage, changes: readonly GroupChange[]): string {
-  try {
-    storage.commit(changes);
-  } catch (error) {
-    if (error instanceof StorageError) return error.message;
-    throw error;
-  }
-  throw new Error("expected a refusal");
-}
-
-function keptIn(directory: string): Kept {
-  const storage = openSqliteStorage({ directory, nodeId: "node" });
-  const kept = keptBy(storage.load());
-  storage.close();
-  return kept;
-}
 
 /** Uses up all free space. Returns a function that frees it again. */
 function fillDisk(path: string): () => void {
@@ -46,26 +28,22 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
 
   test("a commit is refused repeatedly, and succeeds once there is space", () => {
     const directory = join(root, "commit");
-    const model = new StorageModel();
-    const storage = openSqliteStorage({ directory, nodeId: "node" });
-    const first = [changeOf(entriesOf("first", 20), 20)];
-    storage.commit(first);
-    model.commit(first);
+    const { storage, model, commit } = openModeled(directory);
+    commit(changeOf(entriesOf("first", 20), 20));
     const makeRoom = fillDisk(root);
     const second: GroupChange[] = [
       { ...changeOf(entriesOf("second", 200), 220), forgotten: ["first3"] },
       { group: 1, incoming: entriesOf("incoming", 50), adopt: true },
     ];
     for (let attempt = 0; attempt < 3; attempt++) {
-      const refusal = refusalOf(storage, second);
+      const refusal = refusalOf(() => commit(...second));
       expect(refusal).toMatch(
         /^The disk that holds .*kvnode\.db is full \(SQLITE_FULL.*free some space\.$/,
       );
       expect(keptBy(storage.load())).toEqual(model.kept());
     }
     makeRoom();
-    storage.commit(second);
-    model.commit(second);
+    commit(...second);
     expect(keptBy(storage.load())).toEqual(model.kept());
     storage.close();
     expect(keptIn(directory)).toEqual(model.kept());
@@ -74,22 +52,18 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
 
   test("a commit that does not fit in the log is refused, and succeeds once there is space", () => {
     const directory = join(root, "log");
-    const model = new StorageModel();
-    const storage = openSqliteStorage({ directory, nodeId: "node" });
-    for (const changes of [[changeOf(entriesOf("a", 9), 9)], [changeOf(entriesOf("b", 9), 18)]]) {
-      storage.commit(changes);
-      model.commit(changes);
-    }
+    const { storage, model, commit } = openModeled(directory);
+    commit(changeOf(entriesOf("a", 9), 9));
+    commit(changeOf(entriesOf("b", 9), 18));
     const makeRoom = fillDisk(root);
     const large = [changeOf(entriesOf("c", 2_000), 2_018)];
     for (let attempt = 0; attempt < 3; attempt++) {
-      expect(refusalOf(storage, large)).toMatch(
+      expect(refusalOf(() => commit(...large))).toMatch(
         /^The disk that holds .*kvnode\.db is full \(ENOSPC\); free/,
       );
     }
     makeRoom();
-    storage.commit(large);
-    model.commit(large);
+    commit(...large);
     storage.close();
     expect(keptIn(directory)).toEqual(model.kept());
     rmSync(directory, { recursive: true });
@@ -97,13 +71,10 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
 
   test("a node that stops keeps what it had committed", () => {
     const directory = join(root, "end");
-    const model = new StorageModel();
-    const storage = openSqliteStorage({ directory, nodeId: "node" });
-    const first = [changeOf(entriesOf("first", 400), 400)];
-    storage.commit(first);
-    model.commit(first);
+    const { storage, model, commit } = openModeled(directory);
+    commit(changeOf(entriesOf("first", 400), 400));
     const makeRoom = fillDisk(root);
-    refusalOf(storage, [changeOf(entriesOf("second", 400), 800)]);
+    refusalOf(() => commit(changeOf(entriesOf("second", 400), 800)));
     storage.close();
     makeRoom();
     expect(keptIn(directory)).toEqual(model.kept());
@@ -113,7 +84,7 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
   test("a first start is refused, and succeeds once there is space", () => {
     const directory = join(root, "start");
     const makeRoom = fillDisk(root);
-    const start = () => openSqliteStorage({ directory, nodeId: "node" });
+    const start = () => open(directory);
     expect(start).toThrow(StorageError);
     expect(start).toThrow(/is full .*free some space\.$/);
     makeRoom();
@@ -126,41 +97,32 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
 describe("in a file with a size limit", () => {
   test("a whole commit is refused, and succeeds once other entries are removed", () => {
     const directory = newDirectory();
-    const model = new StorageModel();
-    const storage = openSqliteStorage({
-      directory,
-      nodeId: "node",
-      pagesMax: 24,
-      spanBytesMax: 0,
-    });
+    const { storage, model, commit } = openModeled(directory, { pagesMax: 24, spanBytesMax: 0 });
     const first = [changeOf(entriesOf("first", 200), 200)];
     const second = [{ ...changeOf(entriesOf("second", 800), 1_000), forgotten: ["first0"] }];
     const gone = [{ group: 0, forgotten: entriesOf("first", 200).map(({ key }) => key) }];
-    storage.commit(first);
-    model.commit(first);
-    expect(refusalOf(storage, second)).toContain("is full");
+    commit(...first);
+    expect(refusalOf(() => commit(...second))).toContain("is full");
     expect(keptBy(storage.load())).toEqual(model.kept());
     const third = [changeOf(entriesOf("third", 620), 1_000)];
-    refusalOf(storage, third);
-    for (const changes of [gone, third]) {
-      storage.commit(changes);
-      model.commit(changes);
-    }
+    refusalOf(() => commit(...third));
+    commit(...gone);
+    commit(...third);
     storage.close();
     expect(keptIn(directory)).toEqual(model.kept());
   });
 
   test("logged commits are kept, and new ones are refused while the checkpoint fails", () => {
     const directory = newDirectory();
-    const model = new StorageModel();
-    const bounds = { pagesMax: 24, spanBytesMax: 8_000 };
-    const storage = openSqliteStorage({ directory, nodeId: "node", ...bounds });
+    const { storage, model, commit } = openModeled(directory, {
+      pagesMax: 24,
+      spanBytesMax: 8_000,
+    });
     let refusals = 0;
-    for (let commit = 0; commit < 200; commit++) {
-      const changes = [changeOf(entriesOf(`${commit}-`, 10), commit)];
+    for (let round = 0; round < 200; round++) {
+      const changes = [changeOf(entriesOf(`${round}-`, 10), round)];
       try {
-        storage.commit(changes);
-        model.commit(changes);
+        commit(...changes);
         expect(refusals).toBe(0);
       } catch (error) {
         expect((error as StorageError).message).toContain("is full");
@@ -175,7 +137,7 @@ describe("in a file with a size limit", () => {
 
 test("the WAL is bounded however much is written", () => {
   const directory = newDirectory();
-  const storage = openSqliteStorage({ directory, nodeId: "node" });
+  const storage = open(directory);
   for (let round = 0; round < 30; round++) {
     storage.commit([changeOf(entriesOf(`${round}-`, 2_000), round)]);
   }
@@ -187,11 +149,11 @@ test("dropped snapshots are deleted incrementally, also after a restart", () => 
   const directory = newDirectory();
   const pages = () => statSync(join(directory, "kvnode.db")).size / 4_096;
   const rewrite = () => {
-    const storage = openSqliteStorage({ directory, nodeId: "node" });
+    const storage = open(directory);
     storage.commit([{ ...changeOf([]), incoming: entriesOf("k", 3_000), adopt: true }]);
     storage.compacting(undefined).next();
     storage.close();
-    const again = openSqliteStorage({ directory, nodeId: "node" });
+    const again = open(directory);
     compact(again);
     expect(keptBy(again.load())[0]?.entries).toHaveLength(3_000);
     again.close();

@@ -1,7 +1,7 @@
 /** Helpers for copying and reading the files in a node's directory. */
 import { copyFileSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { CompactionResult, GroupChange } from "../../../src/api/storage.ts";
+import { type CompactionResult, type GroupChange, StorageError } from "../../../src/api/storage.ts";
 import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
 import { type DiskStorage, openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { type Kept, keptBy, StorageModel } from "./storage-model.ts";
@@ -90,4 +90,29 @@ export function commitAll(
     after(model.kept());
   }
   storage.close();
+}
+
+/** Opens a storage together with a model. `commit` changes the model only if it succeeds. */
+export function openModeled(
+  directory: string,
+  limits: { spanBytesMax?: number; pagesMax?: number } = {},
+) {
+  const storage = openSqliteStorage({ directory, nodeId: "node", ...limits });
+  const model = new StorageModel();
+  const commit = (...changes: GroupChange[]) => {
+    storage.commit(changes);
+    model.commit(changes);
+  };
+  return { storage, model, commit };
+}
+
+/** The message of the StorageError that this work must throw. */
+export function refusalOf(work: () => unknown): string {
+  try {
+    work();
+  } catch (error) {
+    if (error instanceof StorageError) return error.message;
+    throw error;
+  }
+  throw new Error("expected a refusal");
 }

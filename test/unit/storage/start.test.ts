@@ -13,19 +13,15 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
-import { StorageError } from "../../../src/api/storage.ts";
 import { migrate, NODE_SCHEMA, readPragma } from "../../../src/storage/schema.ts";
 import { openSqliteStorage } from "../../../src/storage/sqlite.ts";
 import { canMount, mountReadOnly } from "../../support/small-disk.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { waitUntil } from "../../support/wait-until.ts";
+import { databaseIn, keptIn, open, refusalOf, walIn } from "./node-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories();
-
-const open = (directory: string) => openSqliteStorage({ directory, nodeId: "node" });
-const databaseIn = (directory: string) => join(directory, "kvnode.db");
-const walIn = (directory: string) => join(directory, "kvnode.db-wal");
 
 /** Creates a directory with a cleanly closed database of 500 entries. */
 function usedDirectory(): string {
@@ -36,15 +32,8 @@ function usedDirectory(): string {
   return directory;
 }
 
-function refusalOf(directory: string): string {
-  try {
-    open(directory).close();
-  } catch (error) {
-    if (error instanceof StorageError) return error.message;
-    throw error;
-  }
-  throw new Error("expected a refusal");
-}
+/** Why a node refuses to start in this directory. */
+const refusalIn = (directory: string) => refusalOf(() => keptIn(directory));
 
 function inSqlite(path: string, ...statements: string[]): void {
   const database = new Database(path);
@@ -191,29 +180,13 @@ function overwrite(path: string, at: number, bytes: Uint8Array): void {
   writeFileSync(path, all);
 }
 
-/** Loads the stored state as a node does at startup. */
-function startIn(directory: string): void {
-  const storage = open(directory);
-  try {
-    keptBy(storage.load());
-  } finally {
-    storage.close();
-  }
-}
-
 describe("a node does not start", () => {
   for (const [what, damage, sentence] of REFUSED) {
     test(`with ${what}, and leaves the files unchanged`, () => {
       const directory = usedDirectory();
       damage(directory);
       const files = contentsOf(directory);
-      let message = "";
-      try {
-        startIn(directory);
-      } catch (error) {
-        expect(error).toBeInstanceOf(StorageError);
-        message = (error as StorageError).message;
-      }
+      const message = refusalIn(directory);
       expect(message).toContain(sentence.replace("DIRECTORY", directory));
       expect(message).toMatch(/^[^\n]+\.$/);
       expect(contentsOf(directory)).toEqual(files);
@@ -224,8 +197,8 @@ describe("a node does not start", () => {
     const directory = newDirectory();
     writeFileSync(join(directory, "file"), "");
     const beyond = "can't be created (ENOTDIR); part of the path is a file";
-    expect(refusalOf(join(directory, "file", "data"))).toContain(beyond);
-    expect(refusalOf(join(directory, "file"))).toContain("a file with that name exists");
+    expect(refusalIn(join(directory, "file", "data"))).toContain(beyond);
+    expect(refusalIn(join(directory, "file"))).toContain("a file with that name exists");
   });
 
   test.if(canMount())("if the directory is not writable", () => {
@@ -233,10 +206,10 @@ describe("a node does not start", () => {
     if (typeof mounted === "string") throw new Error(mounted);
     const directory = mounted.path;
     try {
-      expect(refusalOf(directory)).toContain(
+      expect(refusalIn(directory)).toContain(
         `${directory} is not readable and writable (EROFS); it is mounted read-only`,
       );
-      const refusal = refusalOf(join(directory, "data"));
+      const refusal = refusalIn(join(directory, "data"));
       expect(refusal).toContain("can't be created (EROFS); it is mounted read-only");
     } finally {
       mounted.unmount();
@@ -265,7 +238,7 @@ describe("a node starts", () => {
     const directory = newDirectory();
     writeFileSync(`${databaseIn(directory)}.new`, "half of it");
     writeFileSync(`${databaseIn(directory)}.new-journal`, "half of it");
-    startIn(directory);
+    keptIn(directory);
     expect(readdirSync(directory).sort()).toEqual(["kvnode.db", "kvnode.lock"]);
   });
 
@@ -277,9 +250,7 @@ describe("a node starts", () => {
     copyFileSync(databaseIn(directory), databaseIn(copy));
     copyFileSync(walIn(directory), walIn(copy));
     storage.close();
-    const again = open(copy);
-    expect(keptBy(again.load())[0]?.entries).toHaveLength(5);
-    again.close();
+    expect(keptIn(copy)[0]?.entries).toHaveLength(5);
     expect(existsSync(walIn(copy))).toBe(false);
   });
 });
@@ -292,10 +263,10 @@ describe("a directory belongs to one node", () => {
   test("in this process, until that node closes it", () => {
     const directory = newDirectory();
     const first = openSqliteStorage({ directory, nodeId: "first" });
-    expect(refusalOf(directory)).toContain(holder("first", process.pid));
-    expect(refusalOf(directory)).toContain(`The directory ${directory} `);
+    expect(refusalIn(directory)).toContain(holder("first", process.pid));
+    expect(refusalIn(directory)).toContain(`The directory ${directory} `);
     first.close();
-    startIn(directory);
+    keptIn(directory);
   });
 
   test("in another process, until that process is killed", async () => {
@@ -304,12 +275,12 @@ describe("a directory belongs to one node", () => {
     const child = Bun.spawn([process.execPath, script, directory], { stdout: "ignore" });
     try {
       await waitUntil(() => existsSync(walIn(directory)), { what: "the other process to open it" });
-      expect(refusalOf(directory)).toContain(holder("the-other", child.pid));
+      expect(refusalIn(directory)).toContain(holder("the-other", child.pid));
     } finally {
       child.kill("SIGKILL");
       await child.exited;
     }
-    startIn(directory);
+    keptIn(directory);
   });
 });
 

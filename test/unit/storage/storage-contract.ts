@@ -29,6 +29,10 @@ export interface ContractOptions {
 /** Each case has a sequence of commits and the expected state afterwards. */
 const CASES: readonly (readonly [string, readonly (readonly GroupChange[])[]])[] = [
   ["nothing if nothing was committed", []],
+  [
+    "the record of a group without entries",
+    [[{ group: 4, record: { ...blankRecord("memory"), promised: 3.25 } }]],
+  ],
   ["entries and the record", [[changeOf(entriesOf("key", 3), 3)]]],
   ["the entry with the empty key", [[changeOf(entriesOf("", 1)), changeOf([quorumEntry()])]]],
   ["a tombstone as a tombstone", [[changeOf([{ ...quorumEntry(), key: "k", value: undefined }])]]],
@@ -131,17 +135,6 @@ export function describeStorage(name: string, { durable, newPlace }: ContractOpt
         again.close();
       });
     }
-
-    test("keeps the record of a group without entries", () => {
-      const place = newPlace();
-      const record = { ...blankRecord("memory"), promised: 3.25 };
-      const storage = place.open();
-      storage.commit([{ group: 4, record }]);
-      storage.close();
-      const again = place.open();
-      expect(keptBy(again.load())).toEqual(afterwards([{ group: 4, record, entries: [] }]));
-      again.close();
-    });
 
     test("can be closed twice", () => {
       const storage = newPlace().open();

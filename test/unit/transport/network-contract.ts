@@ -158,19 +158,11 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       expect(near.messages.length).toBeLessThan(2);
     });
 
-    test("opens asynchronously, never during the call that dials it", async () => {
-      const { place } = await openPlace();
-      const near = new RecordingEnd();
-      place.network.connect(place.address, near);
-      expect(near.opens).toBe(0);
-      await wait("the link to open", () => near.opens === 1);
-    });
-
-    test("accepts no messages before it is open", async () => {
+    test("opens after the call that dials it, and accepts no messages before", async () => {
       const { place, visitors } = await openPlace();
       const near = new RecordingEnd();
       const link = place.network.connect(place.address, near);
-      expect(link.send(HELLO)).toBe(0);
+      expect([near.opens, link.send(HELLO)]).toEqual([0, 0]);
       await wait("the link to open", () => near.opens === 1 && visitors.length === 1);
       const later: PeerMessage = { type: "refuse", reason: "later" };
       expect(link.send(later)).toBeGreaterThan(0);
@@ -210,16 +202,11 @@ export function describeNetwork(name: string, open: OpenPlace): void {
 
     test("closes with a reason of any content and length", async () => {
       for (const reason of ["", "x".repeat(10_000), "ä€😀".repeat(1_000), "\ud83d"]) {
-        const { ends } = await openLink();
-        ends[0].link?.close(reason);
-        await wait("both ends to learn of it", () =>
-          ends.every(({ closes }) => closes.length === 1),
-        );
-        const other = await openLink();
-        other.ends[1].link?.close(reason);
-        await wait("both ends to learn of it", () =>
-          other.ends.every(({ closes }) => closes.length === 1),
-        );
+        for (const closer of [0, 1] as const) {
+          const { ends } = await openLink();
+          ends[closer].link?.close(reason);
+          await wait("both ends to close", () => ends.every(({ closes }) => closes.length === 1));
+        }
       }
     });
 

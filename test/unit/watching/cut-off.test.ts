@@ -2,15 +2,14 @@
 import { describe, expect, test } from "bun:test";
 import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
-import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
+import { type Member, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { putAt } from "../../support/writes.ts";
 
 const watchAt = ({ service }: Member, requireLeader = true) =>
   followWatch(service.watch({ prefix: "", after: undefined, requireLeader }));
 
 async function startGroup(options: { writeQuorum?: number; failoverMs?: number } = {}) {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 1, ...options });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 2, writeQuorum: 1, ...options });
   await group.outcome(group.write("key", "old"));
   return group;
 }
@@ -36,8 +35,7 @@ describe("a watch ends, and is refused until contact is back,", () => {
   test("at a leader that has stepped down", async () => {
     const group = await startGroup({ failoverMs: 1_000 });
     const watcher = watchAt(group.leader);
-    group.stall(0);
-    group.stall(1);
+    group.stall(0, 1);
     group.network.stall(group.leader.settings.address);
     await group.untilHolds(() => watcher.ended, 10_000);
     expect(group.leader.service.status().role).not.toBe("leader");

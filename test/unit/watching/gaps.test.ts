@@ -5,13 +5,12 @@ import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../../support/bank.t
 import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
 import { liveOf } from "../../support/live-entries.ts";
-import { MemoryCluster } from "../../support/memory-cluster.ts";
+import { type MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 
 const EVERYTHING = { prefix: "", after: undefined };
 
 async function startBank(maxDelayMs = 0) {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 1, maxDelayMs });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 2, writeQuorum: 1, maxDelayMs });
   const { service } = group.leader;
   const operations = ACCOUNTS.map((key) => ({ do: "add", key, by: BALANCE }) as const);
   await group.outcome(service.execute({ conditions: [], operations }));

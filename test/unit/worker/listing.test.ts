@@ -5,7 +5,7 @@ import { randomBelow } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import { mergeOrdered } from "../../../src/routing/ordered-merge.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
-import { MemoryPartitioned } from "../../support/memory-partitioned.ts";
+import { type MemoryPartitioned, startPartitioned } from "../../support/memory-partitioned.ts";
 import { SEED } from "../../support/seed.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";
 import { putAt } from "../../support/writes.ts";
@@ -15,8 +15,7 @@ const KEYS = Array.from({ length: 60 }, (_, index) => `${LETTERS[index % 5]}-${i
 const ORDERED = KEYS.toSorted(compareKeys);
 
 async function filled() {
-  const group = new MemoryPartitioned({ workers: 4, partitions: 8 });
-  await group.start();
+  const group = await startPartitioned({ workers: 4, partitions: 8 });
   const [first] = group.workers;
   await group.outcome(Promise.all(KEYS.map((key) => putAt(first!.service, key, `"${key}"`))));
   return group;

@@ -1,14 +1,13 @@
 /** `POST /pull` between replicas that hold the cluster's own writes. */
 import { describe, expect, test } from "bun:test";
-import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
+import { startPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 import { putAt } from "../../support/writes.ts";
 
 const KEY = "key";
 
 /** Starts three workers with one replica each. The last one receives no further writes. */
 async function oneBehind() {
-  const group = new MemoryPartitioned({ workers: 3 });
-  await group.start();
+  const group = await startPartitioned({ workers: 3 });
   const primary = group.primaryOf(KEY);
   const [source, behind] = group.workers.filter((place) => place !== primary) as [
     WorkerPlace,

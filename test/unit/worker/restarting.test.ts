@@ -1,13 +1,16 @@
 /** What a worker keeps across a restart, and how it shuts down. */
-import { afterEach, describe, expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import type { Assignment, ClusterIdentity } from "../../../src/api/assignment.ts";
 import type { GroupChange } from "../../../src/api/storage.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
 import { generationOf } from "../../../src/entries/epoch.ts";
 import { MAP_GROUP, WorkerMap } from "../../../src/worker/worker-map.ts";
-import { KeptStorages } from "../../support/kept-storages.ts";
-import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../support/temporary-directory.ts";
+import { keptStorages } from "../../support/kept-storages.ts";
+import {
+  type MemoryPartitioned,
+  startPartitioned,
+  type WorkerPlace,
+} from "../../support/memory-partitioned.ts";
 import { byTier } from "../../support/tier.ts";
 import { putAt } from "../../support/writes.ts";
 
@@ -69,16 +72,8 @@ describe("a worker's map", () => {
 });
 
 describe("workers with disks", () => {
-  const makeDirectory = temporaryDirectories(FAST_ROOT);
-  let storages: KeptStorages | undefined;
-  afterEach(() => storages?.closeAll());
-
-  async function onDisks() {
-    storages = new KeptStorages(makeDirectory());
-    const group = new MemoryPartitioned({ workers: 3, createStorage: storages.create });
-    await group.start();
-    return group;
-  }
+  const newStorages = keptStorages();
+  const onDisks = () => startPartitioned({ workers: 3, createStorage: newStorages().create });
 
   test("continue after all lose power, even if the controller does not come back", async () => {
     const group = await onDisks();
@@ -156,8 +151,7 @@ describe("workers with disks", () => {
 
 describe("a worker that is shutting down", () => {
   test("hands over its primaries first, and no write fails in the meantime", async () => {
-    const group = new MemoryPartitioned({ workers: 4, partitions: 16 });
-    await group.start();
+    const group = await startPartitioned({ workers: 4, partitions: 16 });
     const [leaving, other] = group.workers;
     const keys = Array.from({ length: 40 }, (_, index) => `key${index}`);
     const pauseMs = byTier({ quick: 20, all: 3 });
@@ -190,8 +184,7 @@ describe("a worker that is shutting down", () => {
   });
 
   test("does not wait if all other workers are stopping too", async () => {
-    const group = new MemoryPartitioned({ workers: 4, partitions: 16 });
-    await group.start();
+    const group = await startPartitioned({ workers: 4, partitions: 16 });
     const before = group.clock.nowMs();
     const leaving = group.workers.map(({ worker }) => worker.leave(5_000));
     await group.outcome(Promise.all(leaving));
@@ -199,8 +192,7 @@ describe("a worker that is shutting down", () => {
   });
 
   test("does not wait if the controller is down", async () => {
-    const group = new MemoryPartitioned({ workers: 3 });
-    await group.start();
+    const group = await startPartitioned({ workers: 3 });
     group.stopController();
     await group.clock.advance(2_000);
     const before = group.clock.nowMs();
@@ -212,8 +204,7 @@ describe("a worker that is shutting down", () => {
 describe("workers without disks", () => {
   /** Starts workers that all hold one partition, with one acknowledged write. */
   async function written() {
-    const group = new MemoryPartitioned({ workers: 3, partitions: 1 });
-    await group.start();
+    const group = await startPartitioned({ workers: 3, partitions: 1 });
     await group.outcome(putAt(group.workers[0]!.service, "key", "1"));
     await group.clock.advance(1_000);
     const primary = group.primaryOf("key");

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { ReplicaEvent } from "../../../src/api/watch.ts";
 import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
-import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
+import { startPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 import { putAt } from "../../support/writes.ts";
 
 const OPTIONS = { prefix: "", after: undefined, requireLeader: true };
@@ -12,8 +12,7 @@ const watchAt = ({ service }: WorkerPlace) => followWatch(service.watch(OPTIONS)
 
 describe("a cluster watch", () => {
   test("announces a gap, and stays open, when a worker fails", async () => {
-    const cluster = new MemoryPartitioned({ workers: 4 });
-    await cluster.start();
+    const cluster = await startPartitioned({ workers: 4 });
     const [first, lost] = cluster.workers as [WorkerPlace, WorkerPlace];
     const key = cluster.keyOf(lost);
     const watcher = watchAt(first);
@@ -29,8 +28,7 @@ describe("a cluster watch", () => {
   });
 
   test("uses another replica when the worker's own is cut off", async () => {
-    const cluster = new MemoryPartitioned({ workers: 3, partitions: 1 });
-    await cluster.start();
+    const cluster = await startPartitioned({ workers: 3, partitions: 1 });
     const primary = cluster.primaryOf("key");
     const place = cluster.otherThan(primary);
     const watcher = watchAt(place);
@@ -49,8 +47,7 @@ describe("a cluster watch", () => {
   });
 
   test("ends, and is refused, at a worker that reaches no other", async () => {
-    const cluster = new MemoryPartitioned({ workers: 3 });
-    await cluster.start();
+    const cluster = await startPartitioned({ workers: 3 });
     const [first, ...others] = cluster.workers as [WorkerPlace, ...WorkerPlace[]];
     const watcher = watchAt(first);
     await cluster.untilHolds(() => watcher.caughtUp);
@@ -62,8 +59,7 @@ describe("a cluster watch", () => {
   });
 
   test("relays a gap only as event types that older workers know", async () => {
-    const cluster = new MemoryPartitioned({ workers: 3, partitions: 1 });
-    await cluster.start();
+    const cluster = await startPartitioned({ workers: 3, partitions: 1 });
     const { service } = cluster.primaryOf("key");
     const relay = service.partitioned.watchReplicas({ prefix: "", after: new Map([[0, 0]]) });
     const events: ReplicaEvent[] = [...(await cluster.outcome(relay.next()))];

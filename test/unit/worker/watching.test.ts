@@ -1,24 +1,20 @@
 /** A watcher of a cluster ends up with the cluster's state, whatever happens to the workers. */
 import { describe, expect, test } from "bun:test";
-import type { WatchEvent, WatchOptions } from "../../../src/api/watch.ts";
+import type { WatchEvent } from "../../../src/api/watch.ts";
+import { followWatch } from "../../support/follow-watch.ts";
 import { heldAfter } from "../../support/held-after.ts";
-import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
+import {
+  type MemoryPartitioned,
+  startPartitioned,
+  type WorkerPlace,
+} from "../../support/memory-partitioned.ts";
 import { putAt } from "../../support/writes.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key${index}`);
 
 /** Collects all events until the worker stops. */
-function follow(place: WorkerPlace, after?: string): WatchEvent[] {
-  const options: WatchOptions = { prefix: "", after };
-  const watching = place.service.watch(options);
-  const received: WatchEvent[] = [];
-  const read = async () => {
-    for (let events = await watching.next(); events.length > 0; events = await watching.next()) {
-      received.push(...events);
-    }
-  };
-  void read();
-  return received;
+function follow({ service }: WorkerPlace, after?: string): readonly WatchEvent[] {
+  return followWatch(service.watch({ prefix: "", after })).events;
 }
 
 async function writeAll(cluster: MemoryPartitioned, at: WorkerPlace, value: string) {
@@ -35,8 +31,7 @@ const isAll = (received: readonly WatchEvent[], value: string) => {
 
 describe("a watcher", () => {
   test("follows partitions from worker to worker", async () => {
-    const cluster = new MemoryPartitioned({ workers: 5, partitions: 8 });
-    await cluster.start();
+    const cluster = await startPartitioned({ workers: 5, partitions: 8 });
     const [first, second, ...others] = cluster.workers as [WorkerPlace, ...WorkerPlace[]];
     await writeAll(cluster, first, "0");
     const watchers = [follow(first), follow(second!)];
@@ -59,13 +54,12 @@ describe("a watcher", () => {
   });
 
   test("discards the lost keys of a partition that restarts empty", async () => {
-    const cluster = new MemoryPartitioned({
+    const cluster = await startPartitioned({
       workers: 3,
       partitions: 6,
       replicas: 1,
       writeQuorum: 1,
     });
-    await cluster.start();
     const [first, lost] = cluster.workers as [WorkerPlace, WorkerPlace];
     await writeAll(cluster, first, "1");
     const received = follow(first);

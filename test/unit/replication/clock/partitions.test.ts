@@ -1,7 +1,7 @@
 /** TTLs across a restart of all workers of a partitioned cluster. */
 import { expect, test } from "bun:test";
 import { KeptStorages } from "../../../support/kept-storages.ts";
-import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
+import { startPartitioned } from "../../../support/memory-partitioned.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { MINUTE_MS } from "./restartable-group.ts";
 
@@ -17,13 +17,12 @@ test.each([
 ])("every partition counts the downtime (%d replicas, quorum %d)", async (replicas, quorum) => {
   const storages = new KeptStorages(newDirectory());
   const createStorage = storages.create;
-  const cluster = new MemoryPartitioned({
+  const cluster = await startPartitioned({
     workers: 3,
     replicas,
     writeQuorum: quorum,
     createStorage,
   });
-  await cluster.start();
   await cluster.clock.advance(5_000);
   for (const key of KEYS) {
     const operations = [{ do: "put", key, value: "1", ttlMs: 100 * MINUTE_MS }] as const;

@@ -1,11 +1,8 @@
-/** A group with disks that can be switched off, and keys with a TTL in it. */
-import { afterEach } from "bun:test";
 import type { Transaction } from "../../../../src/api/transaction.ts";
 import { KvError } from "../../../../src/base/errors.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
-import { KeptStorages } from "../../../support/kept-storages.ts";
+import { type KeptStorages, keptStorages } from "../../../support/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
-import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
@@ -26,10 +23,6 @@ export class RestartableGroup extends MemoryCluster {
     super({ followers, writeQuorum, createStorage: storages.create, logger });
     this.storages = storages;
     this.events = events;
-  }
-
-  get members(): Member[] {
-    return [this.leader, ...this.followers];
   }
 
   get running(): Member[] {
@@ -77,14 +70,9 @@ export function shownAt({ node }: Member, key: string): Shown {
  * `long`, which has one of 100 minutes. Call this once, outside any test.
  */
 export function restartableGroups() {
-  const newDirectory = temporaryDirectories(FAST_ROOT);
-  const opened: KeptStorages[] = [];
-  afterEach(() => {
-    for (const storages of opened.splice(0)) storages.closeAll();
-  });
+  const newStorages = keptStorages();
   return async (followers: number, writeQuorum: number) => {
-    const storages = new KeptStorages(newDirectory());
-    opened.push(storages);
+    const storages = newStorages();
     const group = new RestartableGroup(storages, followers, writeQuorum);
     await group.start();
     await group.clock.advance(200);

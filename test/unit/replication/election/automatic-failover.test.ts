@@ -1,22 +1,15 @@
 /** Automatic failover: when a leader is replaced, when it is not, and when it steps down. */
 import { describe, expect, test } from "bun:test";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
+import { type Member, type MemoryCluster, startWithKey } from "../../../support/memory-cluster.ts";
 
 const FAILOVER_MS = 2_000;
 
-async function cluster(followers: number, writeQuorum: number): Promise<MemoryCluster> {
-  const group = new MemoryCluster({ followers, writeQuorum, failoverMs: FAILOVER_MS });
-  await group.start();
-  await group.outcome(group.write("key", "1"));
-  await group.untilEqual();
-  return group;
-}
-
-const membersOf = (group: MemoryCluster): Member[] => [group.leader, ...group.followers];
+const cluster = (followers: number, writeQuorum: number) =>
+  startWithKey({ followers, writeQuorum, failoverMs: FAILOVER_MS });
 
 /** The running members that accept writes. */
 function leadersOf(group: MemoryCluster): Member[] {
-  return membersOf(group).filter((member) => {
+  return group.members.filter((member) => {
     return member.running && member.node.group.leader?.refusal === undefined && leads(member);
   });
 }
@@ -66,7 +59,7 @@ describe("a leader that reaches no follower", () => {
     expect(leads(group.leader)).toBe(false);
     for (const index of [0, 1]) group.resume(index);
     await group.clock.advance(10 * FAILOVER_MS);
-    expect(membersOf(group).filter(leads)).toHaveLength(1);
+    expect(group.members.filter(leads)).toHaveLength(1);
   });
 });
 

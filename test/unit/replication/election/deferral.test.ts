@@ -1,7 +1,7 @@
 /** A candidate that lags lets a better member go first, but never depends on it. */
 import { describe, expect, test } from "bun:test";
 import { LAG_MAX } from "../../../../src/replication/election/preference.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
+import { type Member, MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
 
 const FAILOVER_MS = 2_000;
 /** So long that the node campaigns only if it is asked to. */
@@ -63,8 +63,7 @@ describe("a candidate that lags", () => {
 });
 
 test("a leader that restarts empty lets a member with data take over", async () => {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 1, failoverMs: NEVER_MS });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 2, writeQuorum: 1, failoverMs: NEVER_MS });
   await group.outcome(group.write("key", "value"));
   group.leader.stop();
   group.leader.start();

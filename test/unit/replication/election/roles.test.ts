@@ -4,16 +4,16 @@
 import { describe, expect, test } from "bun:test";
 import { type LogFields, silentLogger } from "../../../../src/base/log.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
-import { MemoryCluster } from "../../../support/memory-cluster.ts";
+import {
+  MemoryCluster,
+  startMemoryCluster,
+  startWithKey,
+} from "../../../support/memory-cluster.ts";
+import { recordedLog } from "../../../support/recorded-log.ts";
 import { putAt } from "../../../support/writes.ts";
 
-async function cluster(followers: number, writeQuorum: number): Promise<MemoryCluster> {
-  const group = new MemoryCluster({ followers, writeQuorum });
-  await group.start();
-  await group.outcome(group.write("key", "1"));
-  await group.untilEqual();
-  return group;
-}
+const cluster = (followers: number, writeQuorum: number) =>
+  startWithKey({ followers, writeQuorum });
 
 describe("followers whose leader is gone", () => {
   test("keep serving local reads, refuse writes, and elect no leader on their own", async () => {
@@ -75,12 +75,8 @@ describe("--force-unclean", () => {
   test("is suggested only in answer to a promotion, and only if it would help", async () => {
     const logged: unknown[] = [];
     const warn = (_: string, fields?: LogFields) => void logged.push(fields?.reason);
-    const group = new MemoryCluster({
-      followers: 5,
-      writeQuorum: 3,
-      logger: { ...silentLogger, warn, error: warn },
-    });
-    await group.start();
+    const logger = { ...silentLogger, warn, error: warn };
+    const group = await startMemoryCluster({ followers: 5, writeQuorum: 3, logger });
     group.leader.stop();
     for (const index of [2, 3, 4]) group.follower(index).stop();
     const [first] = group.followers as [MemoryCluster["leader"]];
@@ -129,13 +125,8 @@ describe("possible data loss is reported", () => {
   });
 
   test("when an election is forced, naming the missing nodes, also in the log", async () => {
-    const logged: string[] = [];
-    const error = (event: string, fields?: LogFields) => {
-      if (event === "possible.loss") logged.push(String(fields?.reason));
-    };
-    const logger = { ...silentLogger, error };
-    const group = new MemoryCluster({ followers: 2, writeQuorum: 1, logger });
-    await group.start();
+    const { logger, reasons } = recordedLog();
+    const group = await startMemoryCluster({ followers: 2, writeQuorum: 1, logger });
     group.leader.stop();
     group.follower(1).stop();
     await group.outcome(group.follower(0).service.promote({ force: true }));
@@ -143,7 +134,7 @@ describe("possible data loss is reported", () => {
     expect(lossAt(group.follower(0))[0]).toContain(
       "only on http://leader, http://follower2 are lost",
     );
-    expect(logged).toEqual([...lossAt(group.follower(0))]);
+    expect(reasons("error", "possible.loss")).toEqual([...lossAt(group.follower(0))]);
   });
 
   test("when a lower quorum is forced", async () => {

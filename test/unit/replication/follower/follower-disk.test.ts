@@ -21,85 +21,53 @@ const entries = fc.array(entry, { maxLength: 4 });
 
 type Step = (follower: Follower) => void;
 
-const page: fc.Arbitrary<Step> = fc
-  .record({
-    epoch,
-    entries,
-    from: fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: sequence }),
-    upTo: sequence,
-    needs: fc.oneof(fc.constant(0), sequence),
-    reset: fc.boolean(),
-    last: fc.boolean(),
-  })
-  .map(
-    ({ epoch: of, ...rest }): Step =>
-      (follower) =>
-        follower.takePage(of, rest),
-  );
+/** A step that passes an arbitrary input to the follower, with its relative frequency. */
+function step<T>(weight: number, input: fc.Arbitrary<T>, take: (to: Follower, input: T) => void) {
+  return {
+    weight,
+    arbitrary: input.map(
+      (each): Step =>
+        (follower) =>
+          take(follower, each),
+    ),
+  };
+}
+
+const page = fc.record({
+  epoch,
+  entries,
+  from: fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: sequence }),
+  upTo: sequence,
+  needs: fc.oneof(fc.constant(0), sequence),
+  reset: fc.boolean(),
+  last: fc.boolean(),
+});
+const heartbeat = fc.record({
+  epoch,
+  sequence,
+  commitWatermark: sequence,
+  stableWatermark: sequence,
+});
+
+function answerComparison(follower: Follower, [of, known]: [number, Entry[]]): void {
+  const asked = follower.takeComparison();
+  if (asked === undefined) return;
+  const found = known.filter((each) => asked.keys.includes(each.key));
+  const absent = asked.keys.filter((each) => !found.some((one) => one.key === each));
+  const range = { from: asked.from, upTo: asked.from + asked.keys.length };
+  follower.takeCompared(follower.building?.epoch ?? of, { ...range, entries: found, absent });
+}
+
 const steps: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 6, arbitrary: page },
-  {
-    weight: 6,
-    arbitrary: fc.tuple(epoch, entries).map(
-      ([of, taken]): Step =>
-        (follower) =>
-          follower.takeEntries(of, taken),
-    ),
-  },
-  {
-    weight: 3,
-    arbitrary: fc
-      .record({ epoch, sequence, commitWatermark: sequence, stableWatermark: sequence })
-      .map(
-        (heartbeat): Step =>
-          (follower) =>
-            follower.takeHeartbeat({ ...heartbeat, round: 0 }),
-      ),
-  },
-  {
-    weight: 2,
-    arbitrary: epoch.map(
-      (of): Step =>
-        (follower) =>
-          follower.ledBy(of),
-    ),
-  },
-  {
-    weight: 3,
-    arbitrary: fc.tuple(epoch, entries).map(
-      ([of, known]): Step =>
-        (follower) => {
-          const asked = follower.takeComparison();
-          if (asked !== undefined) {
-            const found = known.filter((each) => asked.keys.includes(each.key));
-            const absent = asked.keys.filter((each) => !found.some((one) => one.key === each));
-            const { building } = follower;
-            follower.takeCompared(building?.epoch ?? of, {
-              from: asked.from,
-              upTo: asked.from + asked.keys.length,
-              entries: found,
-              absent,
-            });
-          }
-        },
-    ),
-  },
-  {
-    weight: 1,
-    arbitrary: entry.map(
-      (each): Step =>
-        (follower) =>
-          follower.putManually({ ...each, key: `${each.key}!`, epoch: 0 }),
-    ),
-  },
-  {
-    weight: 1,
-    arbitrary: entry.map(
-      (each): Step =>
-        (follower) =>
-          follower.putManually({ ...each, epoch: 0 }),
-    ),
-  },
+  step(6, page, (follower, { epoch: of, ...rest }) => follower.takePage(of, rest)),
+  step(6, fc.tuple(epoch, entries), (follower, [of, taken]) => follower.takeEntries(of, taken)),
+  step(3, heartbeat, (follower, each) => follower.takeHeartbeat({ ...each, round: 0 })),
+  step(2, epoch, (follower, of) => follower.ledBy(of)),
+  step(3, fc.tuple(epoch, entries), answerComparison),
+  step(1, entry, (follower, each) =>
+    follower.putManually({ ...each, key: `${each.key}!`, epoch: 0 }),
+  ),
+  step(1, entry, (follower, each) => follower.putManually({ ...each, epoch: 0 })),
 );
 
 describe("a follower's disk", () => {

@@ -7,15 +7,15 @@ import { BARRIER_WAIT_MS } from "../../../../src/replication/follower/read-barri
 import { THRIFT_AFTER_TURNS } from "../../../../src/replication/leader/thrift.ts";
 import {
   type Member,
-  MemoryCluster,
+  type MemoryCluster,
   type MemoryClusterOptions,
+  startMemoryCluster,
 } from "../../../support/memory-cluster.ts";
 
 const MOMENT_MS = 0.01;
 
 async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 0, ...options });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 2, writeQuorum: 0, ...options });
   await group.clock.advance(100);
   return group;
 }

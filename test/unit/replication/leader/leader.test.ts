@@ -8,17 +8,14 @@ import { Replica } from "../../../../src/entries/replica.ts";
 import { Leader } from "../../../../src/replication/leader/leader.ts";
 import { founders } from "../../../../src/replication/membership/steps.ts";
 
-function createLeader(options: { followerCount: number; writeQuorum: number }): Leader<string> {
-  const { followerCount, writeQuorum } = options;
-  return new Leader({
-    epoch: 1,
-    replica: new Replica(),
-    sequence: 0,
-    inherited: 0,
-    followerCount,
-    quorum: stableQuorum(writeQuorum),
-    pageBudget: 1_000,
-  });
+type Options = Partial<ConstructorParameters<typeof Leader>[0]> & {
+  followerCount: number;
+  writeQuorum: number;
+};
+
+function createLeader({ writeQuorum, ...options }: Options): Leader<string> {
+  const fresh = { epoch: 1, replica: new Replica(), sequence: 0, inherited: 0 };
+  return new Leader({ ...fresh, quorum: stableQuorum(writeQuorum), pageBudget: 1_000, ...options });
 }
 
 const NOTHING = { usable: false, synced: false, watermark: 0, pagedTo: 0 };
@@ -253,15 +250,9 @@ test("an inherited joint configuration commits nothing without its outgoing half
   replica.apply({ key: "a", value: "1", epoch: 2, sequence: 1 });
   const outgoing = { slots: [0, 1], writeQuorum: 1 };
   const membership = { ...founders(["http://a", "http://b"], true), outgoing };
-  const leader = new Leader<string>({
-    epoch: 2,
-    replica,
-    sequence: 1,
-    inherited: 1,
-    followerCount: 1,
-    pageBudget: 1_000,
-    quorum: { ...stableQuorum(0), membership },
-  });
+  const inherited = { epoch: 2, replica, sequence: 1, inherited: 1 };
+  const quorum = { ...stableQuorum(0), membership };
+  const leader = createLeader({ ...inherited, quorum, followerCount: 1, writeQuorum: 0 });
   leader.setVoters([], { followers: [0], required: 1 });
   expect(leader.commitWatermark).toBe(0);
   leader.joined(0, NOTHING);
@@ -282,15 +273,8 @@ describe("a leader that inherits sequence numbers without entries", () => {
     }));
     for (const entry of entries) replica.apply(entry);
     const sequence = SKIPPED + keys.length;
-    const leader = new Leader<string>({
-      epoch: 2,
-      replica,
-      sequence,
-      inherited: sequence - 5,
-      followerCount: 2,
-      quorum: stableQuorum(2),
-      pageBudget: 1_000,
-    });
+    const inherited = { epoch: 2, replica, sequence, inherited: sequence - 5 };
+    const leader = createLeader({ ...inherited, followerCount: 2, writeQuorum: 2 });
     for (const follower of [0, 1]) leader.joined(follower, NOTHING);
     return { leader, entries };
   }
@@ -317,15 +301,8 @@ describe("a leader that inherits sequence numbers without entries", () => {
 
 test("a leader does not track each of the sequence numbers that a partition has skipped", () => {
   const skipped = 2e12;
-  const leader = new Leader<string>({
-    epoch: 2,
-    replica: new Replica(),
-    sequence: skipped,
-    inherited: skipped,
-    followerCount: 1,
-    quorum: stableQuorum(1),
-    pageBudget: 100,
-  });
+  const inherited = { epoch: 2, sequence: skipped, inherited: skipped };
+  const leader = createLeader({ ...inherited, followerCount: 1, writeQuorum: 1 });
   expect([leader.commitWatermark, leader.pendingCount]).toEqual([0, 1]);
   leader.joined(0, { usable: true, synced: true, watermark: skipped, pagedTo: skipped });
   const ack = { synced: true, watermark: skipped, pagedTo: skipped, above: [], round: 0 };

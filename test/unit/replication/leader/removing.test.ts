@@ -1,13 +1,9 @@
 /** What a removal reports about a key that has expired, or that a queued request changes. */
 import { expect, test } from "bun:test";
-import { MemoryCluster } from "../../../support/memory-cluster.ts";
+import { startMemoryCluster } from "../../../support/memory-cluster.ts";
 import { deleteAt, putAt } from "../../../support/writes.ts";
 
-async function startedGroup() {
-  const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-  await group.start();
-  return group;
-}
+const startedGroup = () => startMemoryCluster({ followers: 2, writeQuorum: 1 });
 
 test.each([
   ["has just expired", 1, false],

@@ -1,13 +1,12 @@
 /** Thrifty sending in whole groups, on a virtual clock. */
 import { expect, test } from "bun:test";
 import { THRIFT_AFTER_TURNS, THRIFT_WINDOW_MS } from "../../../../src/replication/leader/thrift.ts";
-import { MemoryCluster, type MemoryClusterOptions } from "../../../support/memory-cluster.ts";
+import { type MemoryClusterOptions, startMemoryCluster } from "../../../support/memory-cluster.ts";
 
 const MOMENT_MS = 0.01;
 
 async function startGroup(options: Partial<MemoryClusterOptions> = {}) {
-  const group = new MemoryCluster({ followers: 5, writeQuorum: 3, ...options });
-  await group.start();
+  const group = await startMemoryCluster({ followers: 5, writeQuorum: 3, ...options });
   await group.clock.advance(100);
   const acknowledged: string[] = [];
   const holders = (key: string) =>

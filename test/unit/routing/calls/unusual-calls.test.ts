@@ -5,7 +5,7 @@ import fc from "fast-check";
 import type { Operation } from "../../../../src/api/operations.ts";
 import type { Transaction } from "../../../../src/api/transaction.ts";
 import { silentLogger } from "../../../../src/base/log.ts";
-import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
+import { startPartitioned } from "../../../support/memory-partitioned.ts";
 import { byTier } from "../../../support/tier.ts";
 
 const key = fc.constantFrom("a", "b", "c");
@@ -43,8 +43,7 @@ const transaction: fc.Arbitrary<Transaction> = fc.record({
 test("any transaction gets a result, without a bug at the leader or its followers", async () => {
   const errors: unknown[] = [];
   const logger = { ...silentLogger, error: (...line: unknown[]) => void errors.push(line) };
-  const cluster = new MemoryPartitioned({ workers: 3, partitions: 1, logger });
-  await cluster.start();
+  const cluster = await startPartitioned({ workers: 3, partitions: 1, logger });
   const primary = cluster.primaryOf("a");
   const forward = cluster.forwardFor(cluster.otherThan(primary).worker.node);
   const kinds = new Set<string>();

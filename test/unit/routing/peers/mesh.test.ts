@@ -5,8 +5,8 @@ import { CONGESTED_BYTES, SILENT_BYTES_MAX } from "../../../../src/routing/peers
 import { type Directory, groupDirectory } from "../../../../src/routing/peers/directory.ts";
 import { Mesh } from "../../../../src/routing/peers/mesh.ts";
 import { withScheduling } from "../../../../src/scheduling/process-clock.ts";
-import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
-import { MemoryPartitioned } from "../../../support/memory-partitioned.ts";
+import { type Member, MemoryCluster, startMemoryCluster } from "../../../support/memory-cluster.ts";
+import { startPartitioned } from "../../../support/memory-partitioned.ts";
 import type { VirtualWorld } from "../../../support/virtual-world.ts";
 import { Changing } from "../../replication/changing-cluster.ts";
 
@@ -41,8 +41,7 @@ function join(world: VirtualWorld, node: Node, directory: Directory) {
 }
 
 async function group(change: Partial<Directory> = {}) {
-  const world = new MemoryCluster({ followers: 2, writeQuorum: 1 });
-  await world.start();
+  const world = await startMemoryCluster({ followers: 2, writeQuorum: 1 });
   const members = [world.leader, ...world.followers];
   await world.untilHolds(() => members.every(({ node }) => node.featureLevel >= 1));
   const at = ({ node }: Member, own = {}) => join(world, node, { ...groupDirectory(node), ...own });
@@ -225,8 +224,7 @@ describe("messages in a group", () => {
 });
 
 test("messages in a partitioned cluster also reach the workers without a replica", async () => {
-  const world = new MemoryPartitioned({ workers: 4, partitions: 1, replicas: 2, writeQuorum: 1 });
-  await world.start();
+  const world = await startPartitioned({ workers: 4, partitions: 1, replicas: 2, writeQuorum: 1 });
   const workers = world.workers.map(({ worker }) => worker);
   await world.untilHolds(() =>
     workers.every(

@@ -1,0 +1,21 @@
+/** A logger that keeps its lines for a test. */
+import type { LogFields, Logger } from "../../src/base/log.ts";
+
+export function recordedLog() {
+  const lines: { level: keyof Logger; event: string; fields: LogFields }[] = [];
+  const at =
+    (level: keyof Logger) =>
+    (event: string, fields: LogFields = {}) => {
+      lines.push({ level, event, fields });
+    };
+  const logger: Logger = { debug() {}, info: at("info"), warn: at("warn"), error: at("error") };
+  return {
+    logger,
+    events: () => lines.map(({ event }) => event),
+    /** The reason that each line of this level and event gave. */
+    reasons: (level: keyof Logger, event: string) =>
+      lines
+        .filter((line) => line.level === level && line.event === event)
+        .map(({ fields }) => String(fields.reason)),
+  };
+}
