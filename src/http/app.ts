@@ -2,6 +2,7 @@
 
 import type { KvService } from "../api/service.ts";
 import { DEFAULT_SLOW_MS, SlowLog } from "../api/slow-log.ts";
+import { type Budgets, createBudgets } from "../memory/budgets.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
 import { OpenWatches, SlowRequests } from "./activity.ts";
 import { activity } from "./admin/activity.ts";
@@ -34,14 +35,14 @@ import { root } from "./pages/root.ts";
 import { stories } from "./pages/stories.ts";
 import { ui } from "./pages/ui.ts";
 import { type ActivitySources, type AppOptions, countWrites, withForwarded } from "./parts.ts";
-import { BodyBudget } from "./request/body.ts";
 import { ResponseMemory } from "./response/response-memory.ts";
 import { watch } from "./watch/watch.ts";
 import { watchReplicas } from "./watch/watch-replicas.ts";
 
 export interface NodeAppOptions extends AppOptions<KvService, Metrics>, ActivitySources {
-  /** Shared with the other listeners. By default the app has its own. */
+  /** Shared with the other listeners, like `budgets`. By default the app has its own. */
   readonly slowLog?: SlowLog;
+  readonly budgets?: Budgets;
   /** The address at which other nodes reach this node. */
   readonly address?: string;
 }
@@ -50,6 +51,7 @@ export interface NodeAppOptions extends AppOptions<KvService, Metrics>, Activity
 export function createApp(options: NodeAppOptions) {
   const { service, logger, pendingBytes, connections } = options;
   const slowLog = options.slowLog ?? new SlowLog(DEFAULT_SLOW_MS, systemClock);
+  const budgets = options.budgets ?? createBudgets(options, systemClock);
   const metrics = options.metrics ?? new Metrics({ pendingBytes });
   const parts = withForwarded({
     ...options,
@@ -57,8 +59,9 @@ export function createApp(options: NodeAppOptions) {
     writes: countWrites(service, metrics),
     slow: new SlowRequests(slowLog, connections),
     watches: new OpenWatches(connections),
-    responses: new ResponseMemory(options),
-    bodies: new BodyBudget(pendingBytes),
+    responses: new ResponseMemory(budgets.replies, options),
+    bodies: budgets.bodies,
+    budgets,
   });
   const { partitioned } = service;
   const copies = partitioned ?? service.copies;

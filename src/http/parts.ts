@@ -8,6 +8,7 @@ import type { ReadStalls } from "../api/status.ts";
 import { KvError, withOutcome } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import type { RecentEvents } from "../base/recent-events.ts";
+import type { Budgets } from "../memory/budgets.ts";
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
@@ -16,7 +17,6 @@ import type { OpenWatches, SlowRequests } from "./activity.ts";
 import type { Connections } from "./connections.ts";
 import type { ControllerMetrics } from "./metrics/controller.ts";
 import type { Metrics } from "./metrics/metrics.ts";
-import type { BodyLimits } from "./request/body.ts";
 import { databaseIn } from "./request/query.ts";
 import type { ResponseMemory } from "./response/response-memory.ts";
 
@@ -46,7 +46,8 @@ export interface AppOptions<Service, Measures> {
   readonly overTls?: boolean;
 }
 
-interface Parts<Service, Measures> extends AppOptions<Service, Measures>, BodyLimits {
+interface Parts<Service, Measures> extends AppOptions<Service, Measures> {
+  readonly bodies: Budgets["bodies"];
   readonly metrics: Measures;
 }
 
@@ -74,6 +75,7 @@ export interface ActivitySources {
 /** The dependencies of a group member's or a worker's features. */
 export interface HttpParts extends Parts<KvService, Metrics>, ActivitySources {
   readonly writes: Writes;
+  readonly budgets: Budgets;
   readonly responses: ResponseMemory;
   readonly slow: SlowRequests;
   readonly watches: OpenWatches;

@@ -1,17 +1,28 @@
 /**
- * Lets several listeners in this process share a port while new connections go to only one. Only
- * Linux supports this (socket(7): SO_REUSEPORT, SO_ATTACH_REUSEPORT_CBPF). The runtime has no API
- * for it, so this file calls the C library.
+ * The socket options for which the runtime has no API, so this file calls the C library. They are
+ * set only on Linux; see socket(7).
  */
 import { dlopen, ptr } from "bun:ffi";
 import { readdirSync } from "node:fs";
 
 const SOL_SOCKET = 1;
+const SO_RCVBUF = 8;
 const SO_REUSEPORT = 15;
 const SO_ACCEPTCONN = 30;
 const SO_ATTACH_REUSEPORT_CBPF = 51;
 /** The instruction "return this constant". */
 const BPF_RET_K = 0x06;
+
+/** Linux doubles this, which gives the size that it starts a connection with. */
+const RECEIVE_BUFFER = Int32Array.of(64 * 1024);
+
+let libc: ReturnType<typeof openLibc>;
+
+/** Keeps the OS from enlarging a connection's receive buffer, which can reach megabytes. */
+export function freezeReceiveBuffer(handle: number): void {
+  libc ??= openLibc();
+  libc?.setsockopt(handle, SOL_SOCKET, SO_RCVBUF, RECEIVE_BUFFER, RECEIVE_BUFFER.byteLength);
+}
 
 /** Lets other listeners share this process's port. Returns false if the system can't. */
 export function sharePort(port: number): boolean {
@@ -31,25 +42,33 @@ export function steerPort(port: number, index: number): boolean {
 const program = Uint32Array.of(BPF_RET_K, 0);
 
 function setOption(port: number, option: number, value: NodeJS.TypedArray): boolean {
-  if (process.platform !== "linux") return false;
+  libc ??= openLibc();
+  if (libc === undefined) return false;
+  const { getsockname, getsockopt, setsockopt } = libc;
+  const [listens, name] = [Int32Array.of(0), Buffer.alloc(128)];
+  const isListener = (handle: number) =>
+    getsockopt(handle, SOL_SOCKET, SO_ACCEPTCONN, listens, Uint32Array.of(4)) === 0 &&
+    listens[0] === 1 &&
+    getsockname(handle, name, Uint32Array.of(name.length)) === 0 &&
+    name.readUInt16BE(2) === port;
   try {
-    // musl also accepts this name.
-    const libc = dlopen("libc.so.6", {
-      getsockname: { args: ["i32", "ptr", "ptr"], returns: "i32" },
-      getsockopt: { args: ["i32", "i32", "i32", "ptr", "ptr"], returns: "i32" },
-      setsockopt: { args: ["i32", "i32", "i32", "ptr", "u32"], returns: "i32" },
-    });
-    using _ = { [Symbol.dispose]: () => libc.close() };
-    const { getsockname, getsockopt, setsockopt } = libc.symbols;
-    const [listens, name] = [Int32Array.of(0), Buffer.alloc(128)];
-    const isListener = (handle: number) =>
-      getsockopt(handle, SOL_SOCKET, SO_ACCEPTCONN, listens, Uint32Array.of(4)) === 0 &&
-      listens[0] === 1 &&
-      getsockname(handle, name, Uint32Array.of(name.length)) === 0 &&
-      name.readUInt16BE(2) === port;
     const handle = readdirSync("/proc/self/fd").map(Number).find(isListener) ?? -1;
     return setsockopt(handle, SOL_SOCKET, option, value, value.byteLength) === 0;
   } catch {
     return false;
+  }
+}
+
+function openLibc() {
+  if (process.platform !== "linux") return undefined;
+  try {
+    // musl also accepts this name.
+    return dlopen("libc.so.6", {
+      getsockname: { args: ["i32", "ptr", "ptr"], returns: "i32" },
+      getsockopt: { args: ["i32", "i32", "i32", "ptr", "ptr"], returns: "i32" },
+      setsockopt: { args: ["i32", "i32", "i32", "ptr", "u32"], returns: "i32" },
+    }).symbols;
+  } catch {
+    return undefined;
   }
 }

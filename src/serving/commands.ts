@@ -4,6 +4,7 @@ import type { KvService } from "../api/service.ts";
 import type { Logger } from "../base/log.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { EVENT_FLAGS_KEY } from "../engine/key-events.ts";
+import { createBudgets } from "../memory/budgets.ts";
 import { CLIENT_FILES } from "../net/open-files.ts";
 import { createInterpreter } from "../redis/interpreter/interpreter.ts";
 import { Channels } from "../redis/pubsub/channels.ts";
@@ -34,7 +35,8 @@ export interface CommandParts extends Pick<RedisParts, "stalls" | "version" | "d
 export function createCommands(options: CommandParts) {
   const { settings, service, node, peers, logger, stalls, version, durable } = options;
   const { clock } = node;
-  const parts = { ...settings, peers, logger, clock };
+  const budgets = createBudgets(settings, clock);
+  const parts = { ...settings, peers, logger, clock, budgets };
   const channels = new Channels(parts);
   const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
   const clients = new Set<Client>();
@@ -49,6 +51,7 @@ export function createCommands(options: CommandParts) {
     port: settings.redisPort ?? 0,
     maxConnections: Math.min(settings.maxConnections, Math.floor(REDIS_SHARE * CLIENT_FILES)),
     clients,
+    budgets,
     counts: new Counts(),
     maxValueBytes: settings.maxValueBytes,
     requestTimeoutMs: requestTimeoutOf(settings),

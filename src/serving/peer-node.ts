@@ -12,6 +12,7 @@ import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { createEngine } from "../engine/engine.ts";
 import { createApp } from "../http/app.ts";
 import { Metrics } from "../http/metrics/metrics.ts";
+import { SMALL_BODY_BYTES } from "../http/request/body-memory.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
 import { ResidentLimit } from "../memory/resident-limit.ts";
 import {
@@ -119,6 +120,7 @@ export async function servePeerNode<S extends GroupNodeSettings | WorkerSettings
       const app = createApp({
         ...shared,
         service: served.service,
+        budgets: server.budgets,
         metrics,
         connections,
         recentEvents: logger.recent,
@@ -185,6 +187,8 @@ function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbag
   const scheduler = systemClock.scheduler;
   garbage.made(REQUEST_GARBAGE_BYTES);
   if (scheduler.hasTime() || PROBE.test(request.url)) return app.fetch(request);
+  // While it waited, the runtime would buffer a body that has no reservation.
+  if (Number(request.headers.get("content-length")) > SMALL_BODY_BYTES) return app.fetch(request);
   return scheduler.turn().then(() => app.fetch(request));
 }
 

@@ -1,35 +1,14 @@
 /** The memory limit on concurrent large bodies. */
 import { afterEach, describe, expect, test } from "bun:test";
 import { connect, type Socket } from "node:net";
-import { BodyBudget } from "../../src/http/request/body.ts";
 import { call } from "../support/call.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, startHttpNode } from "../support/http-group.ts";
-import { kvErrorOf } from "../support/kv-error.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
+const FITTING = PENDING_BYTES / MAX_VALUE_BYTES;
 const sockets: Socket[] = [];
 afterEach(() => {
   for (const socket of sockets.splice(0)) socket.destroy();
-});
-
-describe("the body budget", () => {
-  test("accepts bytes up to its limit, and no more until some are released", async () => {
-    const budget = new BodyBudget(100);
-    budget.take(60, 0);
-    budget.take(40, 0);
-    const error = await kvErrorOf(() => budget.take(1, 0));
-    expect(error).toMatchObject({ code: "overloaded", status: 503, outcome: "refused" });
-    budget.release(60);
-    budget.take(1, 0);
-    expect(budget.bytes).toBe(41);
-  });
-
-  test("accepts a body above the limit if it is the only one", () => {
-    const budget = new BodyBudget(100);
-    budget.take(150, 0);
-    budget.take(50, 150);
-    expect(budget.bytes).toBe(200);
-  });
 });
 
 /** Sends all of a large body except its end. */
@@ -48,16 +27,16 @@ function sendMost(port: number, index: number): void {
 describe("many senders of large bodies", () => {
   test("are rejected while the limit is exceeded, but small writes continue", async () => {
     const node = startHttpNode({ id: "leader", addresses: [], writeQuorum: 0 });
-    const many = Math.ceil(PENDING_BYTES / MAX_VALUE_BYTES) + 4;
-    for (let index = 0; index < many; index++) sendMost(node.port, index);
     const value = "x".repeat(MAX_VALUE_BYTES - 2);
     const refused = await waitUntil(
       async () => {
+        sendMost(node.port, sockets.length);
         const answer = await call("PUT", `${node.url}/kv/large`, { value });
         return answer.status === 503 ? answer : undefined;
       },
       { what: "a large write to be refused" },
     );
+    expect(sockets.length).toBeGreaterThan(FITTING / 2);
     expect(refused.body).toMatchObject({ error: "overloaded", outcome: "refused" });
     expect((await call("PUT", `${node.url}/kv/small`, { value: 1 })).status).toBe(200);
 

@@ -4,8 +4,9 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import type { WatchEvent } from "../../src/api/watch.ts";
 import { jsonText } from "../../src/http/response/answers.ts";
-import { ResponseMemory, ROOM_WAIT_MS_MAX } from "../../src/http/response/response-memory.ts";
+import { PATIENCE, ResponseMemory } from "../../src/http/response/response-memory.ts";
 import { streamOf } from "../../src/http/watch/watch-stream.ts";
+import { createBudgets } from "../../src/memory/budgets.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
@@ -21,15 +22,17 @@ beforeAll(async () => {
 afterAll(() => group.stop());
 
 test.each(["resume", "destroy"] as const)(
-  "large responses wait for a client that does not read, and small ones do not (%s)",
+  "large responses wait for clients that do not read, and small ones do not (%s)",
   async (end) => {
     const { url, port } = group.leader;
     const body = JSON.stringify({ do: Array(250).fill({ get: "large" }) });
-    const stalled = connect(port, "127.0.0.1");
-    stalled.write(
-      `POST /batch HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
-    );
-    await once(stalled, "readable");
+    const stalled = Array.from({ length: 2 }, () => connect(port, "127.0.0.1"));
+    for (const socket of stalled) {
+      socket.write(
+        `POST /batch HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
+      );
+      await once(socket, "readable");
+    }
 
     const batch = JSON.stringify({ do: [{ add: end, by: 1 }, { get: "large" }] });
     const paths = [
@@ -51,10 +54,10 @@ test.each(["resume", "destroy"] as const)(
     }
     expect(answered).toBe(0);
 
-    stalled[end]();
+    for (const socket of stalled) socket[end]();
     for (const response of waiting) expect(await (await response).text()).toContain(VALUE);
     expect((await call("GET", `${url}/kv/${end}`)).body.value).toBe(1);
-    stalled.destroy();
+    for (const socket of stalled) socket.destroy();
   },
 );
 
@@ -62,18 +65,19 @@ function createMemory() {
   const clock = new VirtualClock();
   const connections = { isUnderWay: () => true, shortenTimeout: mock(), disableTimeout: mock() };
   const limits = { maxMemoryBytes: 256 * MIB, maxValueBytes: MIB, pendingBytes: MIB, connections };
-  return { clock, connections, memory: new ResponseMemory(limits, clock) };
+  const { replies } = createBudgets(limits, clock);
+  return { clock, connections, memory: new ResponseMemory(replies, limits) };
 }
 
 test("reads beyond the budget are refused if no room becomes free", async () => {
   const { clock, connections, memory } = createMemory();
   const text = "é".repeat(MIB / 2);
   const handle = memory.around(() => jsonText(text));
-  const answers = Array.from({ length: 18 }, () => handle(new Request("http://a/kv/large")));
-  await clock.advance(ROOM_WAIT_MS_MAX);
+  const answers = Array.from({ length: 20 }, () => handle(new Request("http://a/kv/large")));
+  await clock.advance(PATIENCE.stuckMs);
   const statuses = (await Promise.all(answers)).map(({ status }) => status);
-  expect(statuses).toEqual([...Array(16).fill(200), 503, 503]);
-  expect(connections.shortenTimeout).toHaveBeenCalledTimes(16);
+  expect(statuses).toEqual([...Array(18).fill(200), 503, 503]);
+  expect(connections.shortenTimeout).toHaveBeenCalledTimes(18);
   expect(clock.waiting).toBe(0);
 });
 
@@ -97,15 +101,17 @@ test("without room for an event, a live watch waits and one that catches up ends
     await reader.read();
     return async () => !(await reader.read()).done;
   }
-  const stalled = await open(change(16 * MIB));
+  const stalled = await open(change(17 * MIB));
+  const alsoStalled = await open(change(17 * MIB));
   const catchingUp = await open(change(1), change(MIB));
   const live = await open({ type: "caught-up", token: "" }, change(MIB));
   await stalled();
+  await alsoStalled();
   await live();
   const waiting = live();
   expect([await catchingUp(), await catchingUp()]).toEqual([true, false]);
   expect(Bun.peek.status(waiting)).toBe("pending");
-  expect(connections.shortenTimeout).toHaveBeenCalledTimes(1);
+  expect(connections.shortenTimeout).toHaveBeenCalledTimes(2);
 
   await stalled();
   expect(connections.disableTimeout).toHaveBeenCalledTimes(1);

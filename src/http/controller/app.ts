@@ -1,6 +1,8 @@
 /** The HTTP API of a controller. */
 
 import type { ControllerService } from "../../api/controller-service.ts";
+import { createBudgets } from "../../memory/budgets.ts";
+import { systemClock } from "../../scheduling/system-clock.ts";
 import { controllerHealth } from "../admin/health.ts";
 import { MEMBERS_ELSEWHERE } from "../admin/members.ts";
 import { controllerMetricsRoute } from "../admin/metrics.ts";
@@ -13,7 +15,6 @@ import { controllerRoot } from "../pages/root.ts";
 import { stories } from "../pages/stories.ts";
 import { ui } from "../pages/ui.ts";
 import type { AppOptions } from "../parts.ts";
-import { BodyBudget } from "../request/body.ts";
 import { createAtLeader } from "./at-leader.ts";
 import { heartbeat } from "./heartbeat.ts";
 import { cluster } from "./status.ts";
@@ -22,7 +23,8 @@ import { cluster } from "./status.ts";
 export function createControllerApp(options: AppOptions<ControllerService, ControllerMetrics>) {
   const { metrics = new ControllerMetrics() } = options;
   const atLeader = createAtLeader(options.service, options.forwardTimeoutMs);
-  const parts = { ...options, metrics, atLeader, bodies: new BodyBudget(options.pendingBytes) };
+  const { bodies } = createBudgets(options, systemClock);
+  const parts = { ...options, metrics, atLeader, bodies };
   const directory = controllerDirectory(parts);
   const routes = [
     controllerRoot(parts),

@@ -217,7 +217,7 @@ export const REDIS: MetricTable<RedisCounts> = {
     read: ({ commands }) => commands,
   },
   kvnode_redis_pending_bytes: {
-    help: "Bytes of Redis commands waiting to run, limited by PENDING_BYTES.",
+    help: "Bytes of Redis commands waiting to run.",
     read: ({ heldBytes }) => heldBytes,
   },
   kvnode_redis_subscribers_dropped_total: {

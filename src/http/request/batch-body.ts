@@ -34,9 +34,9 @@ export const OPERATIONS_MAX = 1_000;
 const BODY_BYTES_MAX = 90 * 1024 * 1024;
 
 /** A restore must fit, also of a hash's field and value that both have the maximum size. */
-export function batchLimits({ maxValueBytes, bodies }: BodyLimits): BodyLimits {
+export function batchLimits({ maxValueBytes, bodies, connections }: BodyLimits): BodyLimits {
   const encodedBytesMax = Math.min(BODY_BYTES_MAX, BATCH_BYTES_MAX + 3 * maxValueBytes);
-  return { maxValueBytes, encodedBytesMax, bodies };
+  return { maxValueBytes, encodedBytesMax, bodies, connections };
 }
 
 type Fields = ReadonlyMap<string, string>;

@@ -5,13 +5,12 @@ import { type KvError, refusal } from "../../base/errors.ts";
 import { isJson, PARSED_LENGTH_MAX } from "../../base/json-syntax.ts";
 import { findUnkeepable, memberTexts } from "../../base/json-text.ts";
 import { jsonBytesMax } from "../../base/value-bytes.ts";
+import type { Budget } from "../../memory/budget.ts";
+import { BodyRoom, SMALL_BODY_BYTES } from "./body-memory.ts";
 import { decompress, KNOWN_ENCODINGS } from "./content-encoding.ts";
 
 /** Allowance for everything in a body except the value: field names, whitespace, an escaped key. */
 const BODY_OVERHEAD_BYTES = 16 * 1024;
-
-/** Bodies with a Content-Length up to this size are read in one step and bypass the budget. */
-const SMALL_BODY_BYTES = 64 * 1024;
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true });
 
@@ -34,12 +33,14 @@ export interface BodyLimits {
   readonly maxValueBytes: number;
   /** Limits the body without its overhead. The default is for a body that is parsed whole. */
   readonly encodedBytesMax?: number;
-  readonly bodies: BodyBudget;
+  readonly bodies: Budget;
+  /** With it, a body counts until its request is answered, and not only until it is read. */
+  readonly connections?: { isUnderWay(request: Request): boolean } | undefined;
 }
 
 /** The limits for a body with one value as JSON, whose escapes do not count toward its size. */
-export function valueLimits({ maxValueBytes, bodies }: BodyLimits): BodyLimits {
-  return { maxValueBytes, encodedBytesMax: jsonBytesMax(maxValueBytes), bodies };
+export function valueLimits({ maxValueBytes, bodies, connections }: BodyLimits): BodyLimits {
+  return { maxValueBytes, encodedBytesMax: jsonBytesMax(maxValueBytes), bodies, connections };
 }
 
 function bodyBytesMax({ maxValueBytes, encodedBytesMax }: BodyLimits): number {
@@ -77,8 +78,9 @@ export function readBody(request: Request, limits: BodyLimits): Promise<string> 
 
 /** Like `readBody`, but returns the bytes unchanged. */
 export function readRawBody(request: Request, limits: BodyLimits): Promise<Buffer> {
-  const { maxValueBytes, bodies } = limits;
-  return readBytes(request, { maxValueBytes, encodedBytesMax: maxValueBytes, bodies }, (bytes) => {
+  const { maxValueBytes, bodies, connections } = limits;
+  const raw = { maxValueBytes, encodedBytesMax: maxValueBytes, bodies, connections };
+  return readBytes(request, raw, (bytes) => {
     const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes as Uint8Array);
     checkValueBytes(buffer.length, maxValueBytes);
     return buffer;
@@ -97,8 +99,8 @@ function readBytes<T>(
   if (announcedBytes <= SMALL_BODY_BYTES) {
     return request.arrayBuffer().then(make, failCutOff);
   }
-  if (request.body === null) return Promise.resolve(new Uint8Array()).then(make);
-  return readStream(request.body, limitBytes, limits).then(make);
+  if (announced === null && !request.body) return Promise.resolve(new Uint8Array()).then(make);
+  return readStream(request, announcedBytes, limits).then(make);
 }
 
 /** Compressed JSON is never valid UTF-8, so Content-Encoding is checked only if decoding fails. */
@@ -124,28 +126,30 @@ function unpack(packed: Uint8Array | ArrayBuffer, encoding: string, limits: Body
 }
 
 async function readStream(
-  stream: ReadableStream<Uint8Array>,
-  limitBytes: number,
+  request: Request,
+  announcedBytes: number,
   limits: BodyLimits,
 ): Promise<Uint8Array> {
-  const { bodies } = limits;
+  const limitBytes = bodyBytesMax(limits);
+  // This comes first, because the runtime starts to buffer the body when `body` is read.
+  const room = new BodyRoom(limits.bodies, announcedBytes);
   const chunks: Uint8Array[] = [];
   let size = 0;
-  const reader = stream.getReader();
+  const reader = (request.body as ReadableStream<Uint8Array>).getReader();
   try {
     for (;;) {
       const { done, value } = await reader.read().catch(failCutOff);
       if (done) return Buffer.concat(chunks, size);
       if (size + value.byteLength > limitBytes) throw bodyTooLarge(limits);
-      bodies.take(value.byteLength, size);
       size += value.byteLength;
+      room.fill(size);
       chunks.push(value);
     }
   } catch (error) {
     reader.cancel().catch(() => {});
     throw error;
   } finally {
-    bodies.release(size);
+    room.end(() => limits.connections?.isUnderWay(request) ?? false);
   }
 }
 
@@ -244,44 +248,5 @@ export function onlyFields(fields: { keys(): Iterable<string> }, allowed: readon
         `The field ${JSON.stringify(field.slice(0, 64))} is unknown; known: ${allowed.join(", ")}.`,
       );
     }
-  }
-}
-
-/**
- * Counts the bytes of large bodies that are still being received. Otherwise, many clients that each
- * send most of a large body and then stall could exhaust the node's memory.
- */
-export class BodyBudget {
-  readonly #bytesMax: number;
-  #bytes = 0;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
-  /** The bytes received so far for all incomplete bodies. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /**
-   * Counts received bytes. Above the limit it throws `overloaded` and counts nothing. A body is
-   * always accepted if it is the only one, so that a low limit can't block it forever.
-   */
-  take(bytes: number, ownBytes: number): void {
-    const others = this.#bytes - ownBytes;
-    if (others > 0 && this.#bytes + bytes > this.#bytesMax) {
-      throw refusal(
-        "overloaded",
-        "Too many large request bodies are being received; try again soon.",
-        { receivingBytes: this.#bytes, pendingBytes: this.#bytesMax },
-      );
-    }
-    this.#bytes += bytes;
-  }
-
-  /** Releases the bytes counted for a body, whether or not it completed. */
-  release(bytes: number): void {
-    this.#bytes -= bytes;
   }
 }

@@ -27,8 +27,7 @@ const encoder = new TextEncoder();
 
 export function watchReplicas(parts: HttpParts, { watchReplicas: watch }: PartitionedService) {
   const { bodies, connections } = parts;
-  // With one budget, a client's watch could wait for room that its own sources hold.
-  const memory = new ResponseMemory(parts);
+  const memory = new ResponseMemory(parts.budgets.watchSources, parts);
   return rawRoute("POST /watch", DOC, async (request) => {
     const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
     const flags = new URL(request.url).searchParams;

@@ -33,7 +33,7 @@ const encoder = new TextEncoder();
 
 export function watch(parts: HttpParts) {
   const encoded = new Encoded();
-  const memory = new ResponseMemory(parts);
+  const memory = new ResponseMemory(parts.budgets.watches, parts);
   return route("GET /watch", WATCH_DOC, (request, query) => {
     // An EventSource reconnects with its original URL, and sends its position in this header.
     const after = request.headers.get("last-event-id") ?? query.get("after");

@@ -94,17 +94,20 @@ export class Connection {
     this.#turn = turn;
     this.#outbox = new Outbox(this);
     this.#done = done;
-    this.#parser = new Parser((bytes, args) => refuseSize(this.client, bytes, args));
+    this.#parser = new Parser(
+      (bytes, args) => refuseSize(this.client, bytes, args),
+      (bytes) => this.#throttle.hasRoom(bytes),
+    );
     this.origin = new ConnectionOrigin(server.clock, {
       hasEnded: () => this.client.ended,
       isPaused: () => this.#throttle.isPaused,
-      resume: () => this.#resume(),
+      resume: () => this.resume(),
       // The client has some time to read the refusals, and then needs a new connection.
       abandoned: () => server.clock.after(LEFTOVER_MS, () => this.quit()),
     });
     this.client = new Client(server, socket, this.#parser, this);
     this.#timer = new CommandTimer(this.client);
-    this.#throttle = new InputThrottle(socket, this.client, () => this.#resume());
+    this.#throttle = new InputThrottle(socket, this.client, () => this.resume());
   }
 
   get busy(): boolean {
@@ -133,7 +136,7 @@ export class Connection {
     // The runtime also reports this right after the client has stopped sending.
     if (this.#outbox.blocked) this.#dueAtMs = undefined;
     this.#outbox.drain();
-    this.#resume();
+    this.resume();
   }
 
   /** Called when the client stops sending. Commands already received still run, as in Redis. */
@@ -141,7 +144,7 @@ export class Connection {
     this.client.ended = true;
     this.client.room.hasEnded = true;
     this.client.unblock?.();
-    this.#resume();
+    this.resume();
   }
 
   closed(): void {
@@ -188,7 +191,7 @@ export class Connection {
     return mailbox;
   }
 
-  #resume(): void {
+  resume(): void {
     this.#feedParser();
     this.#execute(this.#clock.nowMs());
     Connection.#send([this]);
@@ -219,7 +222,7 @@ export class Connection {
     let nowMs = startedAtMs;
     while (!this.#busy && !client.quits && !this.#outbox.blocked) {
       const next = this.#parser.peek();
-      if (next === undefined) break;
+      if (next === undefined || (client.heldBytes > 0 && !this.#throttle.hasRoom(0))) break;
       this.#dueAtMs ??= nowMs;
       if (client.ended && nowMs > this.#dueAtMs + LEFTOVER_MS) {
         client.quits = true;
@@ -272,7 +275,8 @@ export class Connection {
     if (isIdle && (client.quits || client.ended)) this.#finish();
     else if (this.#killed && !this.#busy) this.terminate();
     else this.#throttle.update(this.#parser, this.#busy, this.#outbox.blocked);
-    if (isIdle && client.inputBytes === 0) this.origin.waitsSinceMs = Number.POSITIVE_INFINITY;
+    const isDrained = isIdle && this.#throttle.heldBytes === 0;
+    if (isDrained) this.origin.waitsSinceMs = Number.POSITIVE_INFINITY;
   }
 
   #next(nowMs: number): ReturnType<typeof dispatch> {
@@ -294,13 +298,13 @@ export class Connection {
 
   /** Returns the current time. */
   #add(reply: Reply): number {
-    const { room, server, muted, command } = this.client;
+    const { room, input, queue, server, muted, command } = this.client;
     this.#outbox.add(muted > 0 ? "" : reply);
     if (muted > 0 && (reply.length > 0 || command?.kind === "node")) this.client.muted -= 1;
     // An empty reply is that of a command that runs again, for which it keeps its room.
     if (reply.length > 0 || this.client.closed) {
       room.answered(reply.length);
-      this.#throttle.answered();
+      if (queue === undefined) input.release();
       this.#dueAtMs = undefined;
     }
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);

@@ -4,33 +4,30 @@
  */
 
 import type { Socket } from "bun";
-import { sharesOf } from "../../memory/shares.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
+import type { Budget } from "../../memory/budget.ts";
 import type { Parser } from "../resp/parser.ts";
 import type { Client } from "../session/client.ts";
-import type { Receiver } from "../session/input-memory.ts";
 import { Overflow } from "./overflow.ts";
 
-/** This much input may always be buffered. */
-const READ_AHEAD_BYTES = 128 * 1024;
+/** How much input a connection may buffer by itself, and how much once the budget is used up. */
+const READ_AHEAD_BYTES = { usual: 128 * 1024, least: 16 * 1024 };
 /** A client that can't send, and has read nothing for this long, is waiting for the node. */
 const DEADLOCK_MS = 3_000;
 /** After the last refusal, the rest of a pipeline may still be in the buffers of the OS. */
 const LINGER_MS = 250;
 
-export class InputThrottle implements Receiver {
-  reservedBytes = 0;
+export class InputThrottle {
+  /** The size of its unanswered input. */
+  heldBytes = 0;
   /** Set once the client's pipeline has outgrown the budget. */
   overflow: Overflow | undefined;
   readonly #socket: Socket<unknown>;
   readonly #client: Client;
+  readonly #budget: Budget;
   readonly #resume: () => void;
   #paused = false;
-  /** The state of the large command or MULTI that is arriving or running, if there is one. */
-  #large: "waiting" | "admitted" | undefined;
-  #largeBytes = 0;
-  /** This connection's share of the server's count of the same name. */
-  #backlogBytes = 0;
+  /** Its part of the budget, which is all of its input that has no reservation. */
+  #aheadBytes = 0;
   /** Runs while neither side makes progress. */
   #cancelDeadlock: (() => void) | undefined;
 
@@ -38,6 +35,7 @@ export class InputThrottle implements Receiver {
   constructor(socket: Socket<unknown>, client: Client, resume: () => void) {
     this.#socket = socket;
     this.#client = client;
+    this.#budget = client.server.budgets.readAhead;
     this.#resume = resume;
   }
 
@@ -47,57 +45,44 @@ export class InputThrottle implements Receiver {
 
   /** The runtime keeps reading a socket within one turn, so this can't wait for `update`. */
   received(waitingBytes: number): void {
-    if (waitingBytes > Math.max(READ_AHEAD_BYTES, this.reservedBytes)) this.#pause(true);
+    if (waitingBytes <= READ_AHEAD_BYTES.usual) return;
+    if (waitingBytes > this.#client.input.expectedBytes) this.#pause(true);
   }
 
-  granted(): void {
-    this.#large = "admitted";
-    this.#pause(false);
-  }
-
-  /** Called after each reply. */
-  answered(): void {
-    if (this.#large !== undefined && this.#client.queue === undefined) this.#release();
+  /** Whether the MULTI may grow, or a command of this size arrive. If not, it waits for room. */
+  hasRoom(commandBytes: number): boolean {
+    const { input, heldBytes, admitted, ended } = this.#client;
+    // What an ended connection has sent is in memory already.
+    if (ended || !admitted || this.overflow) return true;
+    const bytes = heldBytes + commandBytes;
+    return (input.expectedBytes === 0 && !this.#exceeds(bytes)) || input.reserve(bytes);
   }
 
   /** `isBusy` while a command runs or waits for its turn, `isBlocked` while replies are unsent. */
   update(parser: Parser, isBusy: boolean, isBlocked: boolean): void {
     const client = this.#client;
-    const { server } = client;
+    const { input } = client;
     const isIdle = !isBusy && !isBlocked;
-    const waits = isIdle && this.#waitsForRoom(parser.expectedBytes + client.heldBytes);
     const waitingBytes = parser.heldBytes;
-    const backlogBytes = isIdle && !waits ? 0 : Math.max(0, waitingBytes - READ_AHEAD_BYTES);
-    const takenBytes = Math.max(client.heldBytes, isBusy ? this.#largeBytes : 0);
-    this.#hold(waitingBytes - backlogBytes + takenBytes, backlogBytes);
+    const heldBytes = waitingBytes + client.heldBytes;
+    const isReserved = input.expectedBytes > 0 && !input.isWaiting;
+    const reservedBytes = isReserved ? Math.min(heldBytes, input.expectedBytes) : 0;
+    this.#hold(heldBytes + (isBusy ? input.expectedBytes : 0), heldBytes - reservedBytes);
+    const filledBytes = client.unblock === undefined ? reservedBytes : input.expectedBytes;
+    if (isReserved) input.update(filledBytes, isBusy && client.unblock === undefined);
     // A paused socket would not report that a waiting client has disconnected.
     const isHeldUp = isBlocked || client.unblock !== undefined || client.controls.origin.isReading;
-    const hasBudget = server.counts.backlogBytes < sharesOf(server).input;
-    const mayBorrow = isHeldUp && client.admitted && hasBudget;
+    const mayBorrow = isHeldUp && client.admitted && !this.#budget.isExceeded;
+    const isAhead = isHeldUp ? waitingBytes > READ_AHEAD_BYTES.usual : this.#exceeds(waitingBytes);
     const refusesAll = this.overflow !== undefined;
-    const pauses = backlogBytes > 0 && !mayBorrow && (isBusy || !refusesAll);
+    const pauses = !isIdle && isAhead && !mayBorrow && (isBusy || !refusesAll);
     this.#watchForDeadlock(refusesAll ? isIdle : pauses && isBlocked);
-    this.#pause(pauses || waits);
+    this.#pause(pauses || (isIdle && input.isWaiting));
   }
 
-  #waitsForRoom(expectedBytes: number): boolean {
-    const { admitted, server } = this.#client;
-    if (expectedBytes <= READ_AHEAD_BYTES || !admitted || this.overflow) {
-      if (this.#large !== undefined) this.#release();
-      return false;
-    }
-    this.#largeBytes = expectedBytes;
-    if (this.#large === undefined) {
-      this.#large = "waiting";
-      server.inputMemory.reserve(this, expectedBytes);
-    }
-    return this.#large === "waiting";
-  }
-
-  #release(): void {
-    this.#large = undefined;
-    this.#largeBytes = 0;
-    this.#client.server.inputMemory.release(this);
+  #exceeds(bytes: number): boolean {
+    if (bytes <= READ_AHEAD_BYTES.least) return false;
+    return bytes > READ_AHEAD_BYTES.usual || this.#budget.isExceeded;
   }
 
   #pause(pauses: boolean): void {
@@ -115,7 +100,7 @@ export class InputThrottle implements Receiver {
   }
 
   end(): void {
-    this.#release();
+    this.#client.input.release();
     this.#hold(0, 0);
     this.#watchForDeadlock(false);
     // With unread input, the OS would reset the connection and the last replies would be lost.
@@ -129,18 +114,18 @@ export class InputThrottle implements Receiver {
     const end = () => {
       this.#cancelDeadlock = undefined;
       this.#client.quits ||= this.overflow !== undefined;
+      this.#client.input.release();
       this.overflow ??= new Overflow();
       this.#resume();
     };
     const delayMs = this.overflow ? LINGER_MS : DEADLOCK_MS;
-    this.#cancelDeadlock = isStuck ? systemClock.longWork.ownClock.after(delayMs, end) : undefined;
+    this.#cancelDeadlock = isStuck ? this.#budget.clock.after(delayMs, end) : undefined;
   }
 
-  #hold(heldBytes: number, backlogBytes: number): void {
-    const { counts } = this.#client.server;
-    counts.heldBytes += heldBytes - this.#client.inputBytes;
-    counts.backlogBytes += backlogBytes - this.#backlogBytes;
-    this.#client.inputBytes = heldBytes;
-    this.#backlogBytes = backlogBytes;
+  #hold(heldBytes: number, aheadBytes: number): void {
+    this.#client.server.counts.heldBytes += heldBytes - this.heldBytes;
+    this.#budget.usedBytes += aheadBytes - this.#aheadBytes;
+    this.heldBytes = heldBytes;
+    this.#aheadBytes = aheadBytes;
   }
 }

@@ -5,13 +5,12 @@ import type { Excerpt, RedisClient } from "../../api/activity.ts";
 import type { RedisCounts } from "../../api/service.ts";
 import { Listeners, PortError } from "../../net/listeners.ts";
 import { FIRST_RESERVED } from "../../net/open-files.ts";
+import { freezeReceiveBuffer } from "../../net/shared-port.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import type { Client, Server } from "../session/client.ts";
 import { serveClientList } from "../session/client-list.ts";
 import { Cursors } from "../session/cursors.ts";
-import { InputMemory } from "../session/input-memory.ts";
 import type { RedisParts } from "../session/parts.ts";
-import { ReplyMemory } from "../session/reply-memory.ts";
 import { Connection, type Turn } from "./connection.ts";
 
 /** How long the listener with the old certificate stays open for handshakes in progress. */
@@ -19,6 +18,11 @@ const DRAIN_MS = 10_000;
 /** Idle connections stay open, as in Redis. TCP keep-alive probes start after this time. */
 const KEEP_ALIVE_MS = 60_000;
 const POLL_INTERVAL_MS = 5;
+/**
+ * The runtime reads up to half of this at once, before a connection can be paused. Connections for
+ * which the budget has no such room keep a small buffer in the OS, which limits each read.
+ */
+const FULL_READ_BYTES = 1024 * 1024;
 
 type Data = Connection | undefined;
 
@@ -41,12 +45,9 @@ export class RedisListener {
 
   /** Starts listening. Throws PortError on failure. */
   constructor(options: RedisListenerOptions) {
-    const { certificates, clients } = options;
+    const { certificates } = options;
     this.#options = options;
-    const monitors = new Set<Client>();
-    const replyMemory = new ReplyMemory(options, clients);
-    const inputMemory = new InputMemory(options.pendingBytes / 4);
-    this.#server = { ...options, cursors: new Cursors(), monitors, inputMemory, replyMemory };
+    this.#server = { ...options, cursors: new Cursors(), monitors: new Set() };
     serveClientList(this.#server);
     this.#listeners = new Listeners(this.#listen(certificates.server, false));
     certificates.onRenewal((tls) => {
@@ -61,8 +62,7 @@ export class RedisListener {
   counts(): RedisCounts {
     const { counts, channels } = this.#server;
     const droppedSubscribers = channels.deliveries.dropped;
-    const heldBytes = counts.heldBytes + counts.backlogBytes;
-    return { ...counts, heldBytes, open: this.#connections.size, droppedSubscribers };
+    return { ...counts, open: this.#connections.size, droppedSubscribers };
   }
 
   /** The `limit` most recently active clients. */
@@ -119,17 +119,21 @@ export class RedisListener {
   }
 
   #accept(socket: Socket<Data>, isPlain: boolean): void {
-    const { clients, counts, maxConnections } = this.#server;
+    const { clients, counts, maxConnections, budgets } = this.#server;
     // A client that never reads must not keep a stopped node's process alive.
     socket.unref();
     socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
-    const isReserved = "fd" in socket && Number(socket.fd) >= FIRST_RESERVED;
+    const handle = "fd" in socket ? Number(socket.fd) : -1;
+    const isReserved = handle >= FIRST_RESERVED;
     if (clients.size >= maxConnections || isReserved) {
       counts.refused += 1;
       // With TLS, the error follows the handshake, for which a client could take very long.
       if (isPlain) socket.end(FULL);
       else if (isReserved) socket.terminate();
       return;
+    }
+    if (handle >= 0 && clients.size >= budgets.readAhead.bytesMax / FULL_READ_BYTES) {
+      freezeReceiveBuffer(handle);
     }
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MS);

@@ -16,6 +16,8 @@ import type { Found } from "../session/keyspace.ts";
 import { report } from "../session/monitor.ts";
 
 const COMMANDS_MAX = 1_000;
+/** The memory of a merged command with its plan, its operations and its result. */
+const COMMAND_BYTES = 2 * 1024;
 const BYTES_MAX = 256 * 1024;
 /**
  * Merged scripts share one time budget. If a backlog exceeded it, its scripts would run one per
@@ -36,6 +38,7 @@ export class Pipeline implements Part {
   /** The first command of each part. */
   readonly #heads: Args[] = [];
   readonly #partsMax: number;
+  readonly #commandsMax: number;
   /** The commands that were taken from the parser. The first `#added` belong to its parts. */
   readonly #commands: Args[];
   readonly #client: Client;
@@ -51,13 +54,15 @@ export class Pipeline implements Part {
     this.#commands = [first];
     this.#bytes = bytesOf(first);
     this.#partsMax = partsMaxFrom.get(first) ?? COMMANDS_MAX;
+    this.#commandsMax = Math.min(COMMANDS_MAX, client.room.equalPartBytes / COMMAND_BYTES);
     this.#client = client;
     this.#parser = parser;
   }
 
   /** Takes the next command from the parser, if it has arrived and fits. */
   take(): Args | undefined {
-    const isFull = this.#commands.length === COMMANDS_MAX || this.#parts.length >= this.#partsMax;
+    const isFull =
+      this.#commands.length >= this.#commandsMax || this.#parts.length >= this.#partsMax;
     const args = isFull ? undefined : this.#parser.peek();
     if (args === undefined || args instanceof Error) return undefined;
     this.#bytes += bytesOf(args);

@@ -8,6 +8,8 @@ import { TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { refusal } from "../../base/errors.ts";
 import type { Logger } from "../../base/log.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
+import type { Budget } from "../../memory/budget.ts";
+import type { Budgets } from "../../memory/budgets.ts";
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { type Protocol, ReplyError } from "../resp/reply.ts";
@@ -44,8 +46,8 @@ export interface Recipient {
 export interface ChannelsOptions {
   readonly peers: Peers;
   readonly logger: Logger;
-  /** Limits the memory of subscriptions and, separately, that of unsent messages. */
-  readonly pendingBytes: number;
+  readonly budgets: Pick<Budgets, "deliveries" | "subscriptions">;
+  readonly maxMemoryBytes: number;
 }
 
 export class Channels {
@@ -59,12 +61,13 @@ export class Channels {
   } as const;
   readonly #options: ChannelsOptions;
   readonly #patterns = new Patterns();
-  #subscriptionBytes = 0;
+  readonly #budget: Budget;
 
   constructor(options: ChannelsOptions) {
-    const { peers, logger, pendingBytes } = options;
+    const { peers, logger, budgets, maxMemoryBytes } = options;
     this.#options = options;
-    this.deliveries = new Deliveries(pendingBytes, logger);
+    this.#budget = budgets.subscriptions;
+    this.deliveries = new Deliveries(budgets.deliveries, maxMemoryBytes, logger);
     this.census = new Census(peers, this.local);
     peers.serve("publish", ([channel, message, kind]) => {
       const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;
@@ -164,7 +167,7 @@ export class Channels {
    */
   checkRoom(kind: Kind, name: string, { held }: Recipient): void {
     const bytes = SUBSCRIPTION_BYTES + name.length;
-    if (this.#subscriptionBytes + held.bytes + 2 * bytes > this.#options.pendingBytes) {
+    if (this.#budget.usedBytes + held.bytes + 2 * bytes > this.#budget.bytesMax) {
       throw new ReplyError(
         "ERR This connection or node has too many subscriptions; use another node, or raise " +
           "PENDING_BYTES.",
@@ -203,13 +206,13 @@ export class Channels {
 
   #count(kind: Kind, name: string, { held }: Recipient, sign: 1 | -1): void {
     const bytes = sign * (SUBSCRIPTION_BYTES + name.length);
-    this.#subscriptionBytes += bytes;
+    this.#budget.usedBytes += bytes;
     held.bytes += bytes;
     if (kind === "pattern") held.weight += sign * weightOf(name);
   }
 
   #deliver(channel: string, message: string, kind: ChannelKind, scope = channel): number {
-    if (this.#subscriptionBytes === 0) return 0;
+    if (this.#budget.usedBytes === 0) return 0;
     const count = this.#visit(kind, channel, new Envelope(channel, message, kind), scope);
     this.deliveries.limit();
     return count;

@@ -1,6 +1,7 @@
 /** Writes to each subscriber once per turn, and disconnects those that do not keep up. */
-import { formatBytes } from "../../base/bytes.ts";
+import { formatBytes, roundBytes } from "../../base/bytes.ts";
 import type { Logger } from "../../base/log.ts";
+import type { Budget } from "../../memory/budget.ts";
 import { systemClock } from "../../scheduling/system-clock.ts";
 import type { Ledger, Mailbox } from "./mailbox.ts";
 
@@ -10,16 +11,17 @@ export const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
 const FLUSH_MS = 25;
 
 export class Deliveries implements Ledger {
-  bytes = 0;
+  readonly budget: Budget;
   readonly waiting = new Set<Mailbox>();
   /** How many subscribers have been disconnected. */
   dropped = 0;
-  readonly #bytesMax: number;
+  readonly #messageBytesMax: number;
   readonly #logger: Logger;
   #due: Mailbox[] = [];
 
-  constructor(pendingBytes: number, logger: Logger) {
-    this.#bytesMax = UNSENT_BYTES_MAX + pendingBytes;
+  constructor(budget: Budget, maxMemoryBytes: number, logger: Logger) {
+    this.budget = budget;
+    this.#messageBytesMax = Math.min(UNSENT_BYTES_MAX, maxMemoryBytes / 16);
     this.#logger = logger;
   }
 
@@ -30,15 +32,18 @@ export class Deliveries implements Ledger {
 
   /** Keeps the total within its limit, by dropping the subscribers that are furthest behind. */
   limit(): void {
-    if (this.bytes <= this.#bytesMax) return;
+    const { budget } = this;
+    // A message of the largest size must not disconnect the subscribers that keep up.
+    const bytesMax = budget.limitBytes + this.#messageBytesMax;
+    if (budget.usedBytes <= bytesMax) return;
     for (const mailbox of this.waiting) mailbox.flush();
     const worstFirst = [...this.waiting].sort(
       (one, other) => other.messageBytes - one.messageBytes,
     );
     for (const mailbox of worstFirst) {
       // The margin keeps the next message from sorting them all again.
-      if (this.bytes <= 0.9 * this.#bytesMax) return;
-      this.#drop(mailbox, `all subscribers together were ${formatBytes(this.#bytesMax)} behind`);
+      if (budget.usedBytes <= 0.9 * bytesMax) return;
+      this.#drop(mailbox, `all subscribers together were ${roundBytes(bytesMax)} behind`);
     }
   }
 

@@ -28,8 +28,8 @@ export class Frame {
 
 /** What the mailboxes of a node share; see Deliveries. */
 export interface Ledger {
-  /** The memory that unsent messages use. */
-  bytes: number;
+  /** Counts the memory that unsent messages use. */
+  readonly budget: { usedBytes: number };
   /** The mailboxes that have unsent messages. */
   readonly waiting: Set<Mailbox>;
   flushSoon(mailbox: Mailbox): void;
@@ -94,7 +94,7 @@ export class Mailbox implements Output {
     (this.#held ?? this.#frames).push(frame);
     if (this.messageBytes === 0) ledger.waiting.add(this);
     this.messageBytes += frame.messageBytes;
-    ledger.bytes +=
+    ledger.budget.usedBytes +=
       REFERENCE_BYTES + (frame.holders++ === 0 ? FRAME_BYTES + frame.messageBytes : 0);
     if (!this.isDue) ledger.flushSoon(this);
   }
@@ -172,7 +172,7 @@ export class Mailbox implements Output {
       this.#replyBytes -= frame.bytes.length;
       return;
     }
-    ledger.bytes -=
+    ledger.budget.usedBytes -=
       REFERENCE_BYTES + (--frame.holders === 0 ? FRAME_BYTES + frame.messageBytes : 0);
     this.messageBytes -= frame.messageBytes;
     if (this.messageBytes === 0) ledger.waiting.delete(this);

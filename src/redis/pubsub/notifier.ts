@@ -12,6 +12,7 @@ import {
   REQUEST_EVENTS_MAX,
 } from "../../engine/key-events.ts";
 import { clientKey, databaseOf } from "../../entries/databases.ts";
+import type { Budgets } from "../../memory/budgets.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Channels } from "./channels.ts";
 import { Gaps, type GapsParts, type Report } from "./gaps.ts";
@@ -27,7 +28,7 @@ export interface NotifierParts extends Omit<GapsParts, "uptimeMs"> {
   readonly channels: Pick<Channels, "notify">;
   readonly clock: ProcessClock;
   /** Limits the memory of unsent events. Further ones are dropped, so that no write waits. */
-  readonly pendingBytes: number;
+  readonly budgets: Pick<Budgets, "events">;
   readonly notifyKeyspaceEvents: string | undefined;
   /** The value of the last CONFIG SET according to a local replica. */
   storedFlags(): string | undefined;
@@ -39,7 +40,6 @@ export class Notifier implements EventSink {
   readonly #gaps: Gaps;
   readonly #sources = new Set<EventSource>();
   readonly #queue: ((KeyEvent & { readonly flags: string }) | Report)[] = [];
-  #bytes = 0;
   #dropped = 0;
   #count = 0;
   #lastEventAtMs = 0;
@@ -87,9 +87,9 @@ export class Notifier implements EventSink {
     this.#count += events.length + Number(events.length === REQUEST_EVENTS_MAX);
     this.#lastEventAtMs = this.#parts.clock.nowMs();
     for (const { type, key } of events) {
-      if (this.#bytes >= this.#parts.pendingBytes) this.#dropped += 1;
+      if (this.#parts.budgets.events.isExceeded) this.#dropped += 1;
       else {
-        this.#bytes += EVENT_BYTES + key.length;
+        this.#parts.budgets.events.usedBytes += EVENT_BYTES + key.length;
         this.#queue.push({ type, key, flags });
       }
     }
@@ -119,7 +119,7 @@ export class Notifier implements EventSink {
         const payload = "key" in item ? eventPayload(item) : reportPayload(item);
         peers.broadcast("keyspace", payload);
         this.#deliver(payload, "");
-        if ("key" in item) this.#bytes -= EVENT_BYTES + item.key.length;
+        if ("key" in item) this.#parts.budgets.events.usedBytes -= EVENT_BYTES + item.key.length;
         const pause = slice.over ? slice.next() : peers.room();
         if (pause !== undefined) await pause;
       }

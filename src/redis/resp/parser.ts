@@ -41,6 +41,7 @@ const NONE = -1;
 
 export class Parser {
   readonly #refuseSize: RefuseSize;
+  readonly #hasRoom: (expectedBytes: number) => boolean;
   #text = "";
   #at = 0;
   /** Input received after `#text`. */
@@ -56,8 +57,10 @@ export class Parser {
   readonly #returned: (Args | Error)[] = [];
   #receivedBytes = 0;
 
-  constructor(refuseSize: RefuseSize) {
+  /** A large command is parsed only while it `hasRoom`, as arguments take more memory than text. */
+  constructor(refuseSize: RefuseSize, hasRoom = (_expectedBytes: number) => true) {
     this.#refuseSize = refuseSize;
+    this.#hasRoom = hasRoom;
   }
 
   /** The approximate number of buffered bytes. */
@@ -209,6 +212,7 @@ export class Parser {
       const { length } = this.#args;
       const bytes = this.#commandBytes - (length + 1) * ARG_OVERHEAD_BYTES;
       this.#refusal ??= this.#refuseSize(bytes, length + this.#argsLeft);
+      if (this.#refusal === undefined && !this.#hasRoom(this.expectedBytes)) return false;
     }
     if (!this.#has(this.#argBytes)) {
       if (this.#refusal !== undefined) this.#skip();

@@ -29,7 +29,7 @@ export class Scripts {
 
   constructor(parts: ScriptsParts) {
     this.parts = parts;
-    this.lua = new Lua({ memoryBytes: parts.scriptMemoryBytes });
+    this.lua = new Lua({ memoryBytes: sharesOf(parts).scripts });
     this.cache = new ScriptCache(parts.peers, () => this.lua.reset());
     this.readBytesMax = Math.min(TOUCHED_BYTES_MAX, sharesOf(parts).replies);
   }

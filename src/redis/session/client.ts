@@ -15,11 +15,11 @@ import type { Args, Parser } from "../resp/parser.ts";
 import { type Protocol, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Cursors } from "./cursors.ts";
 import { FreshReads, type Input } from "./fresh-reads.ts";
-import type { InputMemory } from "./input-memory.ts";
+import { InputRoom } from "./input-memory.ts";
 import { type Found, Keyspace } from "./keyspace.ts";
 import type { ConnectionOrigin } from "./origin.ts";
 import type { RedisParts } from "./parts.ts";
-import { type ReplyMemory, ReplyRoom } from "./reply-memory.ts";
+import { ReplyRoom } from "./reply-memory.ts";
 import type { Change, Rewind } from "./rewind.ts";
 
 /**
@@ -34,8 +34,6 @@ export interface Server extends RedisParts {
   readonly cursors: Cursors;
   readonly clients: Set<Client>;
   readonly monitors: Set<Client>;
-  readonly inputMemory: InputMemory;
-  readonly replyMemory: ReplyMemory;
 }
 
 /** What a command on keys may know about its caller, which is a connection or a script. */
@@ -175,6 +173,8 @@ interface Remote {
 interface Controls {
   readonly origin: ConnectionOrigin;
   openMailbox(): Mailbox;
+  /** Continues with the input that has arrived. */
+  resume(): void;
   /** Closes the connection once its current command has ended. */
   kill(): void;
 }
@@ -192,6 +192,7 @@ export class Client implements Session {
   readonly port: number;
   readonly localAddress: string;
   readonly reads: FreshReads;
+  readonly input: InputRoom;
   readonly room: ReplyRoom;
   readonly account = new Account();
   readonly keyspace: Keyspace;
@@ -215,8 +216,6 @@ export class Client implements Session {
   heldBytes = 0;
   /** How many arguments those have. */
   heldArgs = 0;
-  /** Its share of `counts.heldBytes`, which includes the command that is arriving. */
-  inputBytes = 0;
   /** No further commands will run. */
   quits = false;
   /** The client has stopped sending, and may have disconnected. */
@@ -239,7 +238,8 @@ export class Client implements Session {
     this.port = peer.remotePort;
     this.localAddress = hostAndPort(peer.localAddress, server.port);
     this.reads = new FreshReads(server.service, input);
-    this.room = new ReplyRoom(server.replyMemory, this.account, () => peer.terminate());
+    this.input = new InputRoom(server.budgets.commands, () => controls.resume());
+    this.room = new ReplyRoom(server, this.account, () => peer.terminate());
     this.keyspace = new Keyspace(server, this);
   }
 

@@ -21,10 +21,8 @@ export class Counts {
   sentBytes = 0;
   /** The number of clients currently blocked, in WAIT or on keys. */
   blocked = 0;
-  /** The bytes currently buffered, which `pendingBytes` limits. */
+  /** The bytes of the commands that are currently buffered. */
   heldBytes = 0;
-  /** The further bytes of commands that wait for earlier ones of their connection. */
-  backlogBytes = 0;
   /** CONFIG RESETSTAT clears this and `errors`. */
   readonly byCommand = new Map<string, Record<"calls" | "ms" | "rejected" | "failed", number>>();
   /** Error replies by their code. */

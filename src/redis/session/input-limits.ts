@@ -1,9 +1,8 @@
 /** The limits on the size of a command or MULTI, which is held in memory and applied whole. */
 
 import { BATCH_BYTES_MAX } from "../../api/transaction.ts";
-import { sharesOf } from "../../memory/shares.ts";
 import { ReplyError } from "../resp/reply.ts";
-import { type Client, notAdmitted, type Server } from "./client.ts";
+import { type Client, notAdmitted } from "./client.ts";
 
 const MIB = 1024 * 1024;
 /** The maximum allows a MULTI of a million commands such as `HSET key field value`. */
@@ -11,11 +10,13 @@ const ARGS = { min: 100_000, max: 5_000_000 };
 /** Each argument needs this much of MAX_MEMORY, beyond what the smallest node has. */
 const MEMORY = { perArg: 1024, smallest: 128 * MIB };
 const BYTES = { share: 1 / 16, max: 80 * MIB };
+/** Paused connections keep their last read, so very many of them exceed their budget. */
+const READ_AHEAD_FACTOR_MAX = 3;
 
 /** Returns an error if this many arguments, with this many bytes in them, may not be buffered. */
 export function refuseSize(client: Client, bytes: number, args: number): ReplyError | undefined {
   if (!client.admitted) return notAdmitted();
-  const { server } = client;
+  const { server, input } = client;
   // A node of an earlier release would seem to have failed while it applied a larger one.
   const { featureLevel, isLevelPending } = server.peers;
   const memoryBytes = featureLevel >= 2 || isLevelPending ? server.maxMemoryBytes : 0;
@@ -25,21 +26,12 @@ export function refuseSize(client: Client, bytes: number, args: number): ReplyEr
   const shareBytes = Math.min(BYTES.max, Math.floor(BYTES.share * memoryBytes));
   const bytesMax = Math.max(BATCH_BYTES_MAX + server.maxValueBytes, shareBytes);
   if (bytes > bytesMax) return tooLarge(`${bytes} bytes`, bytesMax);
-  if (hasRoom(server, Math.max(bytes, client.inputBytes))) return undefined;
+  const { usedBytes, bytesMax: budgetBytes } = server.budgets.readAhead;
+  const isFlooded = input.expectedBytes === 0 && usedBytes > READ_AHEAD_FACTOR_MAX * budgetBytes;
+  if (!input.isRefused && !isFlooded) return undefined;
   return new ReplyError(
     "TRYAGAIN Too much data is being received; try again, or raise PENDING_BYTES.",
   );
-}
-
-function hasRoom(server: Server, ownBytes: number): boolean {
-  const { counts, pendingBytes, clients } = server;
-  // A paused connection keeps its last read, and does not notice that its client has left.
-  if (counts.backlogBytes > 2 * sharesOf(server).input) return false;
-  const excessBytes = counts.heldBytes - pendingBytes;
-  if (excessBytes <= ownBytes) return true;
-  // One very large transaction does not count, or no other client could send a large command.
-  const leastBytes = Math.max(excessBytes, BATCH_BYTES_MAX);
-  return clients.values().some(({ inputBytes }) => inputBytes >= leastBytes);
 }
 
 function tooLarge(size: string, limit: number): ReplyError {

@@ -1,69 +1,75 @@
 /**
- * Lets only a few large commands arrive at a time. The others stay in the buffers of the OS until
- * earlier ones are answered, so a burst of them is slow instead of being refused.
+ * The reservation for a connection's large command or MULTI. Until it is granted, the command stays
+ * in the buffers of the OS, so a burst of them is slow instead of being refused.
  */
+import { ARRIVAL_MS_MAX, type Budget, type Holder } from "../../memory/budget.ts";
 
-import { systemClock } from "../../scheduling/system-clock.ts";
+/** Until it is answered, a command is also held as arguments, as entries and in a frame. */
+const COPIES = 4;
+const PATIENCE = { stuckMs: ARRIVAL_MS_MAX, usedMs: 0 };
 
-/** Reservations end when none is released for this long, so a stalled client blocks nobody. */
-const STUCK_MS = 2_000;
+export class InputRoom implements Holder {
+  /** Set once its client has been too slow. It then continues with only what it has filled. */
+  waitsForClient = false;
+  /** Set while it may not continue either, because such clients fill the budget. */
+  isRefused = false;
+  /** The size of the command or MULTI that it has reserved or waits for; 0 if there is none. */
+  expectedBytes = 0;
+  readonly #budget: Budget;
+  readonly #resume: () => void;
+  #wait: Promise<boolean> | undefined;
+  #filledBytes = 0;
+  #lapsesAtMs = Number.POSITIVE_INFINITY;
 
-export interface Receiver {
-  /** Set by InputMemory. */
-  reservedBytes: number;
-  /** Called when the reservation that it has waited for is granted. */
-  granted(): void;
-}
-
-export class InputMemory {
-  readonly #budgetBytes: number;
-  readonly #holders = new Set<Receiver>();
-  /** The size that each one needs, in order of arrival. */
-  readonly #waiting = new Map<Receiver, number>();
-  #reservedBytes = 0;
-  #cancelTimer: (() => void) | undefined;
-
-  constructor(budgetBytes: number) {
-    this.#budgetBytes = budgetBytes;
+  /** `resume` is called when a wait ends. */
+  constructor(budget: Budget, resume: () => void) {
+    this.#budget = budget;
+    this.#resume = resume;
   }
 
-  /** A command larger than the budget gets all of it. */
-  reserve(receiver: Receiver, bytes: number): void {
-    this.#waiting.set(receiver, Math.min(bytes, this.#budgetBytes));
-    this.#grant();
+  get isWaiting(): boolean {
+    return this.#wait !== undefined;
   }
 
-  release(receiver: Receiver): void {
-    this.#waiting.delete(receiver);
-    this.#end(receiver);
-    this.#grant();
+  /** Returns whether a command of this size may continue. If not, it starts to wait. */
+  reserve(bytes: number): boolean {
+    if (this.isWaiting || bytes <= this.expectedBytes) return !this.isWaiting;
+    this.expectedBytes = bytes;
+    if (this.waitsForClient || this.#budget.tryReserve(this, COPIES * bytes)) return true;
+    const wait = this.#budget.reserve(this, COPIES * bytes, PATIENCE);
+    this.#wait = wait;
+    this.#lapsesAtMs = Number.POSITIVE_INFINITY;
+    void wait.then((isGranted) => {
+      if (this.#wait !== wait) return;
+      this.#wait = undefined;
+      this.waitsForClient = this.isRefused = !isGranted;
+      this.#resume();
+    });
+    return false;
   }
 
-  #end(receiver: Receiver): void {
-    this.#holders.delete(receiver);
-    this.#reservedBytes -= receiver.reservedBytes;
-    receiver.reservedBytes = 0;
+  /** Called in each turn while it has a reservation. */
+  update(filledBytes: number, isRunning: boolean): void {
+    this.#filledBytes = filledBytes;
+    if (isRunning) this.#lapsesAtMs = Number.POSITIVE_INFINITY;
+    else this.#lapsesAtMs = Math.min(this.#lapsesAtMs, this.#budget.clock.nowMs() + ARRIVAL_MS_MAX);
+    if (!this.waitsForClient) return;
+    this.#budget.hold(this, filledBytes);
+    this.isRefused = this.#budget.isClogged;
   }
 
-  #grant(): void {
-    for (const [receiver, bytes] of this.#waiting) {
-      if (this.#reservedBytes + bytes > this.#budgetBytes) break;
-      this.#waiting.delete(receiver);
-      this.#holders.add(receiver);
-      this.#reservedBytes += bytes;
-      receiver.reservedBytes = bytes;
-      receiver.granted();
-      this.#cancelTimer?.();
-      this.#cancelTimer = undefined;
-    }
-    if (this.#waiting.size === 0) return;
-    this.#cancelTimer ??= systemClock.longWork.sharedClock.after(STUCK_MS, this.#revoke);
+  review(): void {
+    if (this.#budget.clock.nowMs() < this.#lapsesAtMs) return;
+    this.waitsForClient = true;
+    this.#budget.hold(this, this.#filledBytes);
   }
 
-  /** What they have received still counts toward PENDING_BYTES. */
-  readonly #revoke = (): void => {
-    this.#cancelTimer = undefined;
-    for (const receiver of this.#holders) this.#end(receiver);
-    this.#grant();
-  };
+  release(): void {
+    if (this.expectedBytes === 0) return;
+    this.expectedBytes = 0;
+    this.#wait = undefined;
+    this.#lapsesAtMs = Number.POSITIVE_INFINITY;
+    this.waitsForClient = this.isRefused = false;
+    this.#budget.release(this);
+  }
 }

@@ -5,6 +5,7 @@ import type { KvService, WriteMeter } from "../../api/service.ts";
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { ReadStalls } from "../../api/status.ts";
 import type { Logger } from "../../base/log.ts";
+import type { Budgets } from "../../memory/budgets.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Access } from "../../security/access.ts";
 import type { Channels } from "../pubsub/channels.ts";
@@ -35,8 +36,7 @@ export interface RedisParts {
   readonly maxValueBytes: number;
   readonly maxMemoryBytes: number;
   readonly maxConnections: number;
-  /** The limit on buffered commands across all clients, in bytes. */
-  readonly pendingBytes: number;
+  readonly budgets: Budgets;
   readonly durable: boolean;
   /** How long a command may wait for the group to become ready. */
   readonly requestTimeoutMs: number;

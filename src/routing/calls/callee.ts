@@ -7,6 +7,7 @@ import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
 import { levelMaxOf } from "../../links/builds.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
+import { peerBytesOf } from "../../memory/shares.ts";
 import type { Node } from "../../replication/node.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { IncomingCalls } from "./incoming-calls.ts";
@@ -15,12 +16,10 @@ import type { PacedCalls } from "./paced-calls.ts";
 
 /** Two links from every worker of the largest cluster, as one may be replacing the other. */
 export const LINKS_MAX = 2_000;
-/** The limit on the incomplete batches of all links. It has room for several of the largest. */
-export const HELD_BYTES_MAX = 512 * 1024 * 1024;
 
 export interface CalleeOptions extends Target {
   /** The node whose call links are served. */
-  readonly node: Pick<Node, "acceptors" | "groups">;
+  readonly node: Pick<Node, "acceptors" | "groups" | "settings">;
   readonly clock: ProcessClock;
   readonly logger: Logger;
   readonly slowLog?: SlowLog;
@@ -82,7 +81,8 @@ export class Callee {
       errorOf: (thrown, method) =>
         thrown instanceof KvError ? thrown : this.#unexpected(thrown, method),
       held: () => {
-        if (holdTooMuch(this.#links)) incoming.close("too many large calls are arriving at once");
+        const isFull = holdTooMuch(this.#links, peerBytesOf(options.node.settings));
+        if (isFull) incoming.close("too many large calls are arriving at once");
       },
       closed: () => {
         this.#links.delete(incoming);
@@ -110,7 +110,7 @@ export class Callee {
   }
 }
 
-/** Whether the incomplete batches of these links exceed HELD_BYTES_MAX. */
-export function holdTooMuch(links: ReadonlySet<{ readonly heldBytes: number }>): boolean {
-  return links.values().reduce((sum, { heldBytes }) => sum + heldBytes, 0) > HELD_BYTES_MAX;
+/** Whether the incomplete batches of these links together exceed twice the limit of one. */
+export function holdTooMuch(links: ReadonlySet<{ readonly heldBytes: number }>, bytesMax: number) {
+  return links.values().reduce((sum, { heldBytes }) => sum + heldBytes, 0) > 2 * bytesMax;
 }

@@ -1,8 +1,5 @@
 /** The records that wait to be encoded, in order, and the memory that they hold. */
 
-/** No backlog grows beyond this size, even if its node responds. */
-export const BACKLOG_BYTES_MAX = 256 * 1024 * 1024;
-
 /** The approximate memory of a record, and of each string, apart from their bytes. */
 const RECORD_BYTES = 64;
 const STRING_BYTES = 32;

@@ -1,7 +1,7 @@
 /** The messages for one address, and the link that is dialed when there are any. */
 import type { Cancel } from "../../base/clock.ts";
 import type { Logger } from "../../base/log.ts";
-import { BACKLOG_BYTES_MAX, Backlog } from "./backlog.ts";
+import { Backlog } from "./backlog.ts";
 import { type LinkParts, OutgoingLink } from "./outgoing-link.ts";
 import { type Answer, type Message, PROBE } from "./records.ts";
 
@@ -61,7 +61,7 @@ export class Destination {
     const isReachable = this.#reachable;
     const isReport = message.topic === "keyspace" && message.payload[0] === "";
     this.#matters ||= message !== PROBE && message.topic !== "discovery" && !isReport;
-    if (this.#backlog.bytes > (isReachable ? BACKLOG_BYTES_MAX : SILENT_BYTES_MAX)) {
+    if (this.#backlog.bytes > (isReachable ? this.#parts.bytesMax : SILENT_BYTES_MAX)) {
       this.#warn("too many messages are waiting for it");
       return false;
     }

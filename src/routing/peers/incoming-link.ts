@@ -7,7 +7,7 @@ import type { Link, LinkEvents } from "../../links/network.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { SILENCE_MS } from "../calls/incoming-calls.ts";
-import { BACKLOG_BYTES_MAX, Backlog } from "./backlog.ts";
+import { Backlog } from "./backlog.ts";
 import { admits, type Directory, type Identity } from "./directory.ts";
 import { ANSWER, type Answer, IDENTITY, MESSAGE, type Message } from "./records.ts";
 
@@ -19,6 +19,8 @@ export interface IncomingLinkOptions {
   readonly identity: Identity;
   readonly directory: Directory;
   readonly clock: ProcessClock;
+  /** The limit on each backlog. */
+  readonly bytesMax: number;
   /** Called when the sender has been accepted, before its first message. */
   admitted(): void;
   handle(message: Message): Answer["payload"];
@@ -96,7 +98,7 @@ export class IncomingLink implements LinkEvents {
       admitted();
       return;
     }
-    if (this.#unhandled.bytes > BACKLOG_BYTES_MAX) throw new FrameError("too many messages");
+    if (this.#unhandled.bytes > this.#options.bytesMax) throw new FrameError("too many messages");
     this.#unhandled.add(MESSAGE.read(from));
   }
 
@@ -115,7 +117,7 @@ export class IncomingLink implements LinkEvents {
   #handle(message: Message): void {
     const payload = this.#options.handle(message);
     if (message.question === 0) return;
-    if (this.#answers.bytes > BACKLOG_BYTES_MAX) this.close("too many questions");
+    if (this.#answers.bytes > this.#options.bytesMax) this.close("too many questions");
     this.#answers.add({ question: message.question, payload });
     this.#stream.flushSoon();
   }

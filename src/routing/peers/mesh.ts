@@ -6,6 +6,7 @@ import { InvariantError } from "../../base/invariant.ts";
 import type { Logger } from "../../base/log.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
+import { peerBytesOf } from "../../memory/shares.ts";
 import type { Node } from "../../replication/node.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { holdTooMuch, LINKS_MAX } from "../calls/callee.ts";
@@ -47,6 +48,7 @@ export class Mesh implements Peers {
       ...options,
       hello: helloFor("topics", node.hello),
       timeoutMs: node.settings.replicationTimeoutMs,
+      bytesMax: peerBytesOf(node.settings),
       isReached: (instance) =>
         instance === node.hello.instance ||
         this.#destinations.values().some((other) => other.instance === instance),
@@ -191,11 +193,12 @@ export class Mesh implements Peers {
       identity,
       directory,
       clock,
+      bytesMax: this.#parts.bytesMax,
       admitted: () => this.#supersede(incoming),
       handle: (message) => this.#handle(message, instance),
       held: () => {
-        if (holdTooMuch(this.#incoming))
-          incoming.close("too many large messages are arriving at once");
+        const isFull = holdTooMuch(this.#incoming, this.#parts.bytesMax);
+        if (isFull) incoming.close("too many large messages are arriving at once");
       },
       closed: () => this.#incoming.delete(incoming),
     });

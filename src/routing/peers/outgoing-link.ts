@@ -13,7 +13,6 @@ import type { LongWork } from "../../scheduling/long-work.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
-import { BACKLOG_BYTES_MAX } from "./backlog.ts";
 import { admits, type Directory } from "./directory.ts";
 import { ANSWER, type Answer, IDENTITY, MESSAGE, type Message } from "./records.ts";
 
@@ -28,6 +27,8 @@ export interface LinkParts {
   readonly clock: ProcessClock;
   /** How long a node may take to respond. */
   readonly timeoutMs: number;
+  /** No backlog or answer grows beyond this size, even if its node responds. */
+  readonly bytesMax: number;
   /** Whether this process is the local one, or is already reached at another address. */
   isReached(instance: string): boolean;
 }
@@ -102,7 +103,7 @@ export class OutgoingLink {
     this.#quietSinceMs = this.#work.ownClock.nowMs();
     if (message.type === "calls") {
       this.#stream.receive(message);
-      if (this.#stream.heldBytes > BACKLOG_BYTES_MAX) this.close("an answer is too large");
+      if (this.#stream.heldBytes > this.#parts.bytesMax) this.close("an answer is too large");
     } else if (message.type === "pong" && this.#identified) {
       this.#waits = false;
     } else {

@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { availableMemory, resolveMemory } from "../../../src/config/max-memory.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
+import { sharesOf } from "../../../src/memory/shares.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 
 const MIB = 1024 ** 2;
@@ -55,6 +56,16 @@ test("a low MAX_MEMORY shrinks the buffers that are not set", () => {
   const { settings } = readSettings({ env: { MAX_MEMORY: "256MiB", LINK_QUEUE_BYTES: "8MiB" } });
   expect(settings).toMatchObject({ pendingBytes: 16 * MIB, linkQueueBytes: 8 * MIB });
 });
+
+test.each([256, 300, 512, 1_024, 8_192, 65_536])(
+  "at %d MiB, the shares add up to at most a quarter of MAX_MEMORY plus SCRIPT_MEMORY",
+  (mib) => {
+    const { settings } = readSettings({ env: { MAX_MEMORY: `${mib}MiB` } });
+    const sum = Object.values(sharesOf(settings)).reduce((one, other) => one + other);
+    // The share of replies is rounded up to a whole MiB.
+    expect(sum).toBeLessThan((mib / 4 + 64 + 1) * MIB);
+  },
+);
 
 test("a MAX_MEMORY below what the process needs is rejected", () => {
   expect(() => readSettings({ env: { MAX_MEMORY: "64MiB" } })).toThrow(

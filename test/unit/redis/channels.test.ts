@@ -2,12 +2,14 @@ import { expect, test } from "bun:test";
 import type { Peers } from "../../../src/api/peers.ts";
 import { compileGlob } from "../../../src/base/glob.ts";
 import { silentLogger } from "../../../src/base/log.ts";
+import { createBudgets } from "../../../src/memory/budgets.ts";
 import { Channels } from "../../../src/redis/pubsub/channels.ts";
 import type { Kind } from "../../../src/redis/pubsub/envelope.ts";
 import { Mailbox } from "../../../src/redis/pubsub/mailbox.ts";
 import { Patterns } from "../../../src/redis/pubsub/patterns.ts";
 import { SUBSCRIPTIONS_MAX, Subscriber } from "../../../src/redis/pubsub/subscriber.ts";
 import { Outbox } from "../../../src/redis/resp/outbox.ts";
+import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { encode, times } from "../../redis/wire.ts";
 
 const MIB = 1024 * 1024;
@@ -25,7 +27,13 @@ function alone(pendingBytes = 64 * MIB, upgraded = true) {
     ask: async () => [],
     room: () => undefined,
   };
-  const channels = new Channels({ peers, logger: silentLogger, pendingBytes });
+  const budgets = createBudgets({ pendingBytes, maxValueBytes: MIB }, systemClock);
+  const channels = new Channels({
+    peers,
+    logger: silentLogger,
+    budgets,
+    maxMemoryBytes: 512 * MIB,
+  });
   const connect = (kind: Kind, names: readonly string[], room = Number.POSITIVE_INFINITY) => {
     const socket = {
       room,
@@ -60,7 +68,7 @@ test("the messages of a turn take one write, and counting sends nothing", async 
   const { channels, connect } = alone();
   const { socket } = connect("channel", ["news"]);
   connect("pattern", ["n*", "?ews", "other*"]);
-  expect([channels.countSubscribers("news"), channels.deliveries.bytes]).toEqual([3, 0]);
+  expect([channels.countSubscribers("news"), channels.deliveries.budget.usedBytes]).toEqual([3, 0]);
   expect(["a", "b"].map((message) => channels.publish("news", message))).toEqual([3, 3]);
   await endOfTurn();
   expect(socket.writes).toEqual([encode("message news a") + encode("message news b")]);
@@ -83,7 +91,7 @@ test("messages and replies keep their order through partial writes", async () =>
     mailbox.drain();
   }
   expect(socket.writes.join("") === expected).toBe(true);
-  expect([channels.deliveries.bytes, channels.deliveries.waiting.size]).toEqual([0, 0]);
+  expect([channels.deliveries.budget.usedBytes, channels.deliveries.waiting.size]).toEqual([0, 0]);
 });
 
 test("a message for a subscription in MULTI follows the reply to EXEC", async () => {
@@ -107,9 +115,9 @@ test("slow subscribers share a message's memory, and the worst go when it runs o
   }
   expect(own.map(({ socket }) => socket.terminated)).toEqual([false, true, false]);
   expect(channels.deliveries.dropped).toBe(1);
-  expect(channels.deliveries.bytes).toBeWithin(25 * MIB, 26 * MIB);
+  expect(channels.deliveries.budget.usedBytes).toBeWithin(25 * MIB, 26 * MIB);
   for (const { subscriber } of [...sharing, ...own]) subscriber.close();
-  expect([channels.deliveries.bytes, channels.local.pattern.size]).toEqual([0, 0]);
+  expect([channels.deliveries.budget.usedBytes, channels.local.pattern.size]).toEqual([0, 0]);
 });
 
 test("a connection's subscriptions are limited, and so are a node's", () => {

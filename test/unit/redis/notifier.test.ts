@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import type { TopicHandler } from "../../../src/api/peers.ts";
 import type { EventPosition } from "../../../src/engine/key-events.ts";
+import { createBudgets } from "../../../src/memory/budgets.ts";
 import { Notifier } from "../../../src/redis/pubsub/notifier.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -33,7 +34,7 @@ function network() {
       logger: { warn: (...line) => seen.log.push(line) },
       clients,
       clock,
-      pendingBytes: 2_000,
+      budgets: createBudgets({ pendingBytes: 2_000, maxValueBytes: 1 }, clock),
       notifyKeyspaceEvents: "Eg",
       storedFlags: () => undefined,
     });
