@@ -19,17 +19,18 @@ import { addEvents } from "./command-events.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
-  const { scheduler } = parts.server.scripts.parts.clock;
   return {
     admits(operations, retry) {
+      const { scheduler } = parts.server.clock;
       if (!scheduler.isPaused) return scheduler.admits(retry, ANYONE);
       const account = scheduler.accountOf(kindOf(operations));
       return scheduler.admits(retry, account, runsScript(operations));
     },
-    isFlooded: (operations, sinceMs) => scheduler.isFlooded(kindOf(operations), sinceMs),
+    isFlooded: (operations, sinceMs) =>
+      parts.server.clock.scheduler.isFlooded(kindOf(operations), sinceMs),
     // Many clients may take turns at one slow command, and none of them would seem slow lately.
     ran(operations, spentMs) {
-      if (spentMs > SLICE_MS) scheduler.ran(kindOf(operations), spentMs);
+      if (spentMs > SLICE_MS) parts.server.clock.scheduler.ran(kindOf(operations), spentMs);
     },
     run: (call, view) => (call.script ? runScript : evaluate)(call, view, parts),
   };

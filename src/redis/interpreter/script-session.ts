@@ -18,7 +18,7 @@ import type { ChannelKind } from "../pubsub/envelope.ts";
 import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../resp/reply.ts";
-import type { NamedCommand, Session } from "../session/client.ts";
+import type { NamedCommand, Server, Session } from "../session/client.ts";
 import { takeAllowanceMs } from "./allowance.ts";
 import { addEvents } from "./command-events.ts";
 
@@ -30,7 +30,7 @@ const SEARCHED_MAX = 16;
 const LOGGED = { lines: 16, bytes: 1_024 };
 
 export interface InterpreterParts {
-  readonly server: Session["server"];
+  readonly server: Session["server"] & Pick<Server, "clock">;
   partitionOf(key: string): number;
 }
 

@@ -10,11 +10,11 @@ import type { Replica } from "../../../src/entries/replica.ts";
 import { callOf } from "../../../src/redis/commands/plans.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
-import type { Session, ViewCommand } from "../../../src/redis/session/client.ts";
+import type { Server, Session, ViewCommand } from "../../../src/redis/session/client.ts";
 import { bulk, encode, times } from "../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
-const server = { counts: { hits: 0, misses: 0 }, maxValueBytes: 2 ** 20 } as Session["server"];
+const server = { counts: { hits: 0, misses: 0 }, maxValueBytes: 2 ** 20 } as Server;
 const REDIS = createInterpreter({ server, partitionOf: () => 0 });
 
 function callFor(line: string): RedisCall {
