@@ -39,7 +39,7 @@ export function createCommands(options: CommandParts) {
   const parts = { ...settings, peers, logger, clock, budgets };
   const channels = new Channels(parts);
   const storedFlags = () => node.groups.values().next().value?.replica.get(EVENT_FLAGS_KEY)?.value;
-  const clients = new Set<Client>();
+  const clients = new Map<number, Client>();
   const notifier = new Notifier({ ...parts, channels, clients, storedFlags });
   const server = {
     service,

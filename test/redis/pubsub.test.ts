@@ -78,6 +78,9 @@ test.each([...PLACES])("in a %s, PUBSUB reports on all nodes and INFO on one", a
   expect(await beside.ask("INFO")).toMatch(
     /pubsub_clients:1\r.*channels:1\r\npubsub_patterns:2\r/s,
   );
+  await other.ask("PUNSUBSCRIBE room*");
+  await other.ask("PSUBSCRIBE yard?");
+  expect(await wire.ask("PUBSUB NUMPAT")).toBe(":3\r\n");
   for (const gone of [one, other]) gone.socket.destroy();
   const none = ["*0\r\n", `*2\r\n${bulk("room1")}:0\r\n`, ":0\r\n"].join();
   await waitUntil(async () => (await ask()).join() === none, { what: "the subscriptions to end" });

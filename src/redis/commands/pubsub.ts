@@ -156,5 +156,5 @@ async function countSubscribers(
 }
 
 async function countPatterns(_: Args, { server, token }: Client): Promise<Reply> {
-  return integer((await server.channels.census.names("pattern", prefixOf(token))).size);
+  return integer(await server.channels.census.patternCount(prefixOf(token)));
 }

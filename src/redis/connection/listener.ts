@@ -7,7 +7,7 @@ import { Listeners, PortError } from "../../net/listeners.ts";
 import { FIRST_RESERVED } from "../../net/open-files.ts";
 import { freezeReceiveBuffer } from "../../net/shared-port.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
-import type { Client, Server } from "../session/client.ts";
+import type { Server } from "../session/client.ts";
 import { serveClientList } from "../session/client-list.ts";
 import { Cursors } from "../session/cursors.ts";
 import type { RedisParts } from "../session/parts.ts";
@@ -27,7 +27,7 @@ const FULL_READ_BYTES = 1024 * 1024;
 type Data = Connection | undefined;
 
 export interface RedisListenerOptions extends RedisParts {
-  readonly clients: Set<Client>;
+  readonly clients: Server["clients"];
   readonly host: string;
   readonly certificates: Certificates;
   /** How long a connection may stay open without a required TLS handshake or token. */
@@ -139,21 +139,21 @@ export class RedisListener {
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     const connection = new Connection(socket, this.#server, this.#turn, () => {
       this.#connections.delete(connection);
-      clients.delete(connection.client);
+      clients.delete(connection.client.id);
       this.#server.monitors.delete(connection.client);
     });
     socket.data = connection;
     this.#connections.add(connection);
-    clients.add(connection.client);
+    clients.set(connection.client.id, connection.client);
     if (isPlain && connection.client.admitted) socket.timeout(0);
   }
 }
 
 const FULL = "-ERR max number of clients reached\r\n";
 
-function listClients(clients: ReadonlySet<Client>, limit: number): Excerpt<RedisClient> {
+function listClients(clients: Server["clients"], limit: number): Excerpt<RedisClient> {
   const nowMs = performance.now();
-  const active = [...clients].sort((one, other) => other.activeAtMs - one.activeAtMs);
+  const active = [...clients.values()].sort((one, other) => other.activeAtMs - one.activeAtMs);
   const items = active.slice(0, limit).map((client) => {
     const { id, address, labels, token, command } = client;
     return {

@@ -208,7 +208,9 @@ export class Channels {
     const bytes = sign * (SUBSCRIPTION_BYTES + name.length);
     this.#budget.usedBytes += bytes;
     held.bytes += bytes;
-    if (kind === "pattern") held.weight += sign * weightOf(name);
+    if (kind !== "pattern") return;
+    held.weight += sign * weightOf(name);
+    this.census.stamp = undefined;
   }
 
   #deliver(channel: string, message: string, kind: ChannelKind, scope = channel): number {

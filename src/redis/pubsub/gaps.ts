@@ -27,7 +27,7 @@ export interface Listener {
 }
 
 export interface GapsParts {
-  readonly clients: Iterable<Listener>;
+  readonly clients: { values(): Iterable<Listener> };
   readonly logger: Pick<Logger, "warn">;
   /** How long this node has been running. It has missed nothing that is older. */
   uptimeMs(): number;
@@ -85,7 +85,7 @@ export class Gaps {
 
   /** A connection first gets the reply to a write in progress, which it would otherwise repeat. */
   disconnect(reason: string): void {
-    const affected = [...this.#parts.clients].filter(listensToKeys);
+    const affected = [...this.#parts.clients.values()].filter(listensToKeys);
     for (const { controls } of affected) controls.kill();
     const count = affected.length;
     if (count > 0) this.#parts.logger.warn("notifications.missed", { count, reason });

@@ -63,7 +63,9 @@ function actHere(
 ): string {
   const wanted = new Set(filters);
   const facts = FACTS.filter(([name]) => filters.some((filter) => filter.startsWith(`${name}=`)));
-  const found = [...clients].filter(
+  const ids = [...wanted].filter((filter) => filter.startsWith("id="));
+  const named = ids.flatMap((filter) => clients.get(Number(filter.slice("id=".length))) ?? []);
+  const found = (ids.length > 0 ? named : [...clients.values()]).filter(
     (one) =>
       (owner === EVERY_OWNER || ownerOf(one) === owner) &&
       !wanted.has(`skip=${one.id}`) &&

@@ -32,7 +32,8 @@ export const LEFTOVER_MS = 2_000;
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
   readonly cursors: Cursors;
-  readonly clients: Set<Client>;
+  /** By ID. */
+  readonly clients: Map<number, Client>;
   readonly monitors: Set<Client>;
 }
 

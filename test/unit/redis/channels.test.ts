@@ -18,7 +18,7 @@ const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 /** The subscriptions of a node that has no peers. */
 function alone(pendingBytes = 64 * MIB, upgraded = true) {
   const peers: Peers = {
-    featureLevel: upgraded ? 1 : 0,
+    featureLevel: upgraded ? 3 : 0,
     isLevelPending: false,
     count: 0,
     isolation: undefined,
@@ -28,12 +28,8 @@ function alone(pendingBytes = 64 * MIB, upgraded = true) {
     room: () => undefined,
   };
   const budgets = createBudgets({ pendingBytes, maxValueBytes: MIB }, systemClock);
-  const channels = new Channels({
-    peers,
-    logger: silentLogger,
-    budgets,
-    maxMemoryBytes: 512 * MIB,
-  });
+  const maxMemoryBytes = 512 * MIB;
+  const channels = new Channels({ peers, logger: silentLogger, budgets, maxMemoryBytes });
   const connect = (kind: Kind, names: readonly string[], room = Number.POSITIVE_INFINITY) => {
     const socket = {
       room,
@@ -61,7 +57,7 @@ function alone(pendingBytes = 64 * MIB, upgraded = true) {
     Array.from(subscriber.subscribe(kind, names));
     return { socket, mailbox, subscriber };
   };
-  return { channels, connect };
+  return { channels, connect, peers };
 }
 
 test("the messages of a turn take one write, and counting sends nothing", async () => {
@@ -72,6 +68,19 @@ test("the messages of a turn take one write, and counting sends nothing", async 
   expect(["a", "b"].map((message) => channels.publish("news", message))).toEqual([3, 3]);
   await endOfTurn();
   expect(socket.writes).toEqual([encode("message news a") + encode("message news b")]);
+});
+
+test("patterns are listed for their count only if several nodes have new ones", async () => {
+  const { channels, connect, peers } = alone();
+  let listed = 0;
+  peers.ask = async (_, [what]) => {
+    listed += Number(what === "pattern");
+    return [what === "pattern" ? ["a*", "b*"] : ["2", "stamp"]];
+  };
+  const count = async () => [await channels.census.patternCount(""), listed];
+  expect(await count()).toEqual([2, 0]);
+  connect("pattern", ["b*", "c*"]);
+  expect([await count(), await count()]).toEqual(times(2, () => [3, 1]));
 });
 
 test("messages and replies keep their order through partial writes", async () => {
