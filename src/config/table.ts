@@ -399,8 +399,8 @@ export const SETTINGS = {
     default: 64 * MIB,
     defaultText: "64MiB, at most MAX_MEMORY / 16",
     meaning:
-      "The limit on the total size of writes waiting for their quorum and large request " +
-      "bodies being received. Above it, writes are refused immediately (503 overloaded).",
+      "The limit on writes waiting for their quorum, on large requests in progress, and on " +
+      "pub/sub. Above it, writes are refused immediately (503 overloaded).",
   }),
   MAX_CONNECTIONS: setting(count(1, 1_000_000), {
     field: "maxConnections",

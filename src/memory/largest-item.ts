@@ -1,4 +1,4 @@
-/** Smaller items always count. This is half of the lowest limit that a queue can have. */
+/** Smaller items always count toward the limit. This is half of the lowest possible limit. */
 const LARGE_BYTES = 32 * 1024;
 
 /**
