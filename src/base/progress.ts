@@ -11,7 +11,7 @@ export const STEP_BYTES = 4_096;
 const CALLS_PER_MEMORY_CHECK = 16;
 
 let calls = 0;
-let memoryCheck = () => {};
+let memoryCheck = (_droppedBytes?: number) => {};
 let stepsLeft = STEPS_PER_CALL;
 let observer: (() => void) | undefined;
 
@@ -29,13 +29,13 @@ export function madeProgress(steps = 1): void {
 }
 
 /** The garbage of a long turn can't wait for its end, so the check runs every thousand steps. */
-export function useMemoryCheck(check: () => void): void {
+export function useMemoryCheck(check: typeof memoryCheck): void {
   memoryCheck = check;
 }
 
-/** For a timer, which covers the work that reports neither steps nor garbage, such as a digest. */
-export function checkMemory(): void {
-  memoryCheck();
+/** For a timer, which covers work that reports nothing, and for code that has dropped memory. */
+export function checkMemory(droppedBytes = 0): void {
+  memoryCheck(droppedBytes);
 }
 
 /** The observer is called in the middle of the work, so it must not touch the node's data. */

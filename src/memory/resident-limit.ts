@@ -12,7 +12,7 @@ import { residentBytes } from "../net/open-files.ts";
 /** Memory is collected at this multiple of the limit, which leaves room for a burst below 1.25. */
 const CEILING = 1.1;
 /** If a collection frees too little, the next one waits until memory has grown by this factor. */
-const GROWTH = 1.08;
+const GROWTH = 1.05;
 /** A check is a system call, so one is skipped for each such distance from the limit. */
 const BYTES_PER_CHECK_MAX = 64 * 1024 * 1024;
 
@@ -32,8 +32,9 @@ export class ResidentLimit {
     this.#parts = parts;
   }
 
-  /** Call this every few megabytes of garbage. */
-  check(): void {
+  /** Call this every few megabytes of garbage. `droppedBytes` survived the last collection. */
+  check(droppedBytes = 0): void {
+    this.#lowestBytes -= droppedBytes;
     if (this.#checksToSkip-- > 0) return;
     const { limitBytes, residentBytes: measure = residentBytes } = this.#parts;
     const bytes = measure();

@@ -195,7 +195,7 @@ function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbag
 function createGarbage(limitBytes: number): YoungGarbage {
   const garbage = new YoungGarbage(systemClock);
   garbage.limit = new ResidentLimit({ limitBytes });
-  useMemoryCheck(() => garbage.limit?.check());
+  useMemoryCheck((droppedBytes) => garbage.limit?.check(droppedBytes));
   systemClock.scheduler.onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
   return garbage;
 }

@@ -69,6 +69,9 @@ test("a burst of large writes waits for memory instead of being refused", async 
   const set = ["SET", "page", "x".repeat(900_000)];
   const replies = await Promise.all(wires.map((wire) => wire.pipelined([set, set])));
   expect(new Set(replies.flat())).toEqual(new Set([OK]));
+  const multi = ["MULTI", set, set, set, "EXEC"];
+  const results = await Promise.all(wires.map(async (wire) => (await wire.pipelined(multi)).pop()));
+  expect(new Set(results)).toEqual(new Set([`*3\r\n${OK.repeat(3)}`]));
 });
 
 test("clients that stall within large commands do not block the others", async () => {

@@ -1,6 +1,7 @@
 /** Runs Redis scripts within budgets for time and memory. See DESIGN.md. */
 
 import { refusal } from "../../base/errors.ts";
+import { checkMemory } from "../../base/progress.ts";
 import { Interpreter } from "./interpreter.ts";
 import { HostFailure } from "./redis-library.ts";
 import { BudgetExceeded, type Run, type Script } from "./run.ts";
@@ -71,6 +72,10 @@ export class Lua {
         "invalid_request",
         "The script crashed the Lua interpreter, so nothing was changed; simplify the script.",
       );
+    } finally {
+      // During the next script, stale pointers on the stack could keep this memory alive.
+      const sizeBytes = interpreter?.sizeBytes ?? 0;
+      if (sizeBytes > MAX_IDLE_BYTES) setImmediate(checkMemory, sizeBytes);
     }
   }
 }

@@ -2,7 +2,7 @@
  * One instance of the WebAssembly module: its imports, its memory and its budgets. An exception
  * that passes through the module leaves Lua inconsistent, so the instance must then be dropped.
  */
-import { checkMemory, madeProgress } from "../../base/progress.ts";
+import { madeProgress } from "../../base/progress.ts";
 import {
   type Api,
   GC,
@@ -343,8 +343,6 @@ export class Machine {
   #grow(neededBytes: number): number {
     const limit = this.#heapLimit;
     if (neededBytes > limit) throw new BudgetExceeded("memory");
-    // The memory of a dropped instance is in use until the process collects its garbage.
-    checkMemory();
     const bytes = Math.min(Math.max(neededBytes, this.sizeBytes * 1.25), limit);
     this.api.memory.grow(Math.ceil((bytes - this.sizeBytes) / PAGE_BYTES));
     this.#viewMemory();

@@ -12,9 +12,9 @@ function processWith(liveBytes: number) {
       state.collections += 1;
     },
   });
-  const growTo = (residentBytes: number) => {
+  const growTo = (residentBytes: number, droppedBytes = 0) => {
     state.residentBytes = residentBytes;
-    limit.check();
+    limit.check(droppedBytes);
     return state.collections;
   };
   return growTo;
@@ -25,9 +25,10 @@ test("memory is collected each time it is well above the limit", () => {
   expect([growTo(105), growTo(115), growTo(115)]).toEqual([0, 1, 2]);
 });
 
-test("a collection that frees too little is repeated only when memory has grown", () => {
+test("a futile collection is repeated only when memory has grown or was dropped", () => {
   const growTo = processWith(200);
   expect([growTo(210), growTo(210), growTo(220)]).toEqual([1, 1, 2]);
+  expect([growTo(200), growTo(200, 50)]).toEqual([2, 3]);
 });
 
 test("the limit applies again once memory has fallen", () => {
