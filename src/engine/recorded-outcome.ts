@@ -1,14 +1,9 @@
 /** Encodes the results or the error of a forwarded transaction, as the reply in a slot's record. */
 import type { Operation } from "../api/operations.ts";
 import { RECORDED_BYTES_MAX, sizeOfResults } from "../api/slot.ts";
-import type { Transaction } from "../api/transaction.ts";
 import { ByteReader, ByteWriter } from "../base/codec.ts";
 import { errorIn, KvError, refusal } from "../base/errors.ts";
-import { CHUNK_BYTES, joined } from "../entries/chunks.ts";
-import type { Write } from "../entries/entry.ts";
-import { compareVersions } from "../entries/version.ts";
 import { type DraftResult, OWN_VERSION } from "./results.ts";
-import type { View } from "./view.ts";
 import { readResult, writeResult } from "./wire.ts";
 
 interface Evaluated {
@@ -19,19 +14,11 @@ interface Evaluated {
 
 const writer = new ByteWriter();
 
-/**
- * Returns a byte string, which is empty if the results are too large. It leaves out a value that is
- * still in chunks, or each GETEX and renewal would replicate it.
- */
+/** Returns a byte string, which is empty if the results are too large. */
 export function encodeResults(
-  { results: whole, wrote }: Evaluated,
+  { results, wrote }: Evaluated,
   operations: readonly Operation[],
-  view: View,
 ): string {
-  const results = whole.map((result, at) => {
-    const isLarge = (result.value?.length ?? 0) > CHUNK_BYTES && operations[at]?.do !== "inspect";
-    return isLarge && chunksOf(result, view) ? { ...result, value: undefined } : result;
-  });
   if (sizeOfResults(results) > RECORDED_BYTES_MAX) return "";
   writer.flag(true);
   writer.flag(wrote);
@@ -54,35 +41,19 @@ export function encodeError({ code, message, details }: KvError): string {
 }
 
 /** Returns the recorded results, or throws the recorded error. */
-export function decodeOutcome(
-  reply: string,
-  { operations, unversioned }: Transaction,
-  view: View,
-): Evaluated {
+export function decodeOutcome(reply: string, operations: readonly Operation[]): Evaluated {
   if (reply === "") throw notKept();
   const from = new ByteReader(Uint8Array.from(reply, (byte) => byte.charCodeAt(0)));
   if (!from.flag()) throw asRecorded(errorIn(JSON.parse(from.text())) as KvError);
   const wrote = from.flag();
-  const results = operations.map(({ key, do: name }) => {
+  const results = operations.map(({ key }) => {
     const result = readResult(from, from.flag() ? from.key() : key);
     for (const field of ["version", "tombstone", "written"] as const) {
       if (result[field]?.epoch === 0 && result[field].sequence === 0) result[field] = OWN_VERSION;
     }
-    const showsValue = name === "get" || (name === "renew" && !unversioned);
-    if (!showsValue || result.version === null || result.value !== undefined) return result;
-    const stored = chunksOf(result, view);
-    if (stored === undefined) throw notKept();
-    const { value, type } = joined(stored, view.chunks);
-    return { ...result, value, type };
+    return result;
   });
   return { results, wrote };
-}
-
-/** The metadata of the result's key, if that has the same version and is in chunks. */
-function chunksOf({ key, version }: DraftResult, view: View): Write | undefined {
-  const stored = version === null ? undefined : view.outline(key);
-  const own = stored?.type === "chunks" && stored.clientVersion;
-  return own && version && compareVersions(own, version) === 0 ? stored : undefined;
 }
 
 /** Tells the router that no attempt of the request was applied, and that none will be. */
@@ -90,7 +61,7 @@ export function asRecorded({ code, message, details }: KvError): KvError {
   return refusal(code, message, { ...details, recorded: true });
 }
 
-function notKept(): KvError {
+export function notKept(): KvError {
   return new KvError({
     code: "forward_lost",
     message:

@@ -8,12 +8,18 @@ import type { SlotAttempt } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import { keysIn, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
 import type { KvError } from "../base/errors.ts";
-import { chunkedBytes, joined } from "../entries/chunks.ts";
 import { type Entry, versionOf } from "../entries/entry.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { readsKey, runOperations } from "./operations/table.ts";
-import { asRecorded, decodeOutcome, encodeError, encodeResults } from "./recorded-outcome.ts";
+import {
+  asRecorded,
+  decodeOutcome,
+  encodeError,
+  encodeResults,
+  notKept,
+} from "./recorded-outcome.ts";
+import { completeRenewals, forRecord, fromRecord } from "./renewals.ts";
 import type { KeyFilter, Outcome, Request } from "./request.ts";
 import { type Earlier, findEarlier, recordKeysOf, remember } from "./request-record.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
@@ -131,7 +137,7 @@ export class TransactionRequest implements Request {
     if (attempt !== undefined && this.#replays(attempt, view)) return;
     this.#earlier = once && findEarlier(once, leader.replica);
     if (this.#earlier !== undefined) {
-      this.#results = this.#earlier.results;
+      this.#results = fromRecord(this.#earlier.results, this.#transaction, view);
       return;
     }
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
@@ -139,14 +145,14 @@ export class TransactionRequest implements Request {
     const results = runOperations(operations, view);
     const collection = valuesOnly && results.find(({ type }) => isCollection(type));
     if (collection) throw wrongType(collection.key);
-    completeRenewals(operations, results, this.versioned ? view : undefined);
+    completeRenewals(results, this.#transaction, view);
     this.#results = results;
     this.#wrote = view.writes.items.length > 0;
-    if (once !== undefined) remember({ once, results, wrote: this.#wrote }, view, leader);
+    if (once !== undefined) remember({ once, ...this.#toRecord(view) }, view, leader);
     if (INJECTED_BUG === "no-op-unrecorded" && !this.#wrote) return;
     // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
     if (attempt !== undefined && (this.#wrote || this.isInDoubt)) {
-      this.#record(encodeResults({ results, wrote: this.#wrote }, operations, view), view);
+      this.#record(encodeResults(this.#toRecord(view), operations), view);
     }
   }
 
@@ -164,6 +170,10 @@ export class TransactionRequest implements Request {
     return this.#transaction.attempt?.doubtMs !== undefined;
   }
 
+  #toRecord(view: View) {
+    return { results: forRecord(this.#results, this.#transaction, view), wrote: this.#wrote };
+  }
+
   #record(reply: string, view: View): void {
     const { serial } = this.#transaction.attempt as SlotAttempt;
     putSlot(this.#slotKey, { serial, reply }, view, this.#leader);
@@ -179,7 +189,11 @@ export class TransactionRequest implements Request {
     const reply = recordedReply(attempt, view, this.#leader);
     if (reply === undefined) return false;
     if (!this.isInDoubt) throw OUTDATED;
-    const { results, wrote } = decodeOutcome(reply, this.#transaction, view);
+    const { operations } = this.#transaction;
+    const { results: recorded, wrote } = decodeOutcome(reply, operations);
+    const results = fromRecord(recorded, this.#transaction, view);
+    const isLost = ({ version, value }: DraftResult) => version !== null && value === undefined;
+    if (results.some((it, at) => operations[at]?.do === "get" && isLost(it))) throw notKept();
     this.#results = results;
     this.#wrote = wrote;
     if (wrote && !isInBatch) {
@@ -221,19 +235,5 @@ export class TransactionRequest implements Request {
       required,
       span: { from: this.#from, to: { epoch: leader.epoch, sequence: leader.sequence } },
     };
-  }
-}
-
-/** Unlike HTTP, which passes a view, no Redis command replies with the value whose TTL it sets. */
-function completeRenewals(operations: readonly Operation[], results: DraftResult[], view?: View) {
-  for (let at = 0; at < results.length; at++) {
-    if (operations[at]?.do !== "renew") continue;
-    const result = results[at] as DraftResult;
-    if (view === undefined) results[at] = { ...result, value: undefined, type: undefined };
-    else if (result.type === "chunks") {
-      view.work.touched(chunkedBytes(result));
-      view.work.checkTouched();
-      results[at] = joined(result, view.chunks);
-    }
   }
 }

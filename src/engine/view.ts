@@ -342,7 +342,7 @@ export class View {
     else this.work.stored();
   }
 
-  /** Unlike `put`, it counts only once, because it is repeated for each member. */
+  /** Unlike `put`, it counts only once, because it is repeated for each member or TTL. */
   putMetadata(item: Item): void {
     if (this.#write(item)) this.work.wrote("keys", true, item.key.length + item.value.length);
   }

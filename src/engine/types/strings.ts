@@ -8,7 +8,7 @@ import {
   chunksMetadata,
 } from "../../entries/chunks.ts";
 import type { Write } from "../../entries/entry.ts";
-import { type Bytes, sliceOf, type Value } from "../../entries/value.ts";
+import { type Bytes, type PresentValue, sliceOf, type Value } from "../../entries/value.ts";
 import type { Item, View } from "../view.ts";
 
 /** A command opens a string, uses it, and does not keep it. An absent key opens as an empty one. */
@@ -56,19 +56,28 @@ export class StringValue {
 
 /** Stores an outlined value of any type again, with the key, TTL and version of `as`. */
 export function putAgain(view: View, item: Item, as: Omit<Write, keyof Value>): Item {
-  const { key, expiresAtMs, clientVersion } = as;
-  // Metadata has no `valueBytes`, nor has a value that this batch replicates anyway.
-  const { valueBytes } = item;
-  if (valueBytes === undefined || !isChunked(view, valueBytes)) {
-    const whole = valueBytes === undefined ? item : (view.get(item.key) as Item);
-    return view.put(key, whole, expiresAtMs, clientVersion);
-  }
+  const { value, type } = inChunks(view, item) ?? wholeOf(view, item);
+  if (as.key !== item.key) return view.put(as.key, { value, type }, as.expiresAtMs);
+  const renewed = { ...as, value, type };
+  view.putMetadata(renewed);
+  view.work.stored();
+  return renewed;
+}
+
+/** Metadata has no `valueBytes`, nor has a value that this batch replicates anyway. */
+function wholeOf(view: View, item: Item): Item {
+  return item.valueBytes === undefined ? item : (view.get(item.key) as Item);
+}
+
+/** Divides a large value of the replica into chunks, and returns their metadata. */
+function inChunks(view: View, item: Item): PresentValue | undefined {
+  const { valueBytes = 0 } = item;
+  if (!isChunked(view, valueBytes)) return undefined;
   const [id, stored] = [newId(view), view.storedBytes(item.key)];
   for (let at = 0; at < valueBytes; at += CHUNK_BYTES) {
     view.putChunk(chunkKey(id, at / CHUNK_BYTES), sliceOf(stored, at, at + CHUNK_BYTES));
   }
-  const value = chunksMetadata(id, valueBytes, item.type);
-  return view.put(key, { value, type: "chunks" }, expiresAtMs, clientVersion);
+  return { value: chunksMetadata(id, valueBytes, item.type), type: "chunks" };
 }
 
 function isChunked(view: View, bytes: number): boolean {

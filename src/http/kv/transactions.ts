@@ -35,7 +35,7 @@ import { databaseIn, strictQuery } from "../request/query.ts";
 import { ttlOf, ttlOfJson } from "../request/ttl.ts";
 import { keyField, quote, SMALL_RESPONSE_BYTES, writtenText } from "../response/answers.ts";
 import { streamMembers } from "../response/stream.ts";
-import { resultText, ttlField, valueField, versionText } from "../response/transaction-text.ts";
+import { resultText, versionText } from "../response/transaction-text.ts";
 import { rawRoute, route } from "../route.ts";
 import { isRaw, rawPutOf } from "./raw.ts";
 import { BATCH_DOC, IN_DOUBT, PATCH_DOC, SETTLE_DOC } from "./transaction-docs.ts";
@@ -84,10 +84,7 @@ export function transactions(parts: HttpParts) {
     const answer = await executeOne(request, parts, patchOf(key, fields), databaseIn(url));
     const [result] = answer.results;
     if (result === undefined) throw new Error("one operation has one result");
-    return writtenText(
-      `{${keyField(key)},${valueField(result)},"version":${versionText(result.version)}` +
-        `${ttlField(result)},${confirmed(answer, request)}}`,
-    );
+    return writtenText(`${resultText(result).slice(0, -1)},${confirmed(answer, request)}}`);
   }
 
   async function batch(request: Request): Promise<Response> {

@@ -38,15 +38,24 @@ test("a full group converts a string and changes it, but does not extend it", as
   await expect(change("a", TEXT)).rejects.toMatchObject({ code: "out_of_memory" });
 });
 
-test("a forwarded renewal records no value, and is repeated while the key has it", async () => {
+test.each([
+  ["is forwarded", (doubtMs?: number) => ({ attempt: { slot: "node:0", serial: 1, doubtMs } })],
+  ["has an idempotency key", () => ({ once: { idempotencyKey: "id", fingerprint: "" } })],
+])("a renewal that %s records no value, and a retry gets it from the key", async (_, fieldsOf) => {
   const { leader, change } = leaderWith("a");
-  const send = async (doubtMs?: number) =>
-    leader.finish(leader.http(RENEW, { attempt: { slot: "node:0", serial: 1, doubtMs } }));
+  const send = (doubtMs?: number) => leader.finish(leader.http(RENEW, fieldsOf(doubtMs)));
   const { results } = await send();
   expect(leader.batches.at(-1)?.filter(({ value = "" }) => value.length > CHUNK_BYTES)).toEqual([]);
   expect([results[0]?.value, (await send(0)).results]).toEqual([TEXT, results]);
   await change("a", "other");
-  await expect(send(0)).rejects.toMatchObject({ outcome: "indeterminate" });
+  expect((await send(0)).results).toEqual([{ ...results[0]!, value: undefined }]);
+});
+
+test("a request that sets a value and renews it many times counts it once", async () => {
+  const leader = new ViewLeader();
+  const put = { do: "put", key: "a", value: TEXT } as const;
+  await leader.finish(leader.redis(put, ...Array(999).fill(RENEW)));
+  expect(leader.batches.flat().filter(({ value }) => value === TEXT)).toHaveLength(1);
 });
 
 test("a backup joins one string at a time, as it was when the last page was made", async () => {
