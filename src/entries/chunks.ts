@@ -41,7 +41,7 @@ export function chunksMetadata(id: string, bytes: number, type: Value["type"]): 
   return formatMetadata({ id, size: Math.ceil(bytes / CHUNK_BYTES), bytes, extra: type ?? "" });
 }
 
-/** The stored bytes of a string in chunks. JSON text is UTF-8. */
+/** The stored bytes of a string in chunks. JSON text is UTF-8. Do not keep it across a write. */
 export class Chunks implements Sliced {
   readonly id: string;
   readonly length: number;
@@ -49,6 +49,8 @@ export class Chunks implements Sliced {
   /** Whether a chunk was missing, as after an election that lost writes. It reads as zeros. */
   isDamaged = false;
   readonly #source: ChunkSource;
+  /** SETBIT and BITFIELD read the same chunk several times. */
+  #last: { readonly start: number; readonly chunk: string | undefined } | undefined;
 
   constructor(metadata: string, source: ChunkSource) {
     const { id, bytes, extra } = parseMetadata(metadata);
@@ -63,7 +65,11 @@ export class Chunks implements Sliced {
     for (let at = from; at < Math.min(to, this.length); ) {
       const start = at - (at % CHUNK_BYTES);
       const end = Math.min(to, this.length, start + CHUNK_BYTES);
-      const chunk = this.#source.get(chunkKey(this.id, start / CHUNK_BYTES))?.value;
+      if (this.#last?.start !== start) {
+        const key = chunkKey(this.id, start / CHUNK_BYTES);
+        this.#last = { start, chunk: this.#source.get(key)?.value };
+      }
+      const { chunk } = this.#last;
       this.isDamaged ||= chunk === undefined;
       parts.push((chunk ?? "").slice(at - start, end - start).padEnd(end - at, "\0"));
       at = end;

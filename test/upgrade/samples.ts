@@ -194,7 +194,10 @@ const CONSUMER_GROUPS: Sample = {
       `XREADGROUP GROUP workers one COUNT 2 STREAMS ${key("jobs")} >`,
       `XACK ${key("jobs")} workers 1-0`,
       `XDEL ${key("jobs")} 1-0`,
-      `SETBIT ${key("bitmap")} 800000 1`,
+      // At feature level 3, each of these would store the string in chunks.
+      `SETBIT ${key("draft")} 800000 1`,
+      `APPEND ${key("draft")} end`,
+      `RENAME ${key("draft")} ${key("bitmap")}`,
       `PFADD ${key("visitors")} a b c`,
       `SET ${key("\xff")} binary`,
     ]);
@@ -207,7 +210,9 @@ const CONSUMER_GROUPS: Sample = {
     await untilReplies(at, {
       [`XPENDING ${key("jobs")} workers`]: pending,
       [`XINFO STREAM ${key("jobs")}`]: expect.stringMatching(/deleted.*\n1-0\r.*added\r\n:3/s),
+      [`EXPIRE ${key("bitmap")} 3600`]: ":1\r\n",
       [`BITPOS ${key("bitmap")} 1`]: ":800000\r\n",
+      [`GETRANGE ${key("bitmap")} 99999 -1`]: bulk("\x00\x80end"),
       [`PFCOUNT ${key("visitors")}`]: ":3\r\n",
       [`GET ${key("\xff")}`]: bulk("binary"),
     });

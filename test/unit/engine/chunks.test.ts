@@ -51,6 +51,19 @@ test.each([
   expect((await send(0)).results).toEqual([{ ...results[0]!, value: undefined }]);
 });
 
+test("a retried GETEX gets its value, and is indeterminate once that has changed", async () => {
+  const { leader, change } = leaderWith("a");
+  const operations = [{ do: "get", key: "a" }, RENEW] as const;
+  const send = async (doubtMs?: number) => {
+    const attempt = { slot: "node:0", serial: 1, doubtMs };
+    return leader.finish(leader.http(RENEW, { operations, unversioned: true, attempt }));
+  };
+  await send();
+  expect((await send(0)).results[0]?.value).toBe(TEXT);
+  await change("a", "other");
+  await expect(send(0)).rejects.toMatchObject({ outcome: "indeterminate" });
+});
+
 test("a request that sets a value and renews it many times counts it once", async () => {
   const leader = new ViewLeader();
   const put = { do: "put", key: "a", value: TEXT } as const;
