@@ -2,8 +2,6 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
-import { COMMANDS } from "../../src/redis/commands/table.ts";
-import { EVENT_RULES } from "../../src/redis/interpreter/command-events.ts";
 import { freePort } from "../support/free-port.ts";
 import { type GroupNode, type KvnodeProcess, startKvnode } from "../support/kvnode-process.ts";
 import { SEED } from "../support/seed.ts";
@@ -52,14 +50,6 @@ async function next(wire: Wire): Promise<string> {
 async function expectEvents(wire: Wire, events: string): Promise<void> {
   for (const event of events.split(", ")) expect(await next(wire)).toBe(event);
 }
-
-test("every command that writes to a view has a rule, or at most creates a consumer", () => {
-  const without = Object.entries(COMMANDS)
-    .filter(([, { kind, needs }]) => kind === "view" && needs === "write")
-    .map(([name]) => name.toUpperCase().replace("|", " "))
-    .filter((name) => !EVENT_RULES.has(name));
-  expect(without.sort().join()).toBe("XACK,XAUTOCLAIM,XCLAIM,XGROUP CREATECONSUMER,XREADGROUP");
-});
 
 test("HTTP writes, served pops and expiry send events, and discarded writes do not", async () => {
   await configure(pair.follower, "EA");

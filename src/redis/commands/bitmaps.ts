@@ -20,6 +20,7 @@ import {
   readBits,
 } from "../values/bitmap.ts";
 import { toInteger, toKey } from "./arguments.ts";
+import { edits, stores } from "./events.ts";
 import { readString, reads, writes } from "./shapes.ts";
 
 const BAD_OFFSET = "ERR bit offset is not an integer or out of range";
@@ -32,7 +33,7 @@ export const BITMAPS: Commands = {
     const offset = toOffset(at);
     return integer(bitAt(readString(name, session, view) ?? "", offset));
   }),
-  setbit: writes(4, ([, name, at, bit], session, view) => {
+  setbit: writes(4, edits("$ setbit"), ([, name, at, bit], session, view) => {
     const start = toOffset(at);
     if (bit !== "0" && bit !== "1")
       throw new ReplyError("ERR bit is not an integer or out of range");
@@ -45,8 +46,8 @@ export const BITMAPS: Commands = {
   }),
   bitcount: reads(-2, bitCount),
   bitpos: reads(-3, bitPosition),
-  bitop: writes(-4, bitOperation, { keys: [2, -1, 1] }),
-  bitfield: writes(-2, (args, session, view) =>
+  bitop: writes(-4, stores("$ set"), bitOperation, { keys: [2, -1, 1] }),
+  bitfield: writes(-2, edits("$ setbit"), (args, session, view) =>
     array(runFields(args[1], toFields(args), session, view)),
   ),
   bitfield_ro: reads(-2, (args, session, view) => {

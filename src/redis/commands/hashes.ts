@@ -9,6 +9,7 @@ import { array, bulks, echoed, integer, nil, OK, type Reply, ReplyError } from "
 import type { Commands, Session } from "../session/client.ts";
 import { toInteger, toKey, toValue } from "./arguments.ts";
 import { INFINITE, NO_FLOAT, OVERFLOW } from "./counters.ts";
+import { changes } from "./events.ts";
 import {
   allOf,
   bulkOrNil,
@@ -36,18 +37,20 @@ export const HASHES: Commands = {
   hgetall: reading(open, 2, getAll),
   hrandfield: reads(-2, randomFields),
   hscan: scanning(open, ({ name, value }) => [name, value]),
-  hset: writes(-4, (args, session, view) => integer(setAll(args, session, view))),
-  hmset: writes(-4, (args, session, view) => {
+  hset: writes(-4, changes("h hset"), (args, session, view) =>
+    integer(setAll(args, session, view)),
+  ),
+  hmset: writes(-4, changes("h hset"), (args, session, view) => {
     setAll(args, session, view);
     return OK;
   }),
-  hsetnx: writes(4, (args, session, view) => {
+  hsetnx: writes(4, changes("h hset"), (args, session, view) => {
     const isAbsent = open(args[1], session, view).lengthOf(args[2] ?? "") === undefined;
     return integer(isAbsent ? setAll(args, session, view) : 0);
   }),
-  hdel: deleting(open),
-  hincrby: writes(4, increment),
-  hincrbyfloat: writes(4, addDecimal),
+  hdel: deleting(open, "h hdel"),
+  hincrby: writes(4, changes("h hincrby"), increment),
+  hincrbyfloat: writes(4, changes("h hincrbyfloat"), addDecimal),
 };
 
 function open(key: string | undefined, session: Session, view: View): Collection {

@@ -15,14 +15,15 @@ import {
   setDenseRank,
 } from "../values/hyperloglog.ts";
 import { toKey, toValue } from "./arguments.ts";
+import { edits } from "./events.ts";
 import { readString, reads, writes } from "./shapes.ts";
 
 const ALL_KEYS = { keys: [1, -1, 1] } as const;
 
 export const HYPERLOGLOGS: Commands = {
-  pfadd: writes(-2, add),
+  pfadd: writes(-2, edits("$ pfadd"), add),
   pfcount: reads(-2, count, ALL_KEYS),
-  pfmerge: writes(-2, merge, ALL_KEYS),
+  pfmerge: writes(-2, edits("$ pfadd"), merge, ALL_KEYS),
 };
 
 function add([, name, ...elements]: Args, session: Session, view: View): Reply {

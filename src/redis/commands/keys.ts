@@ -15,20 +15,29 @@ import type { Args } from "../resp/parser.ts";
 import { integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Commands, Plan, Session } from "../session/client.ts";
 import { toClientKey, toDatabase, toInteger, toKey } from "./arguments.ts";
+import type { EventRule } from "./events.ts";
 import { TWO_KEYS, writes } from "./shapes.ts";
 
 const SAME = "ERR source and destination objects are the same";
 
 export const KEYS: Commands = {
-  rename: writes(3, rename, TWO_KEYS),
-  renamenx: writes(3, renameIfAbsent, TWO_KEYS),
-  copy: writes(-3, copy, { ...TWO_KEYS, keysUsed: copied }),
-  move: writes(3, moveToDatabase, { keysUsed: moved }),
+  rename: writes(3, renames("rename"), rename, TWO_KEYS),
+  renamenx: writes(3, renames("rename"), renameIfAbsent, TWO_KEYS),
+  copy: writes(-3, renames("copy"), copy, { ...TWO_KEYS, keysUsed: copied }),
+  move: writes(3, renames("move"), moveToDatabase, { keysUsed: moved }),
 };
 
 export const MEMORY: Commands = {
   "memory|usage": { kind: "plan", arity: -3, needs: "read", keys: [2, 2, 1], plan: usage },
 };
+
+function renames(name: string): EventRule {
+  return (events, _, to, from) => {
+    events.add("n new", to);
+    if (from !== undefined) events.add(`g ${name}_from`, from);
+    events.add(`g ${name}_to`, to);
+  };
+}
 
 function rename(args: Args, session: Session, view: View): Reply {
   const [from, to] = renamed(args, session, view);

@@ -8,11 +8,18 @@ import type { Args } from "../resp/parser.ts";
 import { array, echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey, toValue } from "./arguments.ts";
+import { changes, notify, OWN_EVENTS } from "./events.ts";
 import { bulkOrNil, listOf, lookedUp, ranksOf, reading, toCount } from "./members.ts";
 import { blockingOnKeys, multiPop, type Popped, toTimeoutMs } from "./pops.ts";
 import { reads, TWO_KEYS, writes } from "./shapes.ts";
 
-const POPPED: Popped = { type: "list", ends: { LEFT: "first", RIGHT: "last" }, replyOf: valuesOf };
+const PUSH_EVENTS = { first: "l lpush", last: "l rpush" } as const;
+const POPPED: Popped = {
+  type: "list",
+  ends: { LEFT: "first", RIGHT: "last" },
+  events: { first: "l lpop", last: "l rpop" },
+  replyOf: valuesOf,
+};
 
 export const LISTS: Commands = {
   llen: reading(open, 2, (list) => integer(list.length)),
@@ -30,7 +37,7 @@ export const LISTS: Commands = {
   rpush: pushing("last", true),
   lpushx: pushing("first", false),
   rpushx: pushing("last", false),
-  lset: writes(4, (args, session, view) => {
+  lset: writes(4, changes("l lset"), (args, session, view) => {
     const list = open(args[1], session, view);
     if (!list.exists) throw new ReplyError("ERR no such key");
     const index = indexIn(list, args[2]);
@@ -38,8 +45,8 @@ export const LISTS: Commands = {
     list.set(list.at(index, false).name, toValue(args[3], session.server.maxValueBytes));
     return OK;
   }),
-  linsert: writes(5, insert),
-  lrem: writes(4, (args, session, view) => {
+  linsert: writes(5, changes("l linsert"), insert),
+  lrem: writes(4, changes("l lrem"), (args, session, view) => {
     const count = toInteger(args[2]);
     const list = open(args[1], session, view);
     const limit = Math.abs(count) || Number.POSITIVE_INFINITY;
@@ -48,7 +55,7 @@ export const LISTS: Commands = {
     for (const { name } of found.map((index) => list.at(index, false))) list.delete(name);
     return integer(found.length);
   }),
-  ltrim: writes(4, trim),
+  ltrim: writes(4, changes("l ltrim"), trim),
   lpop: popping("first"),
   rpop: popping("last"),
   blpop: poppingFirst("first"),
@@ -76,7 +83,7 @@ function indexIn({ length }: List, arg: string | undefined): number | undefined 
 }
 
 function pushing(end: End, creates: boolean): Command {
-  return writes(-3, (args, session, view) => {
+  return writes(-3, changes(PUSH_EVENTS[end]), (args, session, view) => {
     const list = open(args[1], session, view);
     const elements = args.slice(2).map((arg) => toValue(arg, session.server.maxValueBytes));
     if (creates || list.exists) list.push(end, elements);
@@ -140,7 +147,7 @@ function toEnd(arg = ""): End {
 }
 
 function popping(end: End): Command {
-  return writes(-2, (args, session, view) => {
+  return writes(-2, changes(POPPED.events[end]), (args, session, view) => {
     if (args.length > 3) throw wrongArity((args[0] ?? "").toLowerCase());
     const count = args.length === 3 ? toCount(args[2]) : undefined;
     const list = open(args[1], session, view);
@@ -150,7 +157,7 @@ function popping(end: End): Command {
 }
 
 function poppingFirst(end: End): Command {
-  return blockingOnKeys("list", (name, session, view) => {
+  return blockingOnKeys(POPPED, end, (name, session, view) => {
     const element = open(name, session, view).pop(end);
     return element === undefined ? undefined : listOf([name, element]);
   });
@@ -170,8 +177,11 @@ function moving(arity: number, endsOf: (args: Args) => [End, End], timeoutAt?: n
     const target = args[1] === args[2] ? source : open(args[2], session, view);
     const element = source.pop(from) as string;
     target.push(to, [element]);
+    notify(view, PUSH_EVENTS[to], target.key);
+    notify(view, POPPED.events[from], source.key);
     return echoed(element);
   }
   const blocking = { type: "list", keyCount: 1, timeoutMs } as const;
-  return writes(arity, evaluate, timeoutAt === undefined ? TWO_KEYS : { ...TWO_KEYS, blocking });
+  const more = timeoutAt === undefined ? TWO_KEYS : { ...TWO_KEYS, blocking };
+  return writes(arity, OWN_EVENTS, evaluate, more);
 }

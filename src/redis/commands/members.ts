@@ -2,6 +2,7 @@
 
 import { hasScores } from "../../base/collection-types.ts";
 import { compileGlob } from "../../base/glob.ts";
+import type { EventType } from "../../engine/key-events.ts";
 import type { Collection, MemberPage } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import { MEMBERS_READ_MAX, tooMany } from "../../engine/work.ts";
@@ -10,6 +11,7 @@ import type { Args } from "../resp/parser.ts";
 import { bulks, echoed, integer, joined, nil, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Session } from "../session/client.ts";
 import { toInteger } from "./arguments.ts";
+import { changes } from "./events.ts";
 import { scanOptionsOf, toCursor } from "./scan.ts";
 import { reads, writes } from "./shapes.ts";
 
@@ -37,8 +39,8 @@ export function reading<C extends Collection>(
 }
 
 /** HDEL, SREM and ZREM. */
-export function deleting(open: Open<Collection>): Command {
-  return writes(-3, ([, key, ...names], session, view) => {
+export function deleting(open: Open<Collection>, event: EventType): Command {
+  return writes(-3, changes(event), ([, key, ...names], session, view) => {
     const collection = open(key, session, view);
     return integer(names.filter((name) => collection.delete(name)).length);
   });

@@ -2,6 +2,7 @@
 
 import type { CollectionType } from "../../base/collection-types.ts";
 import { looksDecimal } from "../../base/long-double.ts";
+import type { EventType } from "../../engine/key-events.ts";
 import { Collection, type End } from "../../engine/types/collection.ts";
 import type { View } from "../../engine/view.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
@@ -10,6 +11,7 @@ import type { Args } from "../resp/parser.ts";
 import { array, echoed, nil, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Session } from "../session/client.ts";
 import { toKey } from "./arguments.ts";
+import { changes, notify, OWN_EVENTS } from "./events.ts";
 import { toCount } from "./members.ts";
 import { writes } from "./shapes.ts";
 
@@ -24,7 +26,8 @@ export function toTimeoutMs(arg = ""): number {
 
 /** `COMMAND key [key ...] timeout`. `pop` returns undefined if its key is empty. */
 export function blockingOnKeys(
-  type: CollectionType,
+  { type, events }: Popped,
+  end: End,
   pop: (name: string, session: Session, view: View) => Reply | undefined,
 ): Command {
   const timeoutMs = (args: Args) => toTimeoutMs(args.at(-1));
@@ -36,18 +39,20 @@ export function blockingOnKeys(
     }
     return nil(session.protocol, "*");
   }
-  return writes(-3, evaluate, { keys: [1, -2, 1], blocking: { type, timeoutMs } });
+  const blocking = { type, timeoutMs };
+  return writes(-3, changes(events[end]), evaluate, { keys: [1, -2, 1], blocking });
 }
 
-/** What LMPOP and ZMPOP differ in. */
+/** What the pops of lists and of sorted sets differ in. */
 export interface Popped {
   readonly type: CollectionType;
   readonly ends: Readonly<Record<string, End>>;
+  readonly events: Readonly<Record<End, EventType>>;
   replyOf(members: readonly CollectionMember[], session: Session): Reply;
 }
 
 /** `COMMAND [timeout] numkeys key [key ...] end [COUNT count]`. */
-export function multiPop({ type, ends, replyOf }: Popped, blocks: boolean): Command {
+export function multiPop({ type, ends, events, replyOf }: Popped, blocks: boolean): Command {
   function parse(args: Args) {
     const [keyCount, ...rest] = args.slice(blocks ? 2 : 1);
     const names = rest.splice(0, toCount(keyCount, "ERR numkeys should be greater than 0", 1));
@@ -62,12 +67,14 @@ export function multiPop({ type, ends, replyOf }: Popped, blocks: boolean): Comm
   function evaluate(args: Args, session: Session, view: View): Reply {
     const { names, end, count } = parse(args);
     for (const name of names) {
-      const members = new Collection(view, toKey(name, session), type).take(end, count);
+      const key = toKey(name, session);
+      const members = new Collection(view, key, type).take(end, count);
+      notify(view, events[end], key);
       if (members.length > 0) return array([echoed(name), replyOf(members, session)]);
     }
     return nil(session.protocol, "*");
   }
-  return writes(blocks ? -5 : -4, evaluate, {
+  return writes(blocks ? -5 : -4, OWN_EVENTS, evaluate, {
     keys: [0, 0, 0],
     keysUsed: (args, session) => parse(args).names.map((name) => toKey(name, session)),
     ...(blocks && { blocking: { type, timeoutMs: (args) => parse(args).timeoutMs } }),

@@ -1,4 +1,5 @@
 /** Commands on sets. */
+import type { EventType } from "../../engine/key-events.ts";
 import { difference, intersection, MemberSet, union } from "../../engine/types/sets.ts";
 import type { View } from "../../engine/view.ts";
 import { syntaxError } from "../resp/errors.ts";
@@ -6,6 +7,7 @@ import type { Args } from "../resp/parser.ts";
 import { array, bulks, integer, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey, toValue } from "./arguments.ts";
+import { changes, notify, OWN_EVENTS, stores } from "./events.ts";
 import {
   allOf,
   bulkOrNil,
@@ -39,17 +41,17 @@ export const SETS: Commands = {
     keys: [0, 0, 0],
     keysUsed: (args, session) => commonOptions(args).keys.map((key) => toKey(key, session)),
   }),
-  sadd: writes(-3, (args, session, view) => {
+  sadd: writes(-3, changes("s sadd"), (args, session, view) => {
     const set = open(args[1], session, view);
     const names = args.slice(2).map((name) => toValue(name, session.server.maxValueBytes));
     return integer(names.filter((name) => set.add(name)).length);
   }),
-  srem: deleting(open),
-  spop: writes(-2, pop),
-  smove: writes(4, move, TWO_KEYS),
-  sunionstore: storing(union),
-  sinterstore: storing(intersection),
-  sdiffstore: storing(difference),
+  srem: deleting(open, "s srem"),
+  spop: writes(-2, changes("s spop"), pop),
+  smove: writes(4, OWN_EVENTS, move, TWO_KEYS),
+  sunionstore: storing(union, "s sunionstore"),
+  sinterstore: storing(intersection, "s sinterstore"),
+  sdiffstore: storing(difference, "s sdiffstore"),
 };
 
 function open(key: string | undefined, session: Session, view: View): MemberSet {
@@ -67,7 +69,7 @@ function combining(combine: Combine): Command {
   return reads(-2, evaluate, ALL_KEYS);
 }
 
-function storing(combine: Combine): Command {
+function storing(combine: Combine, event: EventType): Command {
   function evaluate([, to, ...from]: Args, session: Session, view: View): Reply {
     const names = combine(from.map((key) => open(key, session, view)));
     const key = toKey(to, session);
@@ -75,7 +77,7 @@ function storing(combine: Combine): Command {
     new MemberSet(view, key).replace(names.map((name) => ({ name, value: "" })));
     return integer(names.length);
   }
-  return writes(-3, evaluate, ALL_KEYS);
+  return writes(-3, stores(event), evaluate, ALL_KEYS);
 }
 
 function random(args: Args, session: Session, view: View): Reply {
@@ -103,6 +105,8 @@ function move([, from, to, name = ""]: Args, session: Session, view: View): Repl
   if (from === to || !source.has(name)) return integer(source.has(name));
   source.delete(name);
   target.add(name);
+  notify(view, "s srem", source.key);
+  notify(view, "s sadd", target.key);
   return integer(1);
 }
 

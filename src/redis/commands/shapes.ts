@@ -16,6 +16,7 @@ import type {
 } from "../session/client.ts";
 import type { Found } from "../session/keyspace.ts";
 import { toKey } from "./arguments.ts";
+import type { EventRule } from "./events.ts";
 
 const ONE_KEY = [1, 1, 1] as const;
 export const SECOND_KEY = { keys: [2, 2, 1] } as const;
@@ -73,7 +74,21 @@ export function reads(arity: number, evaluate: Evaluate, more?: Partial<ViewComm
 }
 
 /** Like `reads`, for a command that may write. */
-export function writes(arity: number, evaluate: Evaluate, more?: Partial<ViewCommand>): Command {
+export function writes(
+  arity: number,
+  rule: EventRule,
+  run: Evaluate,
+  more?: Partial<ViewCommand>,
+): Command {
+  function evaluate(args: Args, session: Session, view: View): Reply {
+    const reply = run(args, session, view);
+    const { events } = view;
+    if (events === undefined) return reply;
+    const [key, second] = events.changed.keys();
+    if (key !== undefined) rule(events, view, key, second);
+    events.changed.clear();
+    return reply;
+  }
   return { kind: "view", arity, needs: "write", keys: ONE_KEY, evaluate, ...more };
 }
 

@@ -12,6 +12,7 @@ import { integer, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { parseDouble } from "../values/double-text.ts";
 import { toInteger, toKey } from "./arguments.ts";
+import { changes, stores } from "./events.ts";
 import { lookedUp, ranksOf } from "./members.ts";
 import { membersOf, openSorted, store } from "./scores.ts";
 import { reads, TWO_KEYS, writes } from "./shapes.ts";
@@ -37,7 +38,7 @@ export const SORTED_RANGES: Commands = {
   zrevrangebyscore: listing({ by: "score", reverse: true }),
   zrangebylex: listing({ by: "lex", reverse: false }),
   zrevrangebylex: listing({ by: "lex", reverse: true }),
-  zrangestore: writes(-5, storeRange, TWO_KEYS),
+  zrangestore: writes(-5, stores("z zrangestore"), storeRange, TWO_KEYS),
   zremrangebyrank: removing("rank"),
   zremrangebyscore: removing("score"),
   zremrangebylex: removing("lex"),
@@ -52,7 +53,7 @@ function counting(by: By): Command {
 }
 
 function removing(by: By): Command {
-  return writes(4, ([, key, min, max], session, view) => {
+  return writes(4, changes(`z zremrangeby${by}`), ([, key, min, max], session, view) => {
     const range = toRange(by, min, max);
     const set = openSorted(key, session, view);
     const [start, end] = range(set);

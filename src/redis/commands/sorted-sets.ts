@@ -9,6 +9,7 @@ import { array, echoed, integer, nil, type Reply, ReplyError } from "../resp/rep
 import type { Command, Commands, Session } from "../session/client.ts";
 import { formatDouble } from "../values/double-text.ts";
 import { toInteger, toValue } from "./arguments.ts";
+import { changes, notify, OWN_EVENTS } from "./events.ts";
 import { bulkOrNil, deleting, randomMembers, reading, scanning, toCount } from "./members.ts";
 import { blockingOnKeys, multiPop, type Popped } from "./pops.ts";
 import { membersOf, openSorted, pairsOf, scoreOrNil, toScore } from "./scores.ts";
@@ -17,6 +18,7 @@ import { reads, writes } from "./shapes.ts";
 const POPPED: Popped = {
   type: "zset",
   ends: { MIN: "first", MAX: "last" },
+  events: { first: "z zpopmin", last: "z zpopmax" },
   replyOf: (members, session) => pairsOf(members.map(toScored), session, true),
 };
 const ADD_FLAG = /^(?:nx|xx|gt|lt|ch|incr)$/i;
@@ -35,9 +37,9 @@ export const SORTED_SETS: Commands = {
   zrevrank: ranking(true),
   zrandmember: reads(-2, random),
   zscan: scanning(openSorted, ({ name, value }) => [name, formatDouble(fromSortable(value))]),
-  zadd: writes(-4, adding(false)),
-  zincrby: writes(4, adding(true)),
-  zrem: deleting(openSorted),
+  zadd: writes(-4, OWN_EVENTS, adding(false)),
+  zincrby: writes(4, OWN_EVENTS, adding(true)),
+  zrem: deleting(openSorted, "z zrem"),
   zpopmin: popping("first"),
   zpopmax: popping("last"),
   bzpopmin: poppingFirst("first"),
@@ -76,6 +78,7 @@ function adding(incr: boolean) {
       set.setScore(given.member, score);
       if (old === undefined || flags.ch) counted += 1;
     }
+    notify(view, flags.incr ? "z zincr" : "z zadd", set.key);
     return flags.incr ? scoreOrNil(score, session) : integer(counted);
   };
 }
@@ -114,7 +117,7 @@ function newScore(old: number | undefined, given: number, flags: AddFlags): numb
 }
 
 function popping(end: End): Command {
-  return writes(-2, (args, session, view) => {
+  return writes(-2, changes(POPPED.events[end]), (args, session, view) => {
     if (args.length > 3) throw syntaxError();
     const count = args.length === 3 ? toCount(args[2]) : 1;
     const members = openSorted(args[1], session, view).take(end, count).map(toScored);
@@ -123,7 +126,7 @@ function popping(end: End): Command {
 }
 
 function poppingFirst(end: End): Command {
-  return blockingOnKeys("zset", (name, session, view) => {
+  return blockingOnKeys(POPPED, end, (name, session, view) => {
     const [taken] = openSorted(name, session, view).take(end, 1).map(toScored);
     return taken && array([echoed(name), echoed(taken.member), scoreOrNil(taken.score, session)]);
   });

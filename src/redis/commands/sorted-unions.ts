@@ -1,4 +1,5 @@
 /** Unions, intersections and differences of sorted sets. Sets are valid inputs too. */
+import type { EventType } from "../../engine/key-events.ts";
 import {
   compareScored,
   difference,
@@ -15,6 +16,7 @@ import type { Args } from "../resp/parser.ts";
 import { integer, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey } from "./arguments.ts";
+import { stores } from "./events.ts";
 import { toCount } from "./members.ts";
 import { membersOf, store, toScore } from "./scores.ts";
 import { reads, writes } from "./shapes.ts";
@@ -29,9 +31,9 @@ export const SORTED_UNIONS: Commands = {
   zinter: listing(intersection, [...WEIGHTED, "WITHSCORES"]),
   zdiff: listing(difference, ["WITHSCORES"]),
   zintercard: listing(intersection, ["LIMIT"], ({ length }) => integer(length)),
-  zunionstore: storing(union, WEIGHTED),
-  zinterstore: storing(intersection, WEIGHTED),
-  zdiffstore: storing(difference, []),
+  zunionstore: storing(union, WEIGHTED, "z zunionstore"),
+  zinterstore: storing(intersection, WEIGHTED, "z zinterstore"),
+  zdiffstore: storing(difference, [], "z zdiffstore"),
 };
 
 function listing(combine: Combine, allowed: readonly Option[], reply = inOrder): Command {
@@ -50,13 +52,13 @@ function inOrder(members: Scored[], session: Session, withScores: boolean): Repl
   return membersOf(members.sort(compareScored), session, withScores);
 }
 
-function storing(combine: Combine, allowed: readonly Option[]): Command {
+function storing(combine: Combine, allowed: readonly Option[], event: EventType): Command {
   function evaluate(args: Args, session: Session, view: View): Reply {
     const operands = inputKeys(args, 2, session).map((key) => openOperand(view, key));
     const options = parseOptions(args.slice(3 + operands.length), operands.length, allowed);
     return store(toKey(args[1], session), combine(operands, options, options.limit), view);
   }
-  return writes(-4, evaluate, {
+  return writes(-4, stores(event), evaluate, {
     keysUsed: (args, session) => [toKey(args[1], session), ...inputKeys(args, 2, session)],
   });
 }

@@ -8,6 +8,7 @@ import type { Args } from "../resp/parser.ts";
 import { integer, OK, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey } from "./arguments.ts";
+import { changes, type EventRule, OWN_EVENTS } from "./events.ts";
 import { SECOND_KEY, writes } from "./shapes.ts";
 import { byStream, parseRead, READS_STREAMS } from "./stream-reads.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
@@ -17,21 +18,22 @@ const DROPPED_MAX = 450_000;
 const DELIVERED_MAX = 100_000;
 
 export const STREAM_GROUPS: Commands = {
-  "xgroup|create": writes(-5, create, SECOND_KEY),
-  "xgroup|setid": writes(-5, setId, SECOND_KEY),
-  "xgroup|destroy": managing(4, (group) => {
+  "xgroup|create": writes(-5, changes("t xgroup-create"), create, SECOND_KEY),
+  "xgroup|setid": writes(-5, changes("t xgroup-setid"), setId, SECOND_KEY),
+  "xgroup|destroy": managing(4, changes("t xgroup-destroy"), (group) => {
     if (group.exists) droppable(group).destroy();
     return group.exists;
   }),
-  "xgroup|createconsumer": managing(5, (group, args) => {
+  // Several commands create consumers, so ConsumerGroup sends that event.
+  "xgroup|createconsumer": managing(5, OWN_EVENTS, (group, args) => {
     const isNew = !existing(group, args).hasConsumer(toName(args[4]));
     if (isNew) group.setSeen(toName(args[4]), group.stream.view.timeOfDayMs);
     return isNew;
   }),
-  "xgroup|delconsumer": managing(5, (group, args) =>
+  "xgroup|delconsumer": managing(5, changes("t xgroup-delconsumer"), (group, args) =>
     droppable(existing(group, args), toName(args[4])).deleteConsumer(toName(args[4])),
   ),
-  xreadgroup: writes(-7, read, {
+  xreadgroup: writes(-7, OWN_EVENTS, read, {
     ...READS_STREAMS,
     blocking: {
       type: "stream",
@@ -75,10 +77,12 @@ function droppable(group: ConsumerGroup, consumer?: string): ConsumerGroup {
 
 function managing(
   arity: number,
+  rule: EventRule,
   run: (group: ConsumerGroup, args: Args) => number | boolean,
 ): Command {
   return writes(
     arity,
+    rule,
     (args, session, view) => integer(run(open(args, session, view), args)),
     SECOND_KEY,
   );

@@ -14,6 +14,7 @@ import type { Args } from "../resp/parser.ts";
 import { array, echoed, integer, nil, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Commands, Session } from "../session/client.ts";
 import { toInteger } from "./arguments.ts";
+import { OWN_EVENTS } from "./events.ts";
 import { reads, writes } from "./shapes.ts";
 import { noKeyOrGroup, toName } from "./stream-groups.ts";
 import { entriesOf, toEnd, toStart } from "./stream-reads.ts";
@@ -23,7 +24,7 @@ import { idBulk, openStream, toId } from "./streams.ts";
 const SCANNED_PER_CLAIM = 10;
 
 export const STREAM_PENDING: Commands = {
-  xack: writes(-4, (args, session, view) => {
+  xack: writes(-4, OWN_EVENTS, (args, session, view) => {
     const group = new ConsumerGroup(openStream(args[1], session, view), toName(args[2]));
     const ids = group.exists ? args.slice(3).map((arg) => toId(arg)) : [];
     return integer(ids.filter((id) => group.acknowledge(id)).length);
@@ -31,8 +32,8 @@ export const STREAM_PENDING: Commands = {
   xpending: reads(-3, (args, session, view) =>
     args.length === 3 ? summary(open(args, session, view), session) : list(args, session, view),
   ),
-  xclaim: writes(-6, claimNamed),
-  xautoclaim: writes(-6, claimOldest),
+  xclaim: writes(-6, OWN_EVENTS, claimNamed),
+  xautoclaim: writes(-6, OWN_EVENTS, claimOldest),
 };
 
 /** The time may come from a leader whose clock is ahead. */

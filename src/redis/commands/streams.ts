@@ -15,6 +15,7 @@ import type { Args } from "../resp/parser.ts";
 import { echoed, integer, nil, OK, type Reply, ReplyError } from "../resp/reply.ts";
 import type { Commands, Session } from "../session/client.ts";
 import { toInteger, toKey, toValue } from "./arguments.ts";
+import { changes, notify, OWN_EVENTS } from "./events.ts";
 import { writes } from "./shapes.ts";
 
 /**
@@ -24,17 +25,17 @@ import { writes } from "./shapes.ts";
 const TRIMMED_MAX = { xadd: 100, xtrim: 10_000 } as const;
 
 export const STREAMS: Commands = {
-  xadd: writes(-5, add),
-  xtrim: writes(-4, (args, session, view) => {
+  xadd: writes(-5, OWN_EVENTS, add),
+  xtrim: writes(-4, changes("t xtrim"), (args, session, view) => {
     const { trim } = parseOptions(args, "xtrim");
     return integer(trim(openStream(args[1], session, view)));
   }),
-  xdel: writes(-3, (args, session, view) => {
+  xdel: writes(-3, changes("t xdel"), (args, session, view) => {
     const stream = openStream(args[1], session, view);
     const ids = stream.exists ? args.slice(2).map((arg) => toId(arg)) : [];
     return integer(ids.filter((id) => stream.deleteEntry(id)).length);
   }),
-  xsetid: writes(-3, setId),
+  xsetid: writes(-3, changes("t xsetid"), setId),
 };
 
 export function openStream(key: string | undefined, session: Session, view: View): Stream {
@@ -75,7 +76,8 @@ function add(args: Args, session: Session, view: View): Reply {
   const id = newId(stream, wanted);
   toValue(fields.join(""), session.server.maxValueBytes);
   stream.append({ id, fields });
-  trim(stream);
+  notify(view, "t xadd", stream.key);
+  if (trim(stream) > 0) view.events?.add("t xtrim", stream.key);
   return idBulk(id);
 }
 

@@ -19,6 +19,7 @@ import {
   toTtlMs,
   toValue,
 } from "./arguments.ts";
+import { edits } from "./events.ts";
 import { getStored } from "./get-stored.ts";
 import {
   counted,
@@ -70,7 +71,7 @@ export const STRINGS: Commands = {
   getdel: planWrite(2, (key) => getAnd(key, [{ do: "delete", key }])),
   getex: planWrite(-2, getAndRenew),
   append: planWrite(3, append),
-  setrange: writes(4, setRange),
+  setrange: writes(4, edits("$ setrange"), setRange),
   del: remove,
   unlink: remove,
 };

@@ -15,7 +15,6 @@ import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import { isNil, type Reply, toBytes } from "../resp/reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
 import type { Scripts } from "../scripts/scripts.ts";
-import { addEvents } from "./command-events.ts";
 import { type InterpreterParts, ScriptSession } from "./script-session.ts";
 
 export function createInterpreter(parts: InterpreterParts): Interpreter {
@@ -52,7 +51,6 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
     }
     if (REMOVALS.has(command.typed)) view.work.startRemoval();
     reply = command.evaluate(args, session, view);
-    addEvents(command.typed, args, view);
     if (command.kind === "view" && isNil(reply)) group = command.blocking?.group?.(args);
   } catch (error) {
     if (!failsOneCommand(error)) throw error;

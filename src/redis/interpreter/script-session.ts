@@ -20,7 +20,6 @@ import type { Args } from "../resp/parser.ts";
 import { type Protocol, type Reply, ReplyError, toBytes } from "../resp/reply.ts";
 import type { NamedCommand, Server, Session } from "../session/client.ts";
 import { takeAllowanceMs } from "./allowance.ts";
-import { addEvents } from "./command-events.ts";
 
 /** What delivering a message will cost. It counts toward the time budget. */
 const MS_PER_MESSAGE = 0.01;
@@ -168,9 +167,7 @@ export class ScriptSession implements InScript, ScriptHost {
     switch (command.kind) {
       case "view": {
         for (const key of keysUsedBy(command, args, this)) this.#use(key);
-        const reply = command.evaluate(args, this, this.view);
-        addEvents(command.typed, args, this.view);
-        return reply;
+        return command.evaluate(args, this, this.view);
       }
       case "plan": {
         const plan = command.plan(args, this);
