@@ -10,7 +10,7 @@ import type { Command, Commands, Session } from "../session/client.ts";
 import { toInteger, toKey } from "./arguments.ts";
 import { changes, type EventRule, OWN_EVENTS } from "./events.ts";
 import { SECOND_KEY, writes } from "./shapes.ts";
-import { byStream, parseRead, READS_STREAMS } from "./stream-reads.ts";
+import { byStream, parseRead, streamKeys } from "./stream-reads.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
 
 /** These keep a command within the limit on written members, of which a pending entry has two. */
@@ -34,11 +34,11 @@ export const STREAM_GROUPS: Commands = {
     droppable(existing(group, args), toName(args[4])).deleteConsumer(toName(args[4])),
   ),
   xreadgroup: writes(-7, OWN_EVENTS, read, {
-    ...READS_STREAMS,
+    ...streamKeys(true),
     blocking: {
       type: "stream",
-      timeoutMs: (args) => parseRead(args).timeoutMs,
-      group: (args) => parseRead(args).group,
+      timeoutMs: (args) => parseRead(args, true).timeoutMs,
+      group: (args) => parseRead(args, true).group,
     },
   }),
 };
@@ -135,7 +135,7 @@ function parseOptions(args: Args, mayCreate: boolean) {
 type Reading = ReturnType<typeof parseRead> & { readonly nowMs: number };
 
 function read(args: Args, session: Session, view: View): Reply {
-  const reading = { ...parseRead(args), nowMs: view.timeOfDayMs };
+  const reading = { ...parseRead(args, true), nowMs: view.timeOfDayMs };
   const { names, ids } = reading;
   toName(reading.consumer);
   reading.count = Math.min(reading.count, DELIVERED_MAX);

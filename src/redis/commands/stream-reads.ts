@@ -27,18 +27,13 @@ import { lookedUp, reading } from "./members.ts";
 import { reads } from "./shapes.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
 
-export const READS_STREAMS: Partial<ViewCommand> = {
-  keys: [0, 0, 0],
-  keysUsed: (args, session) => parseRead(args).names.map((name) => toKey(name, session)),
-};
-
 export const STREAM_READS: Commands = {
   xlen: reading(openStream, 2, (stream) => integer(stream.size)),
   xrange: ranging(false),
   xrevrange: ranging(true),
   xread: reads(-4, read, {
-    ...READS_STREAMS,
-    blocking: { type: "stream", timeoutMs: (args) => parseRead(args).timeoutMs, pinned },
+    ...streamKeys(false),
+    blocking: { type: "stream", timeoutMs: (args) => parseRead(args, false).timeoutMs, pinned },
   }),
 };
 
@@ -92,7 +87,7 @@ export function toEnd(arg = "") {
 }
 
 function read(args: Args, session: Session, view: View): Reply {
-  const { names, ids, count } = parseRead(args);
+  const { names, ids, count } = parseRead(args, false);
   const found = names.flatMap((name, at) => {
     const stream = lookedUp(openStream(name, session, view), session);
     if (ids[at] === "$") return [];
@@ -113,14 +108,19 @@ export function byStream(found: { name: string; entries: StreamEntry[] }[], { pr
 
 /** Replaces each `$` with its stream's last ID, so that later attempts return what came since. */
 function pinned(args: Args, session: Session, view: View): Args {
-  const { names, ids } = parseRead(args);
+  const { names, ids } = parseRead(args, false);
   const lastIdOf = (at: number) => formatId(openStream(names[at], session, view).lastId);
   return [...args.slice(0, -ids.length), ...ids.map((id, at) => (id === "$" ? lastIdOf(at) : id))];
 }
 
-/** Parses XREAD and XREADGROUP. */
-export function parseRead(args: Args) {
-  const hasGroup = args[0]?.length === "XREADGROUP".length;
+export function streamKeys(hasGroup: boolean): Partial<ViewCommand> {
+  const keysUsed = (args: Args, session: Session) =>
+    parseRead(args, hasGroup).names.map((name) => toKey(name, session));
+  return { keys: [0, 0, 0], keysUsed };
+}
+
+/** Parses XREAD, or with `hasGroup`, XREADGROUP. */
+export function parseRead(args: Args, hasGroup: boolean) {
   let [count, needsAck, consumer] = [Infinity, true, ""];
   let timeoutMs: number | undefined;
   let group: string | undefined;
