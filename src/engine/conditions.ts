@@ -30,7 +30,7 @@ function checkUnchanged(conditions: readonly Condition[], replica: Replica): voi
   const removedAt = (key: string) => {
     if (INJECTED_BUG === "removal-unseen") return 0;
     removed ??= removalsFor(conditions, replica);
-    return removed.get(key) ?? replica.forgotten;
+    return removed.get(key) ?? replica.removals.keys.floor;
   };
   for (const { key, unchangedSince } of conditions) {
     if (unchangedSince === undefined) {
@@ -50,7 +50,9 @@ function removalsFor(conditions: readonly Condition[], replica: Replica): Map<st
   const after = conditions
     .filter(({ version }) => version === undefined)
     .reduce((least, each) => Math.min(least, each.unchangedSince ?? least), newest);
-  return new Map(replica.removed(after, newest).map((each) => [each.key, each.sequence]));
+  return new Map(
+    replica.removals.keys.between(after, newest).map((each) => [each.key, each.sequence]),
+  );
 }
 
 function holds(condition: Condition, item: Item | undefined): boolean {

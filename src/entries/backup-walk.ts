@@ -25,18 +25,18 @@ export function* walkForBackup(
     return isData ? readEntry(entry, clockMs) : undefined;
   };
   let position = replica.newest;
-  const forgottenAtStart = replica.forgottenWithMembers;
+  const forgottenAtStart = replica.removals.floor;
   for (const entry of replica.all()) {
     const shown = entry.value === undefined ? undefined : read(entry);
     yield shown?.ttlMs === 0 ? undefined : shown;
   }
   for (;;) {
-    if (replica.forgottenWithMembers > Math.max(position, forgottenAtStart)) {
+    if (replica.removals.floor > Math.max(position, forgottenAtStart)) {
       throw refusal("overloaded", "Too many keys were deleted during the backup; start it again.");
     }
     const page = replica.above(position, Number.POSITIVE_INFINITY, PAGE_BUDGET);
     const end = page.at(-1)?.sequence ?? replica.newest;
-    const entries = [...replica.removedWithMembers(position, end), ...page];
+    const entries = [...replica.removals.between(position, end), ...page];
     if (entries.length === 0) return;
     for (const entry of entries) yield read(entry);
     position = end;

@@ -2,7 +2,9 @@
  * The most recent deletes whose tombstones were dropped. Replicas no longer need them, but a
  * watcher that was briefly disconnected does.
  */
+import { isMemberKey } from "./collections/member-entry.ts";
 import type { Entry } from "./entry.ts";
+import { isInternal } from "./internal-keys.ts";
 
 /** The limits on the number of deletes and the UTF-16 units of their keys: about 1 MiB in all. */
 const KEPT = 10_000;
@@ -10,7 +12,31 @@ const KEPT_UNITS = 256 * 1024;
 /** The oldest are dropped in batches, because each drop shifts the whole array. */
 const DROPPED = 1_000;
 
-export class Removals {
+export class RemovalHistory {
+  readonly keys = new Removals();
+  /** Separate, so that a busy queue does not make watchers of keys start again. */
+  readonly #members = new Removals();
+
+  /** Like `keys.floor`, including the deletes of members. */
+  get floor(): number {
+    return Math.max(this.keys.floor, this.#members.floor);
+  }
+
+  /** Like `keys.between`, followed by the deletes of members. */
+  between(after: number, upTo: number): Entry[] {
+    return [...this.keys.between(after, upTo), ...this.#members.between(after, upTo)];
+  }
+
+  /** Returns false for any other internal key, which is not kept. */
+  add(tombstone: Entry): boolean {
+    if (isMemberKey(tombstone.key)) this.#members.add(tombstone);
+    else if (isInternal(tombstone.key)) return false;
+    else this.keys.add(tombstone);
+    return true;
+  }
+}
+
+class Removals {
   /** Oldest first. */
   #entries: Entry[] = [];
   #units = 0;

@@ -13,19 +13,17 @@ import { invariant } from "../base/invariant.ts";
 import { madeProgress } from "../base/progress.ts";
 import type { BodyBytes } from "./body.ts";
 import { BulkLoad } from "./bulk-load.ts";
-import { isMemberKey } from "./collections/member-entry.ts";
 import type { DatabaseStats } from "./database-counts.ts";
 import { type Digest, digesting } from "./digest.ts";
 import type { Entry, WalkedEntry } from "./entry.ts";
 import type { ExpiryIndex } from "./expiry-index.ts";
 import type { IndexedStore } from "./indexed-store.ts";
-import { isInternal } from "./internal-keys.ts";
 import type { Piece } from "./json-string.ts";
 import { KeyRanks } from "./key-ranks.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
-import { unpacked, weightOf } from "./packed-entry.ts";
+import { weightOf } from "./packed-entry.ts";
 import type { Recent } from "./recent.ts";
-import { Removals } from "./removals.ts";
+import { RemovalHistory } from "./removals.ts";
 import type { CollectionIndex } from "./store/collection-index.ts";
 import type { LoadOrder, RunStart } from "./store/entry-store.ts";
 import type { KeyRun } from "./store/key-run.ts";
@@ -40,11 +38,9 @@ export interface ListOptions extends KeyRange {
 }
 
 export class Replica {
+  readonly removals = new RemovalHistory();
   readonly #buffer = new WriteBuffer();
   readonly #load = new BulkLoad();
-  readonly #removals = new Removals();
-  /** Separate, so that a busy queue does not make watchers of keys start again. */
-  readonly #memberRemovals = new Removals();
   #horizon = 0;
   #newest = 0;
   /** The highest epoch of any replicated entry ever stored, or -1. */
@@ -73,31 +69,6 @@ export class Replica {
   /** The highest sequence number ever stored, or 0. */
   get newest(): number {
     return this.#newest;
-  }
-
-  /** Deletes up to this sequence number may be forgotten. All later ones are known. */
-  get forgotten(): number {
-    return this.#removals.floor;
-  }
-
-  /** Records that the entries came from a source that may have forgotten deletes up to here. */
-  mayLack(sequence: number): void {
-    this.#removals.raise(sequence);
-  }
-
-  /** The deletes with after < sequence ≤ upTo whose tombstones were dropped, oldest first. */
-  removed(after: number, upTo: number): Entry[] {
-    return this.#removals.between(after, upTo);
-  }
-
-  /** Like `forgotten`, including the deletes of members. */
-  get forgottenWithMembers(): number {
-    return Math.max(this.forgotten, this.#memberRemovals.floor);
-  }
-
-  /** Like `removed`, followed by the deletes of members. */
-  removedWithMembers(after: number, upTo: number): Entry[] {
-    return [...this.removed(after, upTo), ...this.#memberRemovals.between(after, upTo)];
   }
 
   /** Starts recording replaced entries in `recent`, or stops if it is undefined. */
@@ -376,7 +347,7 @@ export class Replica {
       const tombstone = records.entry(number);
       dropped.push(tombstone.key);
       last = tombstone.sequence;
-      this.#remember(unpacked(tombstone));
+      if (this.removals.add(tombstone)) this.#data.recent?.onDropped?.(tombstone);
     }
     for (const key of dropped) {
       madeProgress();
@@ -386,14 +357,6 @@ export class Replica {
       this.raiseHorizon(last);
     }
     return dropped;
-  }
-
-  #remember(dropped: Entry): void {
-    const isMember = isMemberKey(dropped.key);
-    if (isMember || !isInternal(dropped.key)) {
-      (isMember ? this.#memberRemovals : this.#removals).add(dropped);
-      this.#data.recent?.onDropped?.(dropped);
-    }
   }
 
   /** A digest of all live entries. It scans all of them. */

@@ -89,7 +89,7 @@ export interface Holding {
 export function holdingOf({ record, entries }: StoredGroup): Holding {
   const replica = replicaOf(entries);
   const { synced: epoch, watermark, commitWatermark, half = false } = record;
-  replica.mayLack((record.rolledBack ?? record).watermark);
+  replica.removals.keys.raise((record.rolledBack ?? record).watermark);
   replica.raiseHorizon(record.horizon ?? 0);
   return { epoch, replica, watermark, commitWatermark, half };
 }

@@ -173,7 +173,8 @@ export class Feed implements WatchedFeed {
     // Entries that an uncommitted write has replaced exist only in `#recent`.
     const hidden = this.#recent.changedSince(upTo);
     const replaced = hidden.filter(({ sequence }) => sequence > position && sequence <= end);
-    const removed = dropped?.take(upTo) ?? (position === 0 ? [] : replica.removed(position, end));
+    const removed =
+      dropped?.take(upTo) ?? (position === 0 ? [] : replica.removals.keys.between(position, end));
     const isShown = this.#visibility();
     const entries = [...page, ...replaced, ...removed]
       .filter(({ key }) => isShown(prefix, key))
@@ -184,8 +185,8 @@ export class Feed implements WatchedFeed {
   droppedAfter(position: number): Entry[] | undefined {
     const replica = this.#source.replica;
     if (position === 0) return [];
-    if (position < replica.forgottenWithMembers) return undefined;
-    return replica.removedWithMembers(position, Number.POSITIVE_INFINITY);
+    if (position < replica.removals.floor) return undefined;
+    return replica.removals.between(position, Number.POSITIVE_INFINITY);
   }
 
   /**
@@ -210,7 +211,7 @@ export class Feed implements WatchedFeed {
   }
 
   get forgotten(): number {
-    return this.#replica?.forgotten ?? 0;
+    return this.#replica?.removals.keys.floor ?? 0;
   }
 
   read(entries: Iterable<Entry>): ReadEntry[] {

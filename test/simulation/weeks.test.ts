@@ -151,7 +151,7 @@ class Weeks {
     const replicas = this.#replicas();
     // Each replica keeps its last 10,000 deletes for watchers, more than this test makes.
     const kept = sum(
-      replicas.map((replica) => replica.removed(0, Number.POSITIVE_INFINITY).length),
+      replicas.map((replica) => replica.removals.keys.between(0, Number.POSITIVE_INFINITY).length),
     );
     return {
       objects: (counts.Object ?? 0) - kept,

@@ -210,7 +210,7 @@ export class StateMerge {
     const fetched = this.#collected.filter((entry) => this.#replica.apply(entry));
     const newest = Math.max(this.#options.sequence, this.#replica.newest, this.#above);
     if (!this.keepsOwn) {
-      this.#replica.mayLack(newest);
+      this.#replica.removals.keys.raise(newest);
     }
     const uncommitted = this.#replica.above(commitWatermark, UNBOUNDED, UNBOUNDED);
     const renamed = this.#renamed(uncommitted, newest);

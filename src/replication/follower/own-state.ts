@@ -138,7 +138,7 @@ export class OwnState {
   adopt(snapshot: Snapshot): void {
     const { replica, horizon } = snapshot;
     this.#changes.adopt(this.target.replica.manualEntries().filter((each) => replica.apply(each)));
-    replica.mayLack(Math.max(replica.newest, horizon));
+    replica.removals.keys.raise(Math.max(replica.newest, horizon));
     this.#switchTo(snapshot, horizon);
   }
 
@@ -146,7 +146,7 @@ export class OwnState {
     const { replica } = this.target;
     const { forgotten, entries } = overlay.layOver(replica);
     if (forgotten.length > 0) {
-      replica.mayLack(replica.newest);
+      replica.removals.keys.raise(replica.newest);
     }
     this.#changes.forget(forgotten);
     for (const entry of entries) {

@@ -17,7 +17,7 @@ test("a delete fails `unchangedSince` before and after its tombstone is dropped"
     expect(await holds("gone", 5)).toBe(true);
     expect(await holds("other", 4)).toBe(true);
   }
-  replica.mayLack(5);
+  replica.removals.keys.raise(5);
   expect(await holds("other", 4)).toBe(false);
   expect(await holds("other", 5)).toBe(true);
 });

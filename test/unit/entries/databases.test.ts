@@ -52,7 +52,7 @@ test("each database has its own counts, and its keys expire like any other", () 
   replica.apply({ key, value: undefined, epoch: 1, sequence: 5 });
   expect(stats(7)).toEqual({ keys: 1, expiring: 0, totalTtlMs: 0 });
   replica.dropTombstones(5);
-  expect(replica.removed(0, 5).map((entry) => entry.key)).toEqual([key]);
+  expect(replica.removals.keys.between(0, 5).map((entry) => entry.key)).toEqual([key]);
 });
 
 test("a client can't use a stored name, and the limits apply to the name that it uses", () => {

@@ -32,7 +32,7 @@ async function received(watch: { next(): Promise<readonly WatchEvent[]> }): Prom
 test("tombstones that were purged before the watch started do not restart the scan", async () => {
   const replica = filled();
   // This is the state after a catch-up from scratch.
-  replica.mayLack(KEYS.length);
+  replica.removals.keys.raise(KEYS.length);
   const source = { replica, epoch: 1, committed: KEYS.length, compactedTo: 0, historyId: "life" };
   const feed = new Feed({ ...source, read: (entries) => [...entries] }, new TurnClock().scheduler);
   const watch = feed.watch({ prefix: "", after: undefined });
