@@ -1,15 +1,17 @@
 /** The checks of a `load` operation, whether a client or another node has sent it. */
 import { refusal } from "../base/errors.ts";
+import { isCount } from "../entries/collections/group-records.ts";
 import { isWellFormed, partsOf } from "../entries/collections/member-json.ts";
-import { loadedHistory } from "../entries/collections/stream-history.ts";
+import { isIdName } from "../entries/collections/stream-entry.ts";
 import type { Load } from "./operations.ts";
 import { checkValueBytes } from "./transaction.ts";
 
 /** Throws `too_large` or `invalid_request` for what the Redis port would not store either. */
 export function checkLoad(load: Load, maxValueBytes: number): Load {
-  const { type, members, lastId } = load;
-  const isValid = members.every((member) => isWellFormed(type, member));
-  if (!isValid || !loadedHistory(lastId).isValid) {
+  const { type, members, history } = load;
+  const ids = history ? [history.lastId, history.maxDeletedId ?? history.lastId] : [];
+  const hasValidHistory = ids.every(isIdName) && isCount(history?.entriesAdded ?? 0);
+  if (!hasValidHistory || !members.every((member) => isWellFormed(type, member))) {
     throw refusal("invalid_request", "A member is malformed; clients should use the HTTP API.");
   }
   for (const member of members) {

@@ -2,6 +2,7 @@
 
 import type { CollectionType } from "../base/collection-types.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
+import type { LoadedHistory } from "../entries/collections/stream-history.ts";
 import type { PresentValue, Value } from "../entries/value.ts";
 import type { Version } from "../entries/version.ts";
 
@@ -132,8 +133,8 @@ export interface Load {
   readonly members: readonly CollectionMember[];
   /** Whether the key is deleted first, whatever it holds. */
   readonly replaces: boolean;
-  /** A stream's history is raised to this one; see `loadedHistory`. */
-  readonly lastId: string | undefined;
+  /** A stream's history is raised to this one. */
+  readonly history?: LoadedHistory | undefined;
   /** Undefined keeps the TTL. */
   readonly ttlMs: TimeToLive | undefined;
 }

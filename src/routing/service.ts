@@ -27,6 +27,7 @@ import type { Node } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { blockHere } from "./blocking/routed-wait.ts";
 import { RoutedWaits } from "./blocking/routed-waits.ts";
+import { toLevel2 } from "./legacy/level-2.ts";
 import { executeWidened } from "./legacy/widened.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
@@ -108,8 +109,9 @@ export class Service {
     },
     there: (port, to, transaction, sender) => {
       const { featureLevel, builds, clock } = this.#node;
-      if (featureLevel >= 2) return port.execute(to, transaction, sender);
-      const execute = (widened: Transaction) => port.execute(to, widened, sender);
+      if (featureLevel >= 3) return port.execute(to, transaction, sender);
+      const execute = (older: Transaction) => port.execute(to, toLevel2(older), sender);
+      if (featureLevel === 2) return execute(transaction);
       return executeWidened(execute, transaction, builds.isLevelPending(clock));
     },
   };

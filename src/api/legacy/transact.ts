@@ -5,6 +5,7 @@
  */
 
 import type { JsonValue } from "../../base/value-bytes.ts";
+import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
 import { fromJson, toJson } from "../../entries/value.ts";
 import type { Operation, Result } from "../operations.ts";
 import { TOUCHED_BYTES_MAX, type Transaction, type TransactionAnswer } from "../transaction.ts";
@@ -39,9 +40,23 @@ export function toOldOperation(operation: Operation): OldOperation {
       return { do: "get", key };
     case "increment":
       return { do: "add", key, by: Number(operation.by) };
+    case "load": {
+      const { history, ttlMs, ...load } = operation;
+      return { ...load, lastId: history && toOldHistory(history), ttlMs } as OldOperation;
+    }
     default:
       return operation;
   }
+}
+
+/** Below feature level 3, a `load` has the whole history of a stream in `lastId`. */
+export function toOldHistory({ lastId, entriesAdded, maxDeletedId }: LoadedHistory): string {
+  return entriesAdded === undefined ? lastId : `${lastId},${entriesAdded},${maxDeletedId}`;
+}
+
+export function fromOldHistory(text: string): LoadedHistory {
+  const [lastId = "", added, maxDeletedId = ""] = text.split(",");
+  return added === undefined ? { lastId } : { lastId, entriesAdded: Number(added), maxDeletedId };
 }
 
 /** Whether the transaction comes from the Redis port, so that `POST /batch` can't express it. */

@@ -198,9 +198,9 @@ function readContents(record: JsonRecord, fail: Fail): Contents {
   const highest = checkMembers(type, listed, fail);
   const members = listed.map((json) => JSON.stringify(json));
   const history = readHistory(record.fields);
-  const lastId = historyFromJson(type, history);
-  if (lastId === null) throw fail(`${HISTORY_RULE}.`);
-  if (lastId && lastId < highest)
+  const loaded = historyFromJson(type, history);
+  if (loaded === null) throw fail(`${HISTORY_RULE}.`);
+  if (loaded && loaded.lastId < highest)
     throw fail('"lastId" must be no lower than those of its members.');
   return { type, members, ...history };
 }

@@ -1,13 +1,23 @@
 /** Adds a chunk of members to a collection of any type, for restores and imports. */
 
+import { fromOldHistory } from "../../api/legacy/transact.ts";
 import type { Load } from "../../api/operations.ts";
-import { BYTE_STRING, constant, FLAG, fields, list, oneOf, optional } from "../../base/codec.ts";
+import {
+  BYTE_STRING,
+  type Codec,
+  constant,
+  FLAG,
+  fields,
+  list,
+  NUMBER,
+  oneOf,
+} from "../../base/codec.ts";
 import { COLLECTION_TYPES, hasIds, hasPositions } from "../../base/collection-types.ts";
 import { type GroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import { isRecord } from "../../entries/collections/member-json.ts";
 import { idOfName, MIN_ID, nameOfId, splitId } from "../../entries/collections/stream-entry.ts";
-import { loadedHistory } from "../../entries/collections/stream-history.ts";
+import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
 import { needsUpgrade } from "../legacy/old-features.ts";
 import { absent, described } from "../results.ts";
 import { Collection } from "../types/collection.ts";
@@ -16,6 +26,23 @@ import { List } from "../types/lists.ts";
 import { Stream } from "../types/streams.ts";
 import type { View } from "../view.ts";
 import { type Handlers, KEY, TTL } from "./handler.ts";
+
+/** The form with fields needs feature level 3. */
+const FORM = oneOf([undefined, "text", "fields"]);
+const FIELDS = fields({ lastId: BYTE_STRING, entriesAdded: NUMBER, maxDeletedId: BYTE_STRING });
+
+const HISTORY: Codec<LoadedHistory | undefined> = {
+  write(to, history) {
+    const form = history && (history.entriesAdded === undefined ? "text" : "fields");
+    FORM.write(to, form);
+    if (form === "fields") FIELDS.write(to, history as Required<LoadedHistory>);
+    else if (history) to.byteString(history.lastId);
+  },
+  read(from) {
+    const form = FORM.read(from);
+    return form && (form === "text" ? fromOldHistory(from.byteString()) : FIELDS.read(from));
+  },
+};
 
 export const LOAD_HANDLERS: Handlers<Load> = {
   load: {
@@ -37,7 +64,7 @@ export const LOAD_HANDLERS: Handlers<Load> = {
       type: oneOf(COLLECTION_TYPES),
       members: list(fields<CollectionMember>({ name: BYTE_STRING, value: BYTE_STRING }), 8),
       replaces: FLAG,
-      lastId: optional(BYTE_STRING),
+      history: HISTORY,
       ttlMs: TTL,
     }),
   },
@@ -56,10 +83,10 @@ function addMembers({ key, type, members }: Load, view: View): void {
   for (const { name, value } of members) collection.set(name, value);
 }
 
-function addEntries({ key, type, members, lastId }: Load, view: View): void {
+function addEntries({ key, type, members, history: loaded }: Load, view: View): void {
   const stream = new Stream(view, key, type);
   const { history, size } = stream;
-  let { last, added, deleted } = loadedHistory(lastId);
+  let last = loaded?.lastId ?? "";
   for (const member of members) {
     if (!isRecord(type, member)) {
       stream.set(member.name, member.value);
@@ -69,8 +96,8 @@ function addEntries({ key, type, members, lastId }: Load, view: View): void {
   }
   stream.update({
     lastId: idOfName(higher(last, nameOfId(history.lastId))),
-    entriesAdded: Math.max(added, history.entriesAdded + stream.size - size),
-    maxDeletedId: idOfName(higher(deleted, nameOfId(history.maxDeletedId))),
+    entriesAdded: Math.max(loaded?.entriesAdded ?? 0, history.entriesAdded + stream.size - size),
+    maxDeletedId: idOfName(higher(loaded?.maxDeletedId ?? "", nameOfId(history.maxDeletedId))),
   });
 }
 

@@ -2,7 +2,7 @@
 import { type CollectionType, hasIds } from "../../base/collection-types.ts";
 import { isCount } from "./group-records.ts";
 import { parseMetadata } from "./metadata.ts";
-import { formatId, idNameFromJson, isIdName, parseHistory } from "./stream-entry.ts";
+import { formatId, idNameFromJson, parseHistory } from "./stream-entry.ts";
 
 export const HISTORY_FIELDS = ["lastId", "entriesAdded", "maxDeletedId"] as const;
 export const HISTORY_RULE =
@@ -38,19 +38,22 @@ export function readHistory(fields: ReadonlyMap<string, string>): HistoryJson {
   return Object.fromEntries(HISTORY_FIELDS.map(read));
 }
 
-/** Returns the `lastId` of a Load, or null if the fields break HISTORY_RULE. */
-export function historyFromJson(type: CollectionType, json: HistoryJson) {
-  const { lastId, entriesAdded, maxDeletedId } = json;
-  const hasMore = entriesAdded !== undefined || maxDeletedId !== undefined;
-  if (lastId === undefined && !hasMore) return undefined;
-  const [last, deleted] = [lastId, maxDeletedId ?? "0-0"].map(idNameFromJson);
-  if (!hasIds(type) || !last || !deleted || !isCount(entriesAdded ?? 0)) return null;
-  return hasMore ? `${last},${entriesAdded ?? 0},${deleted}` : last;
+/** The IDs are names. Either both optional fields are set, or neither. */
+export interface LoadedHistory {
+  readonly lastId: string;
+  readonly entriesAdded?: number;
+  readonly maxDeletedId?: string;
 }
 
-/** Splits the `lastId` of a Load. The IDs are names. */
-export function loadedHistory(text = "a0a0") {
-  const [last = "", count = 0, deleted = "a0a0"] = text.split(",");
-  const added = Number(count);
-  return { last, added, deleted, isValid: isIdName(last) && isCount(added) && isIdName(deleted) };
+/** Returns null if the fields break HISTORY_RULE. */
+export function historyFromJson(
+  type: CollectionType,
+  json: HistoryJson,
+): LoadedHistory | undefined | null {
+  const hasMore = json.entriesAdded !== undefined || json.maxDeletedId !== undefined;
+  if (json.lastId === undefined && !hasMore) return undefined;
+  const [lastId, maxDeletedId] = [json.lastId, json.maxDeletedId ?? "0-0"].map(idNameFromJson);
+  const entriesAdded = json.entriesAdded ?? 0;
+  if (!hasIds(type) || !lastId || !maxDeletedId || !isCount(entriesAdded)) return null;
+  return hasMore ? { lastId, entriesAdded, maxDeletedId } : { lastId };
 }

@@ -229,7 +229,7 @@ function readLoad(fields: ReadonlyMap<string, string>, context: LoadContext): Lo
       );
     members.push(member);
   });
-  const lastId = historyFromJson(type, readHistory(fields));
-  if (lastId === null) throw wrong(HISTORY_RULE);
-  return checkLoad({ do: "load", key, type, members, replaces, lastId, ttlMs }, maxValueBytes);
+  const history = historyFromJson(type, readHistory(fields));
+  if (history === null) throw wrong(HISTORY_RULE);
+  return checkLoad({ do: "load", key, type, members, replaces, history, ttlMs }, maxValueBytes);
 }

@@ -7,7 +7,6 @@ import type { Transaction, TransactionAnswer } from "../../api/transaction.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import { narrowed } from "../../engine/operations/inspect.ts";
 import { isRecord } from "../../entries/collections/member-json.ts";
-import { loadedHistory } from "../../entries/collections/stream-history.ts";
 
 export async function executeWidened(
   execute: (transaction: Transaction) => Promise<Sent<TransactionAnswer>>,
@@ -25,7 +24,7 @@ export async function executeWidened(
   }
   const operations = asked.map((it): Operation => {
     // At this level, a stream's history is only its last ID.
-    if (it.do === "load" && it.lastId) return { ...it, lastId: loadedHistory(it.lastId).last };
+    if (it.do === "load" && it.history) return { ...it, history: { lastId: it.history.lastId } };
     return it.do === "inspect" ? { do: "get", key: it.key } : it;
   });
   const sent = await execute({ ...transaction, operations });

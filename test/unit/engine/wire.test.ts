@@ -1,9 +1,16 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
+import { toOldOperation } from "../../../src/api/legacy/transact.ts";
+import type { Operation } from "../../../src/api/operations.ts";
+import {
+  type Transaction,
+  type TransactionAnswer,
+  transactionOf,
+} from "../../../src/api/transaction.ts";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "../../../src/base/codec.ts";
 import { OPERATION_NAMES } from "../../../src/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "../../../src/engine/wire.ts";
+import { toLevel2 } from "../../../src/routing/legacy/level-2.ts";
 import { cases } from "../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
@@ -34,7 +41,7 @@ const TRANSACTION_EXAMPLE: Transaction = {
       type: "hash",
       members: [{ name: "\xff", value: "1" }],
       replaces: true,
-      lastId: undefined,
+      history: { lastId: "a5a0", entriesAdded: 7, maxDeletedId: "a3a0" },
       ttlMs: 5,
     },
     {
@@ -93,6 +100,14 @@ test("every operation and every field of a transaction and its answer cross the 
   const transaction = TRANSACTION.read(new ByteReader(encode(TRANSACTION, TRANSACTION_EXAMPLE)));
   expect(transaction).toEqual(TRANSACTION_EXAMPLE);
   expect(ANSWER.read(new ByteReader(encode(ANSWER, ANSWER_EXAMPLE)))).toEqual(ANSWER_EXAMPLE);
+});
+
+test("a stream's history keeps its old spelling below level 3, and in a fingerprint", () => {
+  const load = TRANSACTION_EXAMPLE.operations.find((it) => it.do === "load") as Operation;
+  const bytes = Buffer.from(encode(TRANSACTION, toLevel2(transactionOf(load))));
+  expect(bytes.includes("a5a0,7,a3a0")).toBe(true);
+  expect(TRANSACTION.read(new ByteReader(bytes)).operations).toEqual([load]);
+  expect(JSON.stringify(toOldOperation(load))).toEndWith('true,"lastId":"a5a0,7,a3a0","ttlMs":5}');
 });
 
 test("a damaged transaction is either rejected as a frame, or runs without a fault", async () => {

@@ -268,7 +268,7 @@ describe("writes that the group has lost", () => {
           replaces: false,
         } as const;
         await group.outcome(
-          a.service.execute(transactionOf({ ...load, lastId: undefined, ttlMs: null })),
+          a.service.execute(transactionOf({ ...load, history: undefined, ttlMs: null })),
         );
       }
     });
