@@ -17,7 +17,7 @@ export type Protocol = typeof PROTOCOL | typeof OLD_PROTOCOL;
  *   1  release 0.3: protocol 4, node file 4, collections, databases and changes of members
  *   2  release 0.4: node file 5, receipts of blocking pops, binary keys, `inspect`, packed
  *      collections, consumer groups and keyspace notifications
- *   3  release 0.5: node file 6, and in calls the fields of a `load`
+ *   3  release 0.5: node file 6, and in calls, a partition and the fields of a `load`
  */
 export const FEATURE_LEVEL_MAX = 3;
 

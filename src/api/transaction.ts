@@ -83,6 +83,8 @@ export interface Once extends RequestId {
 export interface Transaction {
   readonly conditions: readonly Condition[];
   readonly operations: readonly Operation[];
+  /** Where it runs if it names no key. */
+  readonly partition?: number | undefined;
   readonly once?: Once | undefined;
   /**
    * Set if the client is told no versions. Later writers of the same keys may then share the

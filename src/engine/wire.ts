@@ -74,19 +74,24 @@ const ONCE = optional(
 const OPTIONAL_COUNT = optional(COUNT);
 
 /** Bits of the byte that is just the flag `unversioned` below feature level 2. */
-const IS = { unversioned: 1, attempt: 2 } as const;
+const IS = { unversioned: 1, attempt: 2, partition: 4 } as const;
 const DOUBT = optional(NUMBER);
 
 export const TRANSACTION: Codec<Transaction> = {
   write(to, transaction) {
-    const { unversioned, attempt } = transaction;
+    const { unversioned, attempt, partition } = transaction;
     CONDITIONS.write(to, transaction.conditions);
     OPERATIONS.write(to, transaction.operations);
     ONCE.write(to, transaction.once);
-    to.byte((unversioned ? IS.unversioned : 0) | (attempt ? IS.attempt : 0));
+    to.byte(
+      (unversioned ? IS.unversioned : 0) |
+        (attempt ? IS.attempt : 0) |
+        (partition === undefined ? 0 : IS.partition),
+    );
     to.flag(transaction.valuesOnly === true);
     OPTIONAL_COUNT.write(to, transaction.bytesMax);
     OPTIONAL_COUNT.write(to, transaction.holdersOf);
+    if (partition !== undefined) to.count(partition);
     if (attempt === undefined) return;
     to.text(attempt.slot);
     to.count(attempt.serial);
@@ -97,7 +102,7 @@ export const TRANSACTION: Codec<Transaction> = {
     const operations = OPERATIONS.read(from);
     const once = ONCE.read(from);
     const is = from.byte();
-    if (is > IS.unversioned + IS.attempt) throw new FrameError("a flag is unknown");
+    if (is >= 2 * IS.partition) throw new FrameError("a flag is unknown");
     return {
       conditions,
       operations,
@@ -106,6 +111,7 @@ export const TRANSACTION: Codec<Transaction> = {
       valuesOnly: from.flag() || undefined,
       bytesMax: OPTIONAL_COUNT.read(from),
       holdersOf: OPTIONAL_COUNT.read(from),
+      partition: is & IS.partition ? from.count() : undefined,
       attempt:
         is & IS.attempt
           ? { slot: from.name(), serial: from.count(), doubtMs: DOUBT.read(from) }

@@ -27,7 +27,7 @@ import type { Node } from "../replication/node.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
 import { blockHere } from "./blocking/routed-wait.ts";
 import { RoutedWaits } from "./blocking/routed-waits.ts";
-import { toLevel2 } from "./legacy/level-2.ts";
+import { PartitionKeys, withOldLoads } from "./legacy/level-2.ts";
 import { executeWidened } from "./legacy/widened.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
@@ -60,10 +60,17 @@ const READ_LINEARIZABLE: LeaderCall<string, FoundEntry | undefined> = {
 const REPEATS: Required<LeaderCall<Transaction, TransactionAnswer>>["repeats"] = {
   onlyReads: ({ operations, once }) => once === undefined && !operations.some(mayWrite),
   // Unlike a spread, this gives all forwarded transactions one shape.
-  withAttempt: (it, attempt): Required<Omit<Transaction, "silent">> => {
-    const { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf } = it;
-    return { conditions, operations, once, unversioned, valuesOnly, bytesMax, holdersOf, attempt };
-  },
+  withAttempt: (it, attempt): Required<Omit<Transaction, "silent">> => ({
+    conditions: it.conditions,
+    operations: it.operations,
+    once: it.once,
+    unversioned: it.unversioned,
+    valuesOnly: it.valuesOnly,
+    bytesMax: it.bytesMax,
+    holdersOf: it.holdersOf,
+    partition: it.partition,
+    attempt,
+  }),
   sizeOf: ({ results }) => sizeOfResults(results),
 };
 
@@ -75,6 +82,7 @@ export class Service {
   readonly #topology: Topology;
   readonly #router: Router | undefined;
   readonly #waits: RoutedWaits | undefined;
+  readonly #partitionKeys: PartitionKeys;
 
   /** Without a router, it never forwards or waits: it refuses requests for another leader. */
   constructor(node: Node, topology: Topology, router?: Router) {
@@ -84,6 +92,7 @@ export class Service {
     this.#topology = topology;
     this.#router = router;
     this.#waits = router && new RoutedWaits(router);
+    this.#partitionKeys = new PartitionKeys(topology);
   }
 
   get warning(): string | undefined {
@@ -110,9 +119,10 @@ export class Service {
     there: (port, to, transaction, sender) => {
       const { featureLevel, builds, clock } = this.#node;
       if (featureLevel >= 3) return port.execute(to, transaction, sender);
-      const execute = (older: Transaction) => port.execute(to, toLevel2(older), sender);
-      if (featureLevel === 2) return execute(transaction);
-      return executeWidened(execute, transaction, builds.isLevelPending(clock));
+      const keyed = this.#partitionKeys.withKey(transaction);
+      const execute = (older: Transaction) => port.execute(to, withOldLoads(older), sender);
+      if (featureLevel === 2) return execute(keyed);
+      return executeWidened(execute, keyed, builds.isLevelPending(clock));
     },
   };
 
@@ -258,6 +268,7 @@ export class Service {
     }
     const [first = "", ...others] = keysIn(transaction);
     const partition = this.#topology.partitionToWrite(first);
+    if (first === "" && others.length === 0) return transaction.partition ?? partition;
     for (const key of others) {
       if (this.#topology.partitionOf(key) !== partition) throw manyPartitions(first, key);
     }

@@ -167,6 +167,14 @@ test("in a partitioned cluster, each event is sent once, also while partitions m
   }
 });
 
+test("a CONFIG SET that some partitions miss is indeterminate", async () => {
+  const { controller, workers } = await nodes.cluster(directory(), { REPLICATION_TIMEOUT: "1s" });
+  await configure(workers[0], "");
+  await Promise.all([controller, workers[1]].map((node) => node.stop("SIGKILL")));
+  using wire = dial(workers[0]);
+  expect(await wire.ask(`${SET} Ex`)).toStartWith("-INDETERMINATE Only some partitions");
+});
+
 const GENERIC = fc.oneof(
   line(of("DEL|UNLINK|INCR|DECR|GETDEL|PERSIST"), key),
   line(of("RENAME|RENAMENX|COPY|DEL"), key, key),

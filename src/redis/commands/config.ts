@@ -4,6 +4,7 @@ import { EVENT_FLAGS, parseEventFlags } from "../../api/event-flags.ts";
 import type { RedisCall } from "../../api/operations.ts";
 import { SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
 import { transactionOf } from "../../api/transaction.ts";
+import { KvError } from "../../base/errors.ts";
 import { compileGlob } from "../../base/glob.ts";
 import { EVENT_FLAGS_KEY } from "../../engine/key-events.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
@@ -18,8 +19,8 @@ import { policyOf, resetStatistics } from "./info.ts";
 import { atNode } from "./shapes.ts";
 
 const NOTIFY = "notify-keyspace-events";
-/** Its partition is written last and answers reads, so an incomplete change never looks done. */
-const FIRST_KEY = "0";
+/** This partition is written last and answers reads, so an incomplete change never looks done. */
+const FIRST = 0;
 
 export const CONFIG: Commands = {
   "config|get": atNode(-3, get, { evaluate }),
@@ -44,7 +45,7 @@ async function get(args: Args, { server, protocol }: Client): Promise<Reply> {
     "proto-max-bulk-len": server.maxValueBytes,
     port: server.port,
     "cluster-enabled": "no",
-    [NOTIFY]: asksLeader ? await atLeader(server, FIRST_KEY) : server.notifier.localFlags,
+    [NOTIFY]: asksLeader ? await atLeader(server, FIRST) : server.notifier.localFlags,
     "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
     "slowlog-max-len": SLOW_REQUESTS_KEPT,
   };
@@ -59,7 +60,7 @@ function check([, , name]: Args, { server }: Client): void {
 }
 
 async function set(args: Args, client: Client): Promise<Reply> {
-  const { server, keyspace } = client;
+  const { server } = client;
   if (args.length % 2 === 1) throw syntaxError();
   if (args.length > 4 || args[2]?.toLowerCase() !== NOTIFY) {
     throw new ReplyError(`ERR CONFIG SET changes only ${NOTIFY}; use flags for other settings.`);
@@ -68,31 +69,29 @@ async function set(args: Args, client: Client): Promise<Reply> {
   if (flags === undefined) {
     throw new ReplyError(`ERR Invalid event class; use only the letters ${EVENT_FLAGS}.`);
   }
-  // A request is routed by its key, so this finds one for each partition.
-  const keys = new Map<number, string>();
   const count = server.service.partitioned?.countPartitions() ?? 1;
-  for (let key = 0; keys.size < count; key++) keys.set(keyspace.partitionOf(`${key}`), `${key}`);
-  keys.delete(keyspace.partitionOf(FIRST_KEY));
+  const others = Array.from({ length: count - 1 }, (_, at) => at + 1);
   const audit = auditOf("CONFIG SET", client, { [NOTIFY]: flags });
   try {
-    await Promise.all(keys.values().map((key) => atLeader(server, key, flags)));
-    await atLeader(server, FIRST_KEY, flags);
+    await Promise.all(others.map((partition) => atLeader(server, partition, flags)));
+    await atLeader(server, FIRST, flags);
   } catch (error) {
     audit(error);
-    if (count === 1) throw error;
-    throw new ReplyError("ERR Only some partitions may have the new value; repeat the command.");
+    if (count === 1 || !(error instanceof KvError)) throw error;
+    const message = "Only some partitions may have the new value; repeat the command.";
+    throw new KvError({ code: error.code, message, outcome: "indeterminate" });
   }
   audit();
   return OK;
 }
 
-/** Runs `evaluate` in the key's partition. */
-async function atLeader({ service }: Server, key: string, flags?: string): Promise<string> {
+/** Runs `evaluate` at the partition's leader. */
+async function atLeader({ service }: Server, partition: number, flags?: string): Promise<string> {
   const writes = flags !== undefined;
   const args = writes ? ["CONFIG", "SET", NOTIFY, flags] : ["CONFIG", "GET", NOTIFY];
   const session = { protocol: 2, database: 0, script: undefined, grant: undefined } as const;
-  const call: RedisCall = { do: "call", key, keys: [key], args, writes, ...session };
-  return (await service.execute(transactionOf(call))).results[0]?.value ?? "";
+  const call: RedisCall = { do: "call", key: "", keys: [], args, writes, ...session };
+  return (await service.execute({ ...transactionOf(call), partition })).results[0]?.value ?? "";
 }
 
 /** Stores the flags if there are any. Its reply is not for the client: it is the bare value. */

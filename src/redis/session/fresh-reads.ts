@@ -10,11 +10,6 @@ import type { Freshness, KvService } from "../../api/service.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { Version } from "../../entries/version.ts";
 
-/** A position in the history of the partition that holds this key. */
-export interface Position extends Version {
-  readonly key: string;
-}
-
 /** How far a connection's input has been processed, in bytes since it was opened. */
 export interface Input {
   readonly receivedBytes: number;
@@ -37,9 +32,9 @@ export class FreshReads {
    * The position that the local replica needs before it may serve reads again. Until then, reads go
    * to the leader. `unknown` means that the leader did not report its position.
    */
-  #awaited: Position | "unknown" | undefined;
+  #awaited: Version | "unknown" | undefined;
   /** The last known position of `#awaited`, for which listings wait. */
-  #position: Position | undefined;
+  #position: Version | undefined;
   #awaiting = false;
 
   constructor(service: KvService, input: Input) {
@@ -82,7 +77,7 @@ export class FreshReads {
   }
 
   /** Records that later reads must reflect this position. Undefined means that they already do. */
-  expect(position: Position | "unknown" | undefined): void {
+  expect(position: Version | "unknown" | undefined): void {
     this.#awaited = position;
     if (position !== "unknown") this.#position = position;
     if (position !== undefined) this.forwarded();
@@ -97,8 +92,9 @@ export class FreshReads {
   async caughtUp(): Promise<void> {
     const position = this.#position;
     if (this.#service.partitioned !== undefined || position === undefined) return;
-    const { key, epoch, sequence } = position;
-    await this.#service.holds(key, { epoch: generationOf(epoch), sequence });
+    const { epoch, sequence } = position;
+    // A group has one history for all keys.
+    await this.#service.holds("", { epoch: generationOf(epoch), sequence });
     if (this.#awaited === position) this.expect(undefined);
   }
 

@@ -24,12 +24,12 @@ import { mayWrite, runOperations } from "../../engine/operations/table.ts";
 import { View } from "../../engine/view.ts";
 import type { BodyBytes } from "../../entries/body.ts";
 import type { ListOptions } from "../../entries/replica.ts";
-import { formatVersion } from "../../entries/version.ts";
+import { formatVersion, type Version } from "../../entries/version.ts";
 import type { Account } from "../../scheduling/scheduler.ts";
 import { isUnavailable } from "../resp/errors.ts";
 import { ARG_OVERHEAD_BYTES } from "../resp/parser.ts";
 import { amended } from "../scripts/amended.ts";
-import type { FreshReads, Position } from "./fresh-reads.ts";
+import type { FreshReads } from "./fresh-reads.ts";
 import type { RedisParts } from "./parts.ts";
 import type { ReplyRoom } from "./reply-memory.ts";
 
@@ -63,8 +63,8 @@ export class Keyspace {
   readonly #reads: FreshReads;
   readonly #room: ReplyRoom;
   readonly #owner: Owner;
-  /** The connection's last write to each partition, as a sparse array. */
-  readonly #written: Position[] = [];
+  /** The sequence number of the connection's last write to each partition. */
+  readonly #written = new Map<number, number>();
   #acks: number | undefined;
 
   constructor(parts: RedisParts, owner: Owner) {
@@ -190,7 +190,7 @@ export class Keyspace {
     const { results, span, node } = await this.#inParallel((timing) =>
       this.#readAtLeader(watching, timing),
     );
-    if (span && node !== undefined) this.#reads.expect({ key: keys[0] ?? "", ...span.to });
+    if (span && node !== undefined) this.#reads.expect(span.to);
     const absent = { exists: false, ...(span && { unchangedSince: span.from }) };
     // A change of the TTL keeps the version, but not the sequence number.
     return results.map(({ key, version, written }) =>
@@ -217,7 +217,10 @@ export class Keyspace {
   async untilCountable(): Promise<void> {
     const reads = this.#reads;
     await this.passBarrier();
-    if (reads.isBehind) await this.#watchTogether([ANYWHERE.key]);
+    if (reads.isBehind) {
+      const { span } = await this.#askLeader(0, this.timing);
+      if (span) reads.expect(span.to);
+    }
     await reads.caughtUp();
     // This fails if the node has no data yet.
     await this.service.list({ prefix: "", after: null, limit: 1, values: false });
@@ -232,14 +235,11 @@ export class Keyspace {
   /** Makes later reads, and WAIT, cover the writes of `deleteAll`, which reports no version. */
   async deletedAll(): Promise<void> {
     this.#acks = 0;
-    const { service } = this.#parts;
     // A worker reads at the primaries.
-    if (service.partitioned !== undefined) return;
-    const { key } = ANYWHERE;
+    if (this.#parts.service.partitioned !== undefined) return;
     this.#reads.expect("unknown");
-    const asking = transactionOf([{ do: "test", key, is: "present", guards: 0 }]);
-    const { span, node } = await this.#readAtLeader(asking, this.timing, service);
-    if (span) this.#wrote({ key, ...span.to }, 0, node);
+    const { span, node } = await this.#askLeader(0, this.timing);
+    if (span) this.#wrote(0, span.to, 0, node);
   }
 
   async passBarrier(): Promise<void> {
@@ -252,14 +252,16 @@ export class Keyspace {
 
   /** Counts the followers that now have all of the connection's writes. */
   async countHolders(): Promise<number> {
-    const written = this.#written.length > 0 ? Object.values(this.#written) : [ANYWHERE];
-    const counts = written.map(async ({ key, sequence: holdersOf }) => {
-      const operations = [{ do: "test", key, is: "present", guards: 0 } as const];
-      // Bypass the token's scope: the token may have changed, and the count reveals no data.
-      const counting = { ...transactionOf(operations), holdersOf };
-      return (await this.#readAtLeader(counting, undefined, this.#parts.service)).acks;
-    });
-    return minOf(await Promise.all(counts));
+    // Before the connection's first write, every synced follower counts.
+    const written = this.#written.size > 0 ? [...this.#written] : [[0, 0] as const];
+    const asked = written.map(([partition, upTo]) => this.#askLeader(partition, undefined, upTo));
+    return minOf((await Promise.all(asked)).map(({ acks }) => acks));
+  }
+
+  /** Runs an empty transaction. It reveals no data, so the token's scope does not apply. */
+  #askLeader(partition: number, timing: Timing | undefined, holdersOf?: number) {
+    const empty = { ...transactionOf([]), partition, holdersOf };
+    return this.#readAtLeader(empty, timing, this.#parts.service);
   }
 
   /** Times one of a command's parallel requests. The command has the waits of the last to end. */
@@ -320,10 +322,9 @@ export class Keyspace {
   served(answer: TransactionAnswer): TransactionAnswer {
     const { version, acks, node, results, span } = answer;
     const key = results[0]?.key || (results.find((result) => result.key !== "")?.key ?? "");
-    if (version !== null) {
-      this.#wrote({ key, epoch: version.epoch, sequence: version.sequence }, acks, node);
-    } else if (node === undefined) this.#reads.expect(undefined);
-    else this.#reads.expect(span ? { key, ...span.to } : "unknown");
+    if (version !== null) this.#wrote(this.partitionOf(key), version, acks, node);
+    else if (node === undefined) this.#reads.expect(undefined);
+    else this.#reads.expect(span?.to ?? "unknown");
     return answer;
   }
 
@@ -348,8 +349,8 @@ export class Keyspace {
   }
 
   /** `node` is the leader's name if the write was forwarded. */
-  #wrote(written: Position, acks: number, node: string | undefined): void {
-    this.#written[this.partitionOf(written.key)] = written;
+  #wrote(partition: number, written: Version, acks: number, node: string | undefined): void {
+    this.#written.set(partition, written.sequence);
     this.#acks = Math.min(acks, this.#acks ?? acks);
     this.#reads.expect(node === undefined ? undefined : written);
   }
@@ -377,6 +378,3 @@ function writtenBytesOf(operations: readonly Operation[]): number {
   }
   return bytes;
 }
-
-/** Before the connection's first write, every synced follower counts. */
-const ANYWHERE = { key: "wait", sequence: 0 };

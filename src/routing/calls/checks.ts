@@ -16,8 +16,9 @@ const ALIAS_LENGTH_MAX = 2 + 2 * 64;
 
 /** Returns the transaction with this node's limits. Throws `too_large` or `invalid_request`. */
 export function checkTransaction(transaction: Transaction, maxValueBytes: number): Transaction {
-  const { conditions, operations, once } = transaction;
-  if (conditions.length + operations.length === 0) throw invalid("it is empty");
+  const { conditions, operations, once, partition } = transaction;
+  if (conditions.length + operations.length === 0 && partition === undefined)
+    throw invalid("it is empty");
   if (once !== undefined) checkRequestId(once);
   let appends = false;
   for (const operation of operations) {

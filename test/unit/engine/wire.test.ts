@@ -10,7 +10,7 @@ import {
 import { ByteReader, ByteWriter, type Codec, FrameError } from "../../../src/base/codec.ts";
 import { OPERATION_NAMES } from "../../../src/engine/operations/table.ts";
 import { ANSWER, TRANSACTION } from "../../../src/engine/wire.ts";
-import { toLevel2 } from "../../../src/routing/legacy/level-2.ts";
+import { withOldLoads } from "../../../src/routing/legacy/level-2.ts";
 import { cases } from "../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
@@ -73,6 +73,7 @@ const TRANSACTION_EXAMPLE: Transaction = {
   valuesOnly: true,
   bytesMax: 1_000,
   holdersOf: 3,
+  partition: 0,
 };
 
 const ANSWER_EXAMPLE: TransactionAnswer = {
@@ -104,7 +105,7 @@ test("every operation and every field of a transaction and its answer cross the 
 
 test("a stream's history keeps its old spelling below level 3, and in a fingerprint", () => {
   const load = TRANSACTION_EXAMPLE.operations.find((it) => it.do === "load") as Operation;
-  const bytes = Buffer.from(encode(TRANSACTION, toLevel2(transactionOf(load))));
+  const bytes = Buffer.from(encode(TRANSACTION, withOldLoads(transactionOf(load))));
   expect(bytes.includes("a5a0,7,a3a0")).toBe(true);
   expect(TRANSACTION.read(new ByteReader(bytes)).operations).toEqual([load]);
   expect(JSON.stringify(toOldOperation(load))).toEndWith('true,"lastId":"a5a0,7,a3a0","ttlMs":5}');

@@ -38,6 +38,7 @@ const transaction: fc.Arbitrary<Transaction> = fc.record({
   unversioned: fc.boolean(),
   bytesMax: maybe(count),
   holdersOf: maybe(count),
+  partition: maybe(count),
 });
 
 test("any transaction gets a result, without a bug at the leader or its followers", async () => {
