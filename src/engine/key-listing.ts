@@ -51,7 +51,9 @@ export class KeyListing {
   /** Like `from`, but starts at this fraction of the keys, and wraps around. */
   *around(prefix: string, fraction: number): Generator<string> {
     const order = this.#orderOf(prefix);
-    const [start, end] = [order.rank(prefix), order.rank(prefix + PAST_ALL_KEYS)];
+    const isAll = prefix === rootOf(prefix);
+    const start = isAll ? 0 : order.rank(prefix);
+    const end = isAll ? order.size : order.rank(prefix + PAST_ALL_KEYS);
     const first = start + Math.floor(fraction * (end - start));
     yield* order.slice(first, end);
     yield* order.slice(start, first);

@@ -39,23 +39,30 @@ function evaluate(_: Args, session: Session, view: View): Reply {
   return pickByRank(session, view, prefix, TRIED_MAX);
 }
 
-async function pickHereOrAtLeader(args: Args, client: Client): Promise<Reply | undefined> {
+/** A local pick is synchronous, so that the replies to a pipeline share one write. */
+function randomKey(args: Args, client: Client, rewind?: Rewind): Reply | Promise<Reply> {
+  if (rewind !== undefined) return descend(client, rewind);
+  const orDescend = (picked: Reply) => (isNil(picked) ? descend(client) : picked);
+  const pick = () => {
+    const view = client.keyspace.viewHere([]);
+    if (view !== undefined) return orDescend(evaluate(args, client, view));
+    if (client.server.peers.featureLevel < 3) return descend(client);
+    return pickAtLeader(args, client).then(orDescend);
+  };
+  return client.keyspace.passBarrier()?.then(pick) ?? pick();
+}
+
+async function pickAtLeader(args: Args, client: Client): Promise<Reply> {
   const { keyspace, database, protocol, token: grant } = client;
-  await keyspace.passBarrier();
-  const view = keyspace.viewHere([]);
-  if (view !== undefined) return evaluate(args, client, view);
-  if (client.server.peers.featureLevel < 3) return undefined;
-  // The key only chooses the partition.
+  // The key chooses among the partitions that the token's prefix allows.
   const key = storedPrefix(database, grant?.prefix ?? "") + randomBelow(systemRandom, 2 ** 30);
   const call = { do: "call", key, keys: [key], args, writes: false, script: undefined } as const;
   const [found] = await keyspace.run([{ ...call, protocol, database, grant }]);
   return fromBytes(found?.value ?? "");
 }
 
-async function randomKey(args: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+async function descend(client: Client, rewind?: Rewind): Promise<Reply> {
   const { database, protocol } = client;
-  const picked = rewind ? undefined : await pickHereOrAtLeader(args, client);
-  if (picked !== undefined && !isNil(picked)) return picked;
   const slice = client.server.clock.scheduler.slice();
   // However many are pipelined or run on other connections, only one starts in each turn.
   await slice.next();

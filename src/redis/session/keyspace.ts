@@ -242,12 +242,12 @@ export class Keyspace {
     if (span) this.#wrote(0, span.to, 0, node);
   }
 
-  async passBarrier(): Promise<void> {
+  /** Returns undefined if there is nothing to wait for. */
+  passBarrier(): Promise<void> | undefined {
     const { promise, resolve } = Promise.withResolvers<void>();
-    if (!this.#reads.waits(resolve)) return;
+    if (!this.#reads.waits(resolve)) return undefined;
     this.timing.start("leader", performance.now());
-    await promise;
-    this.timing.stop(performance.now());
+    return promise.then(() => this.timing.stop(performance.now()));
   }
 
   /** Counts the followers that now have all of the connection's writes. */
