@@ -20,9 +20,9 @@ import type { KeyEvents, RequestEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { checkOldFeatures, checkOldKeys, isUpgradeFirst } from "./legacy/old-features.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
-import type { Receipts } from "./receipts.ts";
+import type { Receipts } from "./once/receipts.ts";
+import { isSlotKey } from "./once/slot-record.ts";
 import { type KeyFilter, type Outcome, type Request, rejectOrThrow } from "./request.ts";
-import { isSlotKey } from "./slot-record.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { type Interpreter, type OpenBatch, View } from "./view.ts";
 

@@ -16,8 +16,8 @@ import {
   REMEMBERED_MS_MIN,
   recordedMs,
   requestClockMs,
-} from "./request-record.ts";
-import { isSlotKey, slotCutoffFor } from "./slot-record.ts";
+} from "./once/request-record.ts";
+import { isSlotKey, slotCutoffFor } from "./once/slot-record.ts";
 
 /** How many keys one sweep deletes unless clients write more, which takes about 20 ms. */
 const REMOVED_AT_ONCE = 2_000;

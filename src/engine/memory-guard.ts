@@ -22,9 +22,9 @@ import { isInternal } from "../entries/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
 import { isCollection } from "../entries/value.ts";
 import type { ByKey } from "./by-key.ts";
-import type { Receipts } from "./receipts.ts";
+import type { Receipts } from "./once/receipts.ts";
+import { isSlotKey } from "./once/slot-record.ts";
 import type { Request } from "./request.ts";
-import { isSlotKey } from "./slot-record.ts";
 import type { View } from "./view.ts";
 
 /** The size of an idempotency record without values, for each key of its request. */

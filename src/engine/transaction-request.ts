@@ -11,19 +11,19 @@ import type { KvError } from "../base/errors.ts";
 import { type Entry, versionOf } from "../entries/entry.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
-import { readsKey, runOperations } from "./operations/table.ts";
 import {
   asRecorded,
   decodeOutcome,
   encodeError,
   encodeResults,
   notKept,
-} from "./recorded-outcome.ts";
+} from "./once/recorded-outcome.ts";
+import { type Earlier, findEarlier, recordKeysOf, remember } from "./once/request-record.ts";
+import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
+import { readsKey, runOperations } from "./operations/table.ts";
 import { completeRenewals, forRecord, fromRecord } from "./renewals.ts";
 import type { KeyFilter, Outcome, Request } from "./request.ts";
-import { type Earlier, findEarlier, recordKeysOf, remember } from "./request-record.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
-import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./slot-record.ts";
 import { type View, wrongType } from "./view.ts";
 
 const NO_RESULTS: readonly DraftResult[] = [];

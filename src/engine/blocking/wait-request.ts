@@ -11,9 +11,9 @@ import {
 } from "../../api/wait.ts";
 import type { Cancel } from "../../base/clock.ts";
 import { KvError } from "../../base/errors.ts";
+import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../once/slot-record.ts";
 import type { KeyFilter, Outcome, Request } from "../request.ts";
 import { absent } from "../results.ts";
-import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../slot-record.ts";
 import type { View } from "../view.ts";
 
 /** A timer with a longer delay would fire at once. */

@@ -3,7 +3,7 @@
  * expired before its time, or show one that expired during an outage. No outage may evict the
  * idempotency keys.
  */
-import { recordKeyOf } from "../../../src/engine/request-record.ts";
+import { recordKeyOf } from "../../../src/engine/once/request-record.ts";
 import type { SimulatedProcess } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";

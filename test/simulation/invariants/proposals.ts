@@ -3,7 +3,7 @@
  * election loses one particular write, which random faults rarely achieve.
  */
 import type { Proposer } from "../../../src/api/proposer.ts";
-import { isRecordKey, recordedMs } from "../../../src/engine/request-record.ts";
+import { isRecordKey, recordedMs } from "../../../src/engine/once/request-record.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
 import { METADATA_KEY, metadataOf } from "../../../src/entries/group-metadata.ts";
 import { isInternal } from "../../../src/entries/internal-keys.ts";

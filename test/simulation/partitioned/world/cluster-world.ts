@@ -8,7 +8,7 @@ import { partitionOf } from "../../../../src/api/placement.ts";
 import type { Proposer } from "../../../../src/api/proposer.ts";
 import type { Writes } from "../../../../src/api/service.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
-import { isSlotKey } from "../../../../src/engine/slot-record.ts";
+import { isSlotKey } from "../../../../src/engine/once/slot-record.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
 import { removeAnswerOf, type WriteAnswer, writeAnswerOf } from "../../../support/writes.ts";
 import { CollectionChecks } from "../../collections/checks.ts";

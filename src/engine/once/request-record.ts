@@ -2,18 +2,18 @@
  * Applies a request with an idempotency key only once, however often it is sent. Its record is an
  * entry in the same batch as its writes, so any later leader has either both or neither.
  */
-import type { RequestId } from "../api/idempotency-key.ts";
-import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Downtime, Proposer } from "../api/proposer.ts";
-import type { Once } from "../api/transaction.ts";
-import { refusal } from "../base/errors.ts";
-import { type Entry, versionOf } from "../entries/entry.ts";
-import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
-import type { Replica } from "../entries/replica.ts";
-import { fromJson, toJson } from "../entries/value.ts";
-import type { Version } from "../entries/version.ts";
-import { absent, type DraftResult, OWN_VERSION } from "./results.ts";
-import type { View } from "./view.ts";
+import type { RequestId } from "../../api/idempotency-key.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Downtime, Proposer } from "../../api/proposer.ts";
+import type { Once } from "../../api/transaction.ts";
+import { refusal } from "../../base/errors.ts";
+import { type Entry, versionOf } from "../../entries/entry.ts";
+import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { fromJson, toJson } from "../../entries/value.ts";
+import type { Version } from "../../entries/version.ts";
+import { absent, type DraftResult, OWN_VERSION } from "../results.ts";
+import type { View } from "../view.ts";
 
 /** How long a record is kept if memory allows. */
 export const REMEMBERED_MS = 600_000;

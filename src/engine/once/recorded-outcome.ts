@@ -1,10 +1,10 @@
 /** Encodes the results or the error of a forwarded transaction, as the reply in a slot's record. */
-import type { Operation } from "../api/operations.ts";
-import { RECORDED_BYTES_MAX, sizeOfResults } from "../api/slot.ts";
-import { ByteReader, ByteWriter } from "../base/codec.ts";
-import { errorIn, KvError, refusal } from "../base/errors.ts";
-import { type DraftResult, OWN_VERSION } from "./results.ts";
-import { readResult, writeResult } from "./wire.ts";
+import type { Operation } from "../../api/operations.ts";
+import { RECORDED_BYTES_MAX, sizeOfResults } from "../../api/slot.ts";
+import { ByteReader, ByteWriter } from "../../base/codec.ts";
+import { errorIn, KvError, refusal } from "../../base/errors.ts";
+import { type DraftResult, OWN_VERSION } from "../results.ts";
+import { readResult, writeResult } from "../wire.ts";
 
 interface Evaluated {
   readonly results: readonly DraftResult[];

@@ -3,16 +3,16 @@
  * in the batch of the request, so any later leader has both or neither, and can repeat the reply.
  */
 
-import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Proposer } from "../api/proposer.ts";
-import type { SlotAttempt, SlotUse } from "../api/slot.ts";
-import { KvError, refusal } from "../base/errors.ts";
-import { valueStartAt } from "../entries/body.ts";
-import type { Entry, Write } from "../entries/entry.ts";
-import { INTERNAL_PREFIX } from "../entries/internal-keys.ts";
-import type { Replica } from "../entries/replica.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Proposer } from "../../api/proposer.ts";
+import type { SlotAttempt, SlotUse } from "../../api/slot.ts";
+import { KvError, refusal } from "../../base/errors.ts";
+import { valueStartAt } from "../../entries/body.ts";
+import type { Entry, Write } from "../../entries/entry.ts";
+import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";
+import type { Replica } from "../../entries/replica.ts";
+import type { View } from "../view.ts";
 import { REMEMBERED_MS, recordedMs, requestClockMs } from "./request-record.ts";
-import type { View } from "./view.ts";
 
 const PREFIX = `${INTERNAL_PREFIX}pop/`;
 /** Holds the time of the newest record that was deleted, by the request clock. */

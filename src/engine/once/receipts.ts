@@ -5,12 +5,12 @@
  * A busy node overwrites a slot's record within moments, so a release waits, and is usually never
  * written. The others share one batch, for which no client waits.
  */
-import { INJECTED_BUG } from "../api/injected-bug.ts";
-import type { Proposer } from "../api/proposer.ts";
-import type { SlotUse } from "../api/slot.ts";
-import type { Write } from "../entries/entry.ts";
+import { INJECTED_BUG } from "../../api/injected-bug.ts";
+import type { Proposer } from "../../api/proposer.ts";
+import type { SlotUse } from "../../api/slot.ts";
+import type { Write } from "../../entries/entry.ts";
+import type { StoredClock } from "../stored-clock.ts";
 import { encodeSlot, slotKeyOf, storedSerial } from "./slot-record.ts";
-import type { StoredClock } from "./stored-clock.ts";
 
 /** How long a release waits for its slot to be used again, unless memory is tight. */
 const DELAY_MS = 1_000;

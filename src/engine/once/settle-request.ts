@@ -3,11 +3,12 @@
  * it is recorded as void, so that it can never be applied.
  */
 
-import type { Proposer } from "../api/proposer.ts";
-import type { Timing } from "../api/timing.ts";
-import type { InDoubtRequest, Settled } from "../api/transaction.ts";
-import { METADATA_KEY, metadataOf } from "../entries/group-metadata.ts";
-import type { KeyFilter, Request } from "./request.ts";
+import type { Proposer } from "../../api/proposer.ts";
+import type { Timing } from "../../api/timing.ts";
+import type { InDoubtRequest, Settled } from "../../api/transaction.ts";
+import { METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
+import type { KeyFilter, Request } from "../request.ts";
+import type { View } from "../view.ts";
 import {
   findRecord,
   putRecord,
@@ -15,7 +16,6 @@ import {
   recordKeysOf,
   requestClockMs,
 } from "./request-record.ts";
-import type { View } from "./view.ts";
 
 export class SettleRequest implements Request {
   readonly mayJoin = false;
