@@ -2,27 +2,19 @@
  * Applies a request with an idempotency key only once, however often it is sent. Its record is an
  * entry in the same batch as its writes, so any later leader has either both or neither.
  */
+
 import type { RequestId } from "../../api/idempotency-key.ts";
-import { INJECTED_BUG } from "../../api/injected-bug.ts";
-import type { Downtime, Proposer } from "../../api/proposer.ts";
+import type { Proposer } from "../../api/proposer.ts";
 import type { Once } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
-import { type Entry, versionOf } from "../../entries/entry.ts";
+import { versionOf } from "../../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { fromJson, toJson } from "../../entries/value.ts";
 import type { Version } from "../../entries/version.ts";
 import { absent, type DraftResult, OWN_VERSION } from "../results.ts";
 import type { View } from "../view.ts";
-
-/** How long a record is kept if memory allows. */
-export const REMEMBERED_MS = 600_000;
-/** The minimum time that a record is kept. */
-export const REMEMBERED_MS_MIN = 60_000;
-/**
- * The maximum number of records. Each takes about 200 bytes plus the values that its batch read.
- */
-export const REMEMBERED_MAX = 500_000;
+import { REMEMBERED_MAX, REMEMBERED_MS, requestClockMs } from "./retention.ts";
 
 const PREFIX = `${INTERNAL_PREFIX}once/`;
 
@@ -51,19 +43,6 @@ export function recordKeyOf(idempotencyKey: string): string {
 
 export function isRecordKey(key: string): boolean {
   return key.startsWith(PREFIX);
-}
-
-/**
- * Returns the time by which records age: the group clock without downtime. A client cannot retry
- * while the group is down, so its record must still be there afterward.
- */
-export function requestClockMs(clockMs: number, downtime: Downtime): number {
-  return INJECTED_BUG === "downtime-ages-records" ? clockMs : clockMs - downtime.totalMs;
-}
-
-/** Returns when the recorded request was applied, in ms by the request clock. */
-export function recordedMs({ expiresAtMs = 0 }: Entry): number {
-  return expiresAtMs - REMEMBERED_MS;
 }
 
 function encodeRecord(record: RequestRecord): string {

@@ -9,13 +9,8 @@ import type { InDoubtRequest, Settled } from "../../api/transaction.ts";
 import { METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
 import type { KeyFilter, Request } from "../request.ts";
 import type { View } from "../view.ts";
-import {
-  findRecord,
-  putRecord,
-  REMEMBERED_MS,
-  recordKeysOf,
-  requestClockMs,
-} from "./request-record.ts";
+import { findRecord, putRecord, recordKeysOf } from "./request-record.ts";
+import { REMEMBERED_MS, requestClockMs } from "./retention.ts";
 
 export class SettleRequest implements Request {
   readonly mayJoin = false;

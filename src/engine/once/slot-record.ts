@@ -6,13 +6,13 @@
 import { INJECTED_BUG } from "../../api/injected-bug.ts";
 import type { Proposer } from "../../api/proposer.ts";
 import type { SlotAttempt, SlotUse } from "../../api/slot.ts";
-import { KvError, refusal } from "../../base/errors.ts";
+import { refusal } from "../../base/errors.ts";
 import { valueStartAt } from "../../entries/body.ts";
-import type { Entry, Write } from "../../entries/entry.ts";
+import type { Write } from "../../entries/entry.ts";
 import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { View } from "../view.ts";
-import { REMEMBERED_MS, recordedMs, requestClockMs } from "./request-record.ts";
+import { forgotten, REMEMBERED_MS, requestClockMs } from "./retention.ts";
 
 const PREFIX = `${INTERNAL_PREFIX}pop/`;
 /** Holds the time of the newest record that was deleted, by the request clock. */
@@ -90,24 +90,11 @@ export function putSlot(key: string, record: SlotRecord, view: View, leader: Pro
   view.work.touched(value.length);
 }
 
-/** Its code is one that the router does not retry. */
-function forgotten(): KvError {
-  return new KvError({
-    code: "interrupted",
-    message:
-      "This node was cut off from the leader for so long that it is unknown whether this " +
-      "request was applied.",
-    outcome: "indeterminate",
-  });
-}
-
 /** Records up to this time may have been deleted. It need not be committed, as it only rises. */
 function slotCutoffMs(replica: Replica): number {
   return Number(replica.get(CUTOFF_KEY)?.value ?? Number.NEGATIVE_INFINITY);
 }
 
-/** Returns the write that must share a batch with the tombstones of these records. */
-export function slotCutoffFor(tombstones: readonly Write[], replica: Replica): Write {
-  const times = tombstones.map(({ key }) => recordedMs(replica.outline(key) as Entry));
-  return { key: CUTOFF_KEY, value: String(Math.max(slotCutoffMs(replica), ...times)) };
+export function raiseSlotCutoff(recordedMs: number, replica: Replica): Write {
+  return { key: CUTOFF_KEY, value: String(Math.max(slotCutoffMs(replica), recordedMs)) };
 }

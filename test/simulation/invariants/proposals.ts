@@ -2,8 +2,10 @@
  * Checks every batch that an engine proposes. Breaking one of these rules does harm only if an
  * election loses one particular write, which random faults rarely achieve.
  */
+
 import type { Proposer } from "../../../src/api/proposer.ts";
-import { isRecordKey, recordedMs } from "../../../src/engine/once/request-record.ts";
+import { isRecordKey } from "../../../src/engine/once/request-record.ts";
+import { recordedMs } from "../../../src/engine/once/retention.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
 import { METADATA_KEY, metadataOf } from "../../../src/entries/group-metadata.ts";
 import { isInternal } from "../../../src/entries/internal-keys.ts";

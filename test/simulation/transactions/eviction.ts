@@ -1,5 +1,5 @@
 /** Lets the records of idempotency keys expire, which takes far longer than a run. */
-import { REMEMBERED_MS } from "../../../src/engine/once/request-record.ts";
+import { REMEMBERED_MS } from "../../../src/engine/once/retention.ts";
 import { chance, createStream } from "../draw.ts";
 import type { World } from "../world/world.ts";
 

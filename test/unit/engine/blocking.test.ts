@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import type { RedisCall } from "../../../src/api/operations.ts";
 import type { Attempt, Wait } from "../../../src/api/wait.ts";
 import { refusal } from "../../../src/base/errors.ts";
-import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "../../../src/engine/once/request-record.ts";
+import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "../../../src/engine/once/retention.ts";
 import type { Interpreter } from "../../../src/engine/view.ts";
 import type { Replica } from "../../../src/entries/replica.ts";
 import { callOf } from "../../../src/redis/commands/plans.ts";

@@ -1,6 +1,8 @@
 /** Background work ends, although clients write more between two steps than a plain step does. */
+
 import { expect, test } from "bun:test";
-import { REMEMBERED_MS, recordKeyOf } from "../../../src/engine/once/request-record.ts";
+import { recordKeyOf } from "../../../src/engine/once/request-record.ts";
+import { REMEMBERED_MS } from "../../../src/engine/once/retention.ts";
 import { slotKeyOf } from "../../../src/engine/once/slot-record.ts";
 import { MemberSet } from "../../../src/engine/types/sets.ts";
 import { stableQuorum } from "../../../src/entries/quorum-entry.ts";
