@@ -18,7 +18,14 @@ import {
   encodeResults,
   notKept,
 } from "./once/recorded-outcome.ts";
-import { type Earlier, findEarlier, recordKeysOf, remember } from "./once/request-record.ts";
+import {
+  type Earlier,
+  findEarlier,
+  mayBeForgotten,
+  recordKeysOf,
+  remember,
+} from "./once/request-record.ts";
+import { forgotten } from "./once/retention.ts";
 import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
 import { readsKey, runOperations } from "./operations/table.ts";
 import { completeRenewals, forRecord, fromRecord } from "./renewals.ts";
@@ -140,6 +147,10 @@ export class TransactionRequest implements Request {
       this.#results = fromRecord(this.#earlier.results, this.#transaction, view);
       return;
     }
+    // An earlier attempt may have left only its idempotency record.
+    if (once !== undefined && this.isInDoubt && mayBeForgotten(attempt?.doubtMs, view, leader)) {
+      throw forgotten();
+    }
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
     if (bytesMax !== undefined) view.work.limitTouched(bytesMax);
     const results = runOperations(operations, view);
@@ -150,8 +161,10 @@ export class TransactionRequest implements Request {
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, ...this.#toRecord(view) }, view, leader);
     if (INJECTED_BUG === "no-op-unrecorded" && !this.#wrote) return;
+    // A leader of 0.4 would not check whether the idempotency record has been deleted.
+    const skipsSlot = once !== undefined && leader.featureLevel >= 3;
     // After a lost attempt, even a request that wrote nothing needs a record, which stops that one.
-    if (attempt !== undefined && (this.#wrote || this.isInDoubt)) {
+    if (attempt !== undefined && (this.isInDoubt || (this.#wrote && !skipsSlot))) {
       this.#record(encodeResults(this.#toRecord(view), operations), view);
     }
   }

@@ -91,8 +91,8 @@ class Weeks {
     expect(Math.max(...counts.map(({ results }) => Number(results[0]?.value)))).toBe(day * DAILY);
     // The records of those requests expire, their tombstones are dated, and then they are purged.
     for (let step = 0; step < 3; step++) await this.#pass(2 * HOUR_MS);
-    // Only the last two probes leave records: one of the request and one of its forwarding.
-    expect(Math.max(...this.#replicas().map(({ tombstones }) => tombstones))).toBeLessThan(5);
+    // Only the records of the last two probes remain.
+    expect(Math.max(...this.#replicas().map(({ tombstones }) => tombstones))).toBeLessThan(3);
 
     away.start();
     await this.#world.untilHolds(() => this.#agree());

@@ -8,6 +8,7 @@ import type { Proposer } from "../../api/proposer.ts";
 import type { Once } from "../../api/transaction.ts";
 import { refusal } from "../../base/errors.ts";
 import { versionOf } from "../../entries/entry.ts";
+import { METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
 import { INTERNAL_PREFIX } from "../../entries/internal-keys.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { fromJson, toJson } from "../../entries/value.ts";
@@ -123,6 +124,18 @@ export function findEarlier(once: Once, replica: Replica): Earlier | undefined {
     );
   }
   return { results: record.results, version, required: record.required };
+}
+
+/**
+ * Whether the record of a request that was sent this long ago may have been deleted. The request
+ * clock stops while the group is down, so the request may even appear older than the clock.
+ */
+export function mayBeForgotten(ageMs: number | undefined, view: View, leader: Proposer): boolean {
+  // The cutoff need not be committed: it only rises, and a higher one only adds doubt.
+  const { forgottenMs } = metadataOf(leader.replica.get(METADATA_KEY));
+  if (forgottenMs === 0) return false;
+  if (ageMs === undefined || ageMs >= REMEMBERED_MS) return true;
+  return requestClockMs(view.clockMs, leader.downtime) - ageMs <= forgottenMs;
 }
 
 /** Adds the record of a request that is being applied to its batch. */

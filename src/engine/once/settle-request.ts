@@ -6,11 +6,9 @@
 import type { Proposer } from "../../api/proposer.ts";
 import type { Timing } from "../../api/timing.ts";
 import type { InDoubtRequest, Settled } from "../../api/transaction.ts";
-import { METADATA_KEY, metadataOf } from "../../entries/group-metadata.ts";
 import type { KeyFilter, Request } from "../request.ts";
 import type { View } from "../view.ts";
-import { findRecord, putRecord, recordKeysOf } from "./request-record.ts";
-import { REMEMBERED_MS, requestClockMs } from "./retention.ts";
+import { findRecord, mayBeForgotten, putRecord, recordKeysOf } from "./request-record.ts";
 
 export class SettleRequest implements Request {
   readonly mayJoin = false;
@@ -44,17 +42,14 @@ export class SettleRequest implements Request {
   }
 
   evaluate(view: View, leader: Proposer): void {
-    const { replica, downtime } = leader;
     const request = this.#request;
-    const found = findRecord(request, replica);
+    const found = findRecord(request, leader.replica);
     if (found !== undefined) {
       const { record, version } = found;
       this.#settled = "void" in record ? { outcome: "void" } : { outcome: "applied", version };
       return;
     }
-    // The cutoff need not be committed: it only rises, and a higher one only makes this `unknown`.
-    const { forgottenMs } = metadataOf(replica.get(METADATA_KEY));
-    if (!mayBeForgotten(request, forgottenMs, requestClockMs(view.clockMs, downtime))) {
+    if (!mayBeForgotten(request.ageMs, view, leader)) {
       putRecord({ id: request, record: { void: true } }, view, leader);
       this.#settled = { outcome: "void" };
     }
@@ -69,19 +64,4 @@ export class SettleRequest implements Request {
     this.timing?.stop(this.#leader.monotonicMs());
     this.#answer.reject(error);
   }
-}
-
-/**
- * A request's record may have been evicted if it was sent before the newest evicted request was
- * applied. If no record was ever evicted, its age is irrelevant. The request clock stops while
- * the group is down, so the request may even appear older than the clock.
- */
-function mayBeForgotten({ ageMs }: InDoubtRequest, forgottenMs: number, clockMs: number): boolean {
-  if (forgottenMs === 0) {
-    return false;
-  }
-  if (ageMs === undefined) {
-    return true;
-  }
-  return ageMs >= REMEMBERED_MS || clockMs - ageMs <= forgottenMs;
 }

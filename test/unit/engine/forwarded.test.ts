@@ -1,20 +1,23 @@
 /** What a leader does with the attempts of a forwarded write. */
+
 import { expect, test } from "bun:test";
 import type { Operation } from "../../../src/api/operations.ts";
 import { RECORDED_BYTES_MAX } from "../../../src/api/slot.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
+import { REMEMBERED_MS } from "../../../src/engine/once/retention.ts";
+import { slotKeyOf } from "../../../src/engine/once/slot-record.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const APPEND: Operation = { do: "append", key: "k", value: "x", bytesMax: 1_000 };
 const PUT: Operation = { do: "put", key: "k", value: "1" };
 
 function write(more: Partial<Transaction> = {}, slot = "node:0", serial = 1) {
-  const send = (doubtMs?: number) => (leader: ManualLeader) => {
+  const first = (leader: ManualLeader, doubtMs?: number) => {
     const attempt = { slot, serial, doubtMs };
     const transaction = { conditions: [], operations: [APPEND], unversioned: true, attempt };
     return leader.engine.execute({ ...transaction, ...more });
   };
-  return { first: send(), retry: send(0) };
+  return { first, retry: (leader: ManualLeader, doubtMs = 0) => first(leader, doubtMs) };
 }
 
 test("the next leader repeats the answer, although the precondition no longer holds", async () => {
@@ -26,6 +29,18 @@ test("the next leader repeats the answer, although the precondition no longer ho
   expect(answer.replayed).toBeUndefined();
   expect(await retry(next)).toEqual({ ...answer, replayed: true });
   expect(next.batches).toEqual([]);
+});
+
+test("an idempotency record replaces the slot's, and a retry never outlives it", async () => {
+  const { first, retry } = write({ once: { idempotencyKey: "a", fingerprint: "" } });
+  const leader = new ManualLeader();
+  const { version } = await leader.finish(first(leader));
+  expect(leader.replica.get(slotKeyOf({ slot: "node:0" }))).toBeUndefined();
+  expect(await retry(leader)).toMatchObject({ version, replayed: true });
+  leader.nowMs += REMEMBERED_MS;
+  leader.engine.tick();
+  leader.commit();
+  expect(() => retry(leader, REMEMBERED_MS)).toThrow("it is unknown whether");
 });
 
 test("a retry is not answered before its first attempt is committed", async () => {
