@@ -1,4 +1,5 @@
 /** How a node names a request that it may send several times, to one leader or to several. */
+import { KvError } from "../base/errors.ts";
 import type { Result } from "./operations.ts";
 
 /** Larger results of a transaction are not recorded, so a retry learns only that it has run. */
@@ -16,6 +17,13 @@ export interface SlotUse {
 export interface SlotAttempt extends SlotUse {
   /** Set if an earlier attempt may have been applied: at most this long ago. */
   readonly doubtMs: number | undefined;
+}
+
+/** A refusal that is in the slot's record: no attempt was applied, and none will be. */
+export class RecordedRefusal extends KvError {
+  constructor({ code, message, details }: Pick<KvError, "code" | "message" | "details">) {
+    super({ code, message, details, outcome: "refused" });
+  }
 }
 
 /** Confirms that a node will never ask for the outcome of this request again. */

@@ -4,20 +4,14 @@ import type { Recovery } from "../api/engine.ts";
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Operation } from "../api/operations.ts";
 import type { Proposer } from "../api/proposer.ts";
-import type { SlotAttempt } from "../api/slot.ts";
+import { RecordedRefusal, type SlotAttempt } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
 import { keysIn, type Transaction, type TransactionAnswer } from "../api/transaction.ts";
 import type { KvError } from "../base/errors.ts";
 import { type Entry, versionOf } from "../entries/entry.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
-import {
-  asRecorded,
-  decodeOutcome,
-  encodeError,
-  encodeResults,
-  notKept,
-} from "./once/recorded-outcome.ts";
+import { decodeOutcome, encodeError, encodeResults, notKept } from "./once/recorded-outcome.ts";
 import {
   type Earlier,
   findEarlier,
@@ -170,9 +164,9 @@ export class TransactionRequest implements Request {
   }
 
   recordRefusal(error: KvError, view: View): KvError {
-    if (!this.isInDoubt || error.details.recorded) return error;
+    if (!this.isInDoubt || error instanceof RecordedRefusal) return error;
     if (INJECTED_BUG !== "failure-unrecorded") this.#record(encodeError(error), view);
-    return asRecorded(error);
+    return new RecordedRefusal(error);
   }
 
   get isSilent(): boolean {

@@ -17,9 +17,10 @@ import {
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { SlotAttempt, SlotUse } from "../api/slot.ts";
 import type { Timing } from "../api/timing.ts";
-import { type ErrorCode, KvError, refusal } from "../base/errors.ts";
+import { KvError } from "../base/errors.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
+import { outcomeOf } from "./attempt-outcome.ts";
 import type { WriteAttempt } from "./outages.ts";
 import { ABANDONED, readLost, writeLost } from "./refusals.ts";
 import type { Router } from "./router.ts";
@@ -29,16 +30,6 @@ import type { Route } from "./topology.ts";
 const FIRST_PAUSE_MS = 4;
 const PAUSE_MS_MAX = 100;
 
-/** Errors that clear up when the leader changes or its followers come back. */
-const RETRYABLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  "recovering",
-  "not_leader",
-  "leader_changed",
-  "not_enough_replicas",
-  "stopping",
-  "quorum_timeout",
-  "quorum_unreachable",
-]);
 /** A smaller reply stays recorded until its slot is used again, which saves a receipt. */
 const RELEASED_ABOVE_BYTES = 1_024;
 const LOST = { kind: "lost" } as const;
@@ -244,20 +235,15 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
   #failed(error: unknown): void {
     if (!(error instanceof KvError)) {
       this.#reject(error);
-    } else if (error.details.recorded) {
-      const { recorded: _, ...details } = error.details;
-      this.#reject(refusal(error.code, error.message, details));
-    } else if (isRetryable(error, this.#writes)) {
-      this.#retry(error);
-    } else if (error.outcome === "indeterminate") {
-      // With these codes, the leader says that its record does not have the outcome.
-      if (error.code === "forward_lost" || error.code === "interrupted") this.#reject(error);
-      else this.#mayBeApplied(error);
-    } else if (this.#doubt !== undefined && error.status > 500) {
-      this.#retry(error);
-    } else {
-      this.#reject(this.#doubt?.error ?? error);
+      return;
     }
+    const outcome = outcomeOf(error, this.#writes);
+    // Only a leader that can write a record ends a doubt.
+    const awaitsRecord = outcome === "unavailable" && this.#doubt !== undefined;
+    if (outcome === "final") this.#reject(error);
+    else if (outcome === "indeterminate") this.#mayBeApplied(error);
+    else if (outcome === "retryable" || awaitsRecord) this.#retry(error);
+    else this.#reject(this.#doubt?.error ?? error);
   }
 
   #mayBeApplied(error: KvError): void {
@@ -312,9 +298,4 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
 /** If several attempts may have been applied, the version of one does not identify the write. */
 function withoutVersion({ code, message, details: { version: _, ...details } }: KvError): KvError {
   return new KvError({ code, message, outcome: "indeterminate", details });
-}
-
-/** Whether a request that failed with this error is safe to retry and might succeed. */
-export function isRetryable({ code, outcome }: KvError, writes: boolean): boolean {
-  return RETRYABLE.has(code) && !(writes && outcome === "indeterminate");
 }

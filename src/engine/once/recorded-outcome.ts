@@ -1,8 +1,8 @@
 /** Encodes the results or the error of a forwarded transaction, as the reply in a slot's record. */
 import type { Operation } from "../../api/operations.ts";
-import { RECORDED_BYTES_MAX, sizeOfResults } from "../../api/slot.ts";
+import { RECORDED_BYTES_MAX, RecordedRefusal, sizeOfResults } from "../../api/slot.ts";
 import { ByteReader, ByteWriter } from "../../base/codec.ts";
-import { errorIn, KvError, refusal } from "../../base/errors.ts";
+import { errorIn, KvError } from "../../base/errors.ts";
 import { type DraftResult, OWN_VERSION } from "../results.ts";
 import { readResult, writeResult } from "../wire.ts";
 
@@ -44,7 +44,7 @@ export function encodeError({ code, message, details }: KvError): string {
 export function decodeOutcome(reply: string, operations: readonly Operation[]): Evaluated {
   if (reply === "") throw notKept();
   const from = new ByteReader(Uint8Array.from(reply, (byte) => byte.charCodeAt(0)));
-  if (!from.flag()) throw asRecorded(errorIn(JSON.parse(from.text())) as KvError);
+  if (!from.flag()) throw new RecordedRefusal(errorIn(JSON.parse(from.text())) as KvError);
   const wrote = from.flag();
   const results = operations.map(({ key }) => {
     const result = readResult(from, from.flag() ? from.key() : key);
@@ -54,11 +54,6 @@ export function decodeOutcome(reply: string, operations: readonly Operation[]): 
     return result;
   });
   return { results, wrote };
-}
-
-/** Tells the router that no attempt of the request was applied, and that none will be. */
-export function asRecorded({ code, message, details }: KvError): KvError {
-  return refusal(code, message, { ...details, recorded: true });
 }
 
 export function notKept(): KvError {

@@ -4,7 +4,7 @@
  * numbers and tags of their own.
  */
 
-import type { Receipt } from "../../api/slot.ts";
+import { type Receipt, RecordedRefusal } from "../../api/slot.ts";
 import type { TransactionAnswer } from "../../api/transaction.ts";
 import type { Wait, WaitAnswer } from "../../api/wait.ts";
 import {
@@ -124,7 +124,8 @@ export function writeReply(to: ByteWriter, reply: Reply, levelMax: number): void
   } else if (reply.kind === "error" || reply.kind === "failed") {
     const { code, message, outcome, details } = reply.error;
     to.byte(reply.kind === "error" ? ERROR : WAIT_ENDS);
-    to.text(JSON.stringify({ error: code, message, outcome, ...details }));
+    const recorded = reply.error instanceof RecordedRefusal || undefined;
+    to.text(JSON.stringify({ error: code, message, outcome, ...details, recorded }));
   } else {
     to.byte(STOPPING);
   }
@@ -158,5 +159,8 @@ function methodOf(tag: number): Method {
 function readError(text: string): KvError {
   const error = errorIn(tryParse(text));
   if (error === undefined) throw new FrameError("an error is malformed");
-  return error;
+  const { recorded, ...details } = error.details;
+  return recorded
+    ? new RecordedRefusal({ code: error.code, message: error.message, details })
+    : error;
 }

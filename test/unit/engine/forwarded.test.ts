@@ -1,8 +1,7 @@
 /** What a leader does with the attempts of a forwarded write. */
-
 import { expect, test } from "bun:test";
 import type { Operation } from "../../../src/api/operations.ts";
-import { RECORDED_BYTES_MAX } from "../../../src/api/slot.ts";
+import { RECORDED_BYTES_MAX, RecordedRefusal } from "../../../src/api/slot.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
 import { REMEMBERED_MS } from "../../../src/engine/once/retention.ts";
 import { slotKeyOf } from "../../../src/engine/once/slot-record.ts";
@@ -63,7 +62,7 @@ test("forwarded writes share a hot key's batch, also with their own retries", as
 test("a retry's refusal is recorded, so that the late first attempt does not apply", async () => {
   const { first, retry } = write({ conditions: [{ key: "k", exists: true }] });
   const leader = new ManualLeader();
-  const refused = { code: "condition_failed", details: { recorded: true, key: "k" } };
+  const refused = { code: "condition_failed", constructor: RecordedRefusal, details: { key: "k" } };
   await expect(leader.finish(retry(leader))).rejects.toMatchObject(refused);
   await leader.finish(leader.redis(PUT));
   expect(() => first(leader)).toThrow("A later attempt");
@@ -73,7 +72,7 @@ test("a retry's refusal is recorded, so that the late first attempt does not app
 test("a full group records that it has refused a retry", async () => {
   const leader = new ManualLeader();
   Object.assign(leader.memory, { tight: true, full: true });
-  const refused = { code: "out_of_memory", details: { recorded: true } };
+  const refused = { code: "out_of_memory", constructor: RecordedRefusal };
   await expect(leader.finish(write().retry(leader))).rejects.toMatchObject(refused);
   expect(leader.replica.get("k")).toBeUndefined();
 });

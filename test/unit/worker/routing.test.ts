@@ -1,7 +1,7 @@
 /** Any worker accepts any request, and routes it to the key's primary. */
 import { describe, expect, test } from "bun:test";
 import { type ErrorCode, KvError, type Outcome } from "../../../src/base/errors.ts";
-import { isRetryable } from "../../../src/routing/routed-request.ts";
+import { type AttemptOutcome, outcomeOf } from "../../../src/routing/attempt-outcome.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
@@ -231,24 +231,20 @@ describe("without a controller", () => {
 });
 
 test("a request is retried if it certainly changed nothing and a retry may succeed", () => {
-  const failed = (code: ErrorCode, outcome?: Outcome) =>
-    new KvError({ code, message: "", ...(outcome === undefined ? {} : { outcome }) });
-  const table = [
-    // The third column is for a write, the fourth for a read.
-    ["recovering", "refused", true, true],
-    ["overloaded", "refused", false, false],
-    ["leader_changed", "indeterminate", false, true],
+  // The third column is for a write, the fourth for a read.
+  const table: [ErrorCode, Outcome | undefined, AttemptOutcome, AttemptOutcome][] = [
+    ["recovering", "refused", "retryable", "retryable"],
+    ["overloaded", "refused", "unavailable", "unavailable"],
+    ["condition_failed", "refused", "refused", "refused"],
+    ["interrupted", "indeterminate", "final", "final"],
+    ["leader_changed", "indeterminate", "indeterminate", "retryable"],
     // Deleting an absent key only reads.
-    ["leader_changed", undefined, true, true],
-    ["leader_changed", "refused", true, true],
-    ["quorum_timeout", "indeterminate", false, true],
-  ] as const;
+    ["leader_changed", undefined, "retryable", "retryable"],
+    ["leader_changed", "refused", "retryable", "retryable"],
+    ["quorum_timeout", "indeterminate", "indeterminate", "retryable"],
+  ];
   for (const [code, outcome, write, read] of table) {
-    const error = failed(code, outcome);
-    expect([code, isRetryable(error, true), isRetryable(error, false)]).toEqual([
-      code,
-      write,
-      read,
-    ]);
+    const error = new KvError({ code, message: "", ...(outcome && { outcome }) });
+    expect([code, outcomeOf(error, true), outcomeOf(error, false)]).toEqual([code, write, read]);
   }
 });
