@@ -1,9 +1,10 @@
 /**
- * Clients that send each write once, without an idempotency key, to any node. Only that node's own
- * retries can repeat it. They also break call links, which other faults rarely do during a call.
+ * Clients that send each write once, to any node. Only that node's own retries can repeat it. They
+ * also break call links, which other faults rarely do during a call.
  */
 import type { Writes } from "../../../src/api/service.ts";
 import {
+  type Once,
   type Transaction,
   type TransactionAnswer,
   transactionOf,
@@ -115,17 +116,19 @@ export class ForwardedClients {
           pick(random, KINDS),
           chance(random, 0.6),
         );
-        this.#send(slot, request, () => --open === 0 && this.#later());
+        const idempotencyKey = `${request.name}-${request.transaction.operations.at(-1)?.key}`;
+        const once = left === 2 ? { idempotencyKey, fingerprint: "" } : undefined;
+        this.#send(slot, request, once, () => --open === 0 && this.#later());
       }
     });
   }
 
-  #send(slot: number, request: LedgerRequest, done?: () => void): void {
+  #send(slot: number, request: LedgerRequest, once?: Once, done?: () => void): void {
     const { name, transaction } = request;
     const { trace } = this.#world;
     const what = `${name} for ${transaction.operations.at(-1)?.key} at machine ${slot}`;
     trace.note([slot], () => `${what} is sent`);
-    this.#call(slot, transaction, (end) => {
+    this.#call(slot, { ...transaction, once }, (end) => {
       Object.assign(request, outcomeOf(end));
       trace.note([slot], () => `${what} ends with ${JSON.stringify(end)}`);
       done?.();

@@ -1,5 +1,6 @@
 /** What becomes of a forwarded call, and when its link is opened and closed. */
 import { describe, expect, spyOn, test } from "bun:test";
+import { RecordedRefusal } from "../../../../src/api/slot.ts";
 import type { TransactionAnswer } from "../../../../src/api/transaction.ts";
 import { KvError, refusal } from "../../../../src/base/errors.ts";
 import { instanceOf } from "../../../../src/links/builds.ts";
@@ -113,13 +114,15 @@ describe("a call", () => {
     new KvError({ code: "quorum_timeout", message: "Late.", outcome: "indeterminate" }),
     new KvError({ code: "recovering", message: "Later." }),
     refusal("condition_failed", "It differs.", { key: "k", version: null, nodes: ["a"] }),
-  ])("keeps the code, message, outcome and details of an error (%#)", async (error) => {
+    new RecordedRefusal(refusal("condition_failed", "It differs.", { key: "k" })),
+  ])("keeps the class, code, message, outcome and details of an error (%#)", async (error) => {
     const { world } = await connected();
     world.serve = () => {
       throw error;
     };
     const { code, message, outcome, details } = error;
     const sent = await world.outcome(world.caller.execute(TO, put("k")));
+    expect(sent.kind === "error" && sent.error.constructor).toBe(error.constructor);
     expect(sent.kind === "error" && { ...sent.error, message: sent.error.message }).toEqual({
       name: "KvError",
       code,
