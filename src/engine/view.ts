@@ -240,7 +240,8 @@ export class View {
     const earlier = this.#drafts?.get(key);
     const drafted = earlier?.bytes(least);
     if (drafted !== undefined) {
-      this.events?.changed.set(key, earlier?.write);
+      // If this command has made the draft, the key is noted with what it held before.
+      this.events?.changed.getOrInsert(key, earlier?.write);
       return drafted;
     }
     const old = this.string(key) ?? "";
