@@ -56,6 +56,7 @@ export function createApp(options: NodeAppOptions) {
   const parts = withForwarded({
     ...options,
     metrics,
+    scheduler: systemClock.scheduler,
     writes: countWrites(service, metrics),
     slow: new SlowRequests(slowLog, connections),
     watches: new OpenWatches(connections),

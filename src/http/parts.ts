@@ -9,6 +9,7 @@ import { KvError, withOutcome } from "../base/errors.ts";
 import type { Logger } from "../base/log.ts";
 import type { RecentEvents } from "../base/recent-events.ts";
 import type { Budgets } from "../memory/budgets.ts";
+import type { Scheduler } from "../scheduling/scheduler.ts";
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
@@ -74,6 +75,7 @@ export interface ActivitySources {
 
 /** The dependencies of a group member's or a worker's features. */
 export interface HttpParts extends Parts<KvService, Metrics>, ActivitySources {
+  readonly scheduler: Scheduler;
   readonly writes: Writes;
   readonly budgets: Budgets;
   readonly responses: ResponseMemory;

@@ -27,7 +27,6 @@ import type { KeyRun } from "../entries/store/key-run.ts";
 import type { Version } from "../entries/version.ts";
 import type { Link } from "../links/network.ts";
 import type { PeerLinks } from "../links/peer-links.ts";
-import { Scheduler } from "../scheduling/scheduler.ts";
 import { Feed, type FeedSource } from "../watching/feed.ts";
 import type { GroupWatch } from "../watching/group-watch.ts";
 import { historyIdOf } from "../watching/token.ts";
@@ -249,7 +248,7 @@ export class Group implements Participant {
 
   /** Starts watching committed changes. This works on any member of the group. */
   watch(options: WatchOptions): GroupWatch {
-    this.#feed ??= new Feed(this.#feedSource(), Scheduler.of(this.#state.options.clock));
+    this.#feed ??= new Feed(this.#feedSource(), this.#state.options.clock.scheduler);
     return this.#feed.watch(options);
   }
 

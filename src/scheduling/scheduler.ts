@@ -80,10 +80,6 @@ export function claimOf({ sinceMs, usedMs }: Wait, nowMs: number): number {
 }
 
 export class Scheduler {
-  static of(clock: { readonly scheduler: Scheduler }): Scheduler {
-    return clock.scheduler;
-  }
-
   /** Called after each turn that has used up its slice, with the time that it took. */
   onBusyTurn: ((spentMs: number) => void) | undefined;
   /** Whether no slow job may start, given the time that the last one took. */

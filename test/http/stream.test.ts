@@ -1,6 +1,8 @@
 /** Streamed responses, as seen by the client and by the data source. */
+
 import { afterAll, beforeEach, expect, test } from "bun:test";
 import { streamMembers } from "../../src/http/response/stream.ts";
+import { systemClock } from "../../src/scheduling/system-clock.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 const VALUE = "x".repeat(1_000);
@@ -24,13 +26,15 @@ function* members(count: number, failsAt?: number): Iterable<string> {
   }
 }
 
+const streamed = (items: Iterable<string>) =>
+  streamMembers(items, { head: "{", member: String, tail: "}" }, systemClock.scheduler.slice());
+
 const answers: Readonly<Record<string, () => Response>> = {
-  "/none": () => streamMembers(members(0), { head: "{", member: String, tail: "}" }),
-  "/some": () => streamMembers(members(500), { head: "{", member: String, tail: "}" }),
-  "/endless": () =>
-    streamMembers(members(Number.POSITIVE_INFINITY), { head: "{", member: String, tail: "}" }),
-  "/fails-at-once": () => streamMembers(members(9, 0), { head: "{", member: String, tail: "}" }),
-  "/fails-midway": () => streamMembers(members(500, 300), { head: "{", member: String, tail: "}" }),
+  "/none": () => streamed(members(0)),
+  "/some": () => streamed(members(500)),
+  "/endless": () => streamed(members(Number.POSITIVE_INFINITY)),
+  "/fails-at-once": () => streamed(members(9, 0)),
+  "/fails-midway": () => streamed(members(500, 300)),
   "/other": () => new Response("served"),
 };
 const server = Bun.serve({

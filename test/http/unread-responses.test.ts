@@ -1,4 +1,5 @@
 /** The limit on the total size of responses that clients have not read. */
+
 import { afterAll, beforeAll, expect, mock, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -7,6 +8,7 @@ import { jsonText } from "../../src/http/response/answers.ts";
 import { PATIENCE, ResponseMemory } from "../../src/http/response/response-memory.ts";
 import { streamOf } from "../../src/http/watch/watch-stream.ts";
 import { createBudgets } from "../../src/memory/budgets.ts";
+import { systemClock } from "../../src/scheduling/system-clock.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
@@ -93,6 +95,7 @@ test("without room for an event, a live watch waits and one that catches up ends
       { next: async () => events.splice(0, 1), close() {} },
       {
         request: new Request("http://a/watch"),
+        scheduler: systemClock.scheduler,
         memory,
         bytesOf: () => new Uint8Array(1),
         keepAlive: { first: ":", later: ":", everyMs: 60_000 },

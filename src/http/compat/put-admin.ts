@@ -26,6 +26,8 @@ import {
   WRITE_WITH_500,
 } from "./shared.ts";
 
+const STORE = { head: '{"store":{', member: storeMember, tail: "}}" };
+
 export function putAdmin(parts: HttpParts) {
   const { service } = parts;
   const route = dialect(parts, "putAdmin", putError);
@@ -49,7 +51,7 @@ export function putAdmin(parts: HttpParts) {
       return jsonOf({ status: "ok", quorum: set.writeQuorum });
     }),
     adminRoute("GET /admin/store", STORE_DOC, () =>
-      streamMembers(service.entries(), { head: '{"store":{', member: storeMember, tail: "}}" }),
+      streamMembers(service.entries(), STORE, parts.scheduler.slice()),
     ),
   ];
 }

@@ -13,7 +13,7 @@ import type { HttpParts } from "../parts.ts";
 import { invalidField, parseObject, readBody } from "../request/body.ts";
 import { checkBody, withFallbacks } from "../request/json-body.ts";
 import { errorFields, jsonOf, quote } from "../response/answers.ts";
-import { streamMembers } from "../response/stream.ts";
+import { type MemberFormat, streamMembers } from "../response/stream.ts";
 import {
   bodyWith,
   type CompatDoc,
@@ -34,6 +34,12 @@ const INSERTED = answerLike("The entry was stored, or a newer one exists.", {
   key: "greeting",
   status: "replicated",
 });
+
+const KEY_LIST: MemberFormat<string> = {
+  head: '{"keys":[',
+  member: (key) => quote(printableKey(key)),
+  tail: "]}",
+};
 
 export function pingReplicate(parts: HttpParts) {
   const route = dialect(parts, "pingReplicate", replicateError);
@@ -71,11 +77,7 @@ export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" 
   const route = dialect(parts, "keysPull", toError);
   return [
     route("GET /keys", KEYS_DOC, () =>
-      streamMembers(own.keys(), {
-        head: '{"keys":[',
-        member: (key) => quote(printableKey(key)),
-        tail: "]}",
-      }),
+      streamMembers(own.keys(), KEY_LIST, parts.scheduler.slice()),
     ),
     route("POST /replicate/*", REPLICATE_KEY_DOC, async (request) =>
       insert(parts, await readItemAt("/replicate/", request, parts)),

@@ -6,7 +6,6 @@ import type { ErrorCode } from "../../base/errors.ts";
 import { clientKey } from "../../entries/databases.ts";
 import { generationOf } from "../../entries/epoch.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
 import { runInSlices } from "../../scheduling/time-slice.ts";
 import { answerLike, DATABASE_IN_QUERY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
@@ -18,7 +17,7 @@ import { rawRoute, route } from "../route.ts";
 import { KEY_FIELDS, STORED_OR_COLLECTION } from "./kv-docs.ts";
 
 /** A worker covers all of its replicas, or one if `partition` is given. */
-export function contents({ service }: HttpParts) {
+export function contents({ service, scheduler }: HttpParts) {
   const { partitioned } = service;
   const parameters = partitioned ? [PARTITION_IN_QUERY] : [];
   const errors: ErrorCode[] = partitioned ? ["invalid_request", "not_member"] : ["invalid_request"];
@@ -31,9 +30,7 @@ export function contents({ service }: HttpParts) {
     route("GET /digest", { ...DIGEST_DOC, parameters, errors }, async (_, query) => {
       const partition = countOf(query, "partition");
       const own = partition === undefined ? undefined : partitioned?.digest(partition);
-      return jsonOf(
-        await runInSlices<object>(own ?? service.digest(), systemClock.scheduler.slice()),
-      );
+      return jsonOf(await runInSlices<object>(own ?? service.digest(), scheduler.slice()));
     }),
     // This is also a compatibility endpoint, so unknown parameters are ignored.
     rawRoute("GET /dump", dumpDoc, ({ url }) => {
@@ -41,7 +38,7 @@ export function contents({ service }: HttpParts) {
       const database = databaseIn(url);
       const own = partition === undefined ? undefined : partitioned?.entries(partition, database);
       const entries = own ?? service.entries(database);
-      return streamMembers(entries, { head: "{", member: dumped, tail: "}" });
+      return streamMembers(entries, { head: "{", member: dumped, tail: "}" }, scheduler.slice());
     }),
   ];
 }

@@ -24,6 +24,7 @@ import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { sharesOf } from "../../memory/shares.ts";
 import { systemClock } from "../../scheduling/system-clock.ts";
+import type { TimeSlice } from "../../scheduling/time-slice.ts";
 import { scopeService } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
 import { clientGone } from "../connections.ts";
@@ -62,9 +63,10 @@ export function listKeys(parts: HttpParts) {
       values: flagOf(query, "values"),
     };
     const [match, type] = [searchOf(query, "match"), choiceOf(query, "type", KEY_TYPES)];
+    const slice = parts.scheduler.slice();
     const page = await (match || type
-      ? search(service, options, match || "*", type)
-      : listPastEmptyPages(service, options));
+      ? search(service, options, { pattern: match || "*", type }, slice)
+      : listPastEmptyPages(service, options, slice));
     // A response stays in memory until its client has read it, so concurrent ones share a budget.
     const share = replyBytes / (2 * (parts.connections?.underWay() || 1));
     const textMax = Math.min(PAGE_TEXT.max, Math.max(PAGE_TEXT.min, share));
@@ -94,8 +96,8 @@ export function usage(parts: HttpParts) {
 async function listPastEmptyPages(
   service: Pick<KeyService, "list">,
   options: ListOptions,
+  slice: TimeSlice,
 ): Promise<ListPage> {
-  const slice = systemClock.scheduler.slice();
   let page = await service.list(options);
   // A page that names its partitions goes to another worker. The next might cover different ones.
   while (page.items.length === 0 && page.next !== null && page.partitions === undefined) {
@@ -111,8 +113,8 @@ const SEARCHED_PAGES_MAX = 10;
 async function search(
   service: Pick<KeyService, "list">,
   options: ListOptions,
-  pattern: string,
-  type: string | undefined,
+  { pattern, type }: { readonly pattern: string; readonly type: string | undefined },
+  slice: TimeSlice,
 ): Promise<ListPage> {
   if (options.delimiters?.length) {
     throw invalidField("delimiter", "A search lists keys only; leave out the delimiter.");
@@ -120,7 +122,6 @@ async function search(
   const matches = compileKeyGlob(pattern);
   const literal = prefixOfGlob(pattern);
   const prefix = literal.startsWith(options.prefix) ? literal : options.prefix;
-  const slice = systemClock.scheduler.slice();
   const items: ReadEntry[] = [];
   let { after } = options;
   for (let pages = 0; pages < SEARCHED_PAGES_MAX && items.length === 0; pages++) {
@@ -189,7 +190,8 @@ export function databases(parts: HttpParts) {
   const { service } = parts;
   return route("GET /databases", DATABASES_DOC, async (request) => {
     const token = parts.access && tokenOf(request);
-    const inUse = await databasesInUse(token ? scopeService(service, token) : service);
+    const scoped = token ? scopeService(service, token) : service;
+    const inUse = await databasesInUse(scoped, parts.scheduler.slice());
     // Anything else would need a scan.
     const isCounted = service.partitioned === undefined && !token?.prefix;
     const countOf = (db: number) => isCounted && { keys: service.databaseStats(db).keys };
@@ -200,11 +202,14 @@ export function databases(parts: HttpParts) {
 }
 
 /** Looks for the first key of each database. */
-export async function databasesInUse(service: KeyService): Promise<number[]> {
+export async function databasesInUse(
+  service: KeyService,
+  slice = systemClock.scheduler.slice(),
+): Promise<number[]> {
   const found: number[] = [];
   for (const database of ALL_DATABASES) {
     try {
-      const page = await listPastEmptyPages(databaseService(service, database), FIRST_KEY);
+      const page = await listPastEmptyPages(databaseService(service, database), FIRST_KEY, slice);
       if (page.items.length > 0 || page.next !== null) found.push(database);
     } catch (error) {
       // While a node of an earlier release takes part, only database 0 has keys.

@@ -100,7 +100,8 @@ export function transactions(parts: HttpParts) {
     const head = `{"version":${versionText(version)},"results":[`;
     const tail = `],${confirmed(answer, request)}}`;
     const units = results.reduce((sum, { value = "" }) => sum + value.length, 0);
-    if (units > STREAMED_UNITS) return streamMembers(results, { head, member: resultText, tail });
+    const format = { head, member: resultText, tail };
+    if (units > STREAMED_UNITS) return streamMembers(results, format, parts.scheduler.slice());
     return writtenText(head + results.map(resultText).join(",") + tail);
   }
 

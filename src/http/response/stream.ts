@@ -1,5 +1,5 @@
 /** Streams large JSON objects in chunks, so that the whole store is never one string in memory. */
-import { systemClock } from "../../scheduling/system-clock.ts";
+import type { TimeSlice } from "../../scheduling/time-slice.ts";
 import { holding, NO_STORE, STREAMED, textAnswer } from "./answers.ts";
 
 const CHUNK_TEXT = 64 * 1024;
@@ -21,9 +21,9 @@ export interface MemberFormat<T> {
 export function streamMembers<T>(
   items: Iterable<T | undefined>,
   { head, member, tail }: MemberFormat<T>,
+  slice: TimeSlice,
 ): Response {
   const iterator = items[Symbol.iterator]();
-  const slice = systemClock.scheduler.slice();
   let separator = "";
   let done = false;
 

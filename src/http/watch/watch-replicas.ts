@@ -28,6 +28,7 @@ const encoder = new TextEncoder();
 export function watchReplicas(parts: HttpParts, { watchReplicas: watch }: PartitionedService) {
   const { bodies, connections } = parts;
   const memory = new ResponseMemory(parts.budgets.watchSources, parts);
+  const shared = { memory, scheduler: parts.scheduler, keepAlive: KEEP_ALIVE };
   return rawRoute("POST /watch", DOC, async (request) => {
     const body = await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies });
     const flags = new URL(request.url).searchParams;
@@ -40,7 +41,7 @@ export function watchReplicas(parts: HttpParts, { watchReplicas: watch }: Partit
     connections?.disableTimeout(request);
     const bytesOf = (events: readonly ReplicaEvent[]) =>
       encoder.encode(events.map((event) => eventText(event, isBackup)).join(""));
-    const events = streamOf(watching, { request, memory, bytesOf, keepAlive: KEEP_ALIVE });
+    const events = streamOf(watching, { ...shared, request, bytesOf });
     return new Response(events, { headers: LINES_HEADERS });
   });
 }

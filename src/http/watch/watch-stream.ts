@@ -1,7 +1,7 @@
 /** Turns a watch into an endless response body that is produced at the client's pace. */
 
 import type { ReplicaEvent, WatchEvent } from "../../api/watch.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
+import type { Scheduler } from "../../scheduling/scheduler.ts";
 import { SMALL_RESPONSE_BYTES } from "../response/answers.ts";
 import type { ResponseMemory } from "../response/response-memory.ts";
 
@@ -18,6 +18,8 @@ interface Watching<Event> {
 
 export interface WatchStreamOptions<Event> {
   readonly request: Request;
+  /** One write may wake thousands of watchers, and a fast reader never has to wait. */
+  readonly scheduler: Scheduler;
   /** If it has no room for a large chunk, the stream ends, and the client resumes it. */
   readonly memory: ResponseMemory;
   readonly bytesOf: (events: readonly Event[]) => Uint8Array;
@@ -28,12 +30,10 @@ export interface WatchStreamOptions<Event> {
 }
 
 const encoder = new TextEncoder();
-/** One write may wake thousands of watchers, and a fast reader never has to wait. */
-const scheduler = systemClock.scheduler;
 
 export function streamOf<Event extends WatchEvent | ReplicaEvent>(
   watching: Watching<Event>,
-  { request, memory, bytesOf, keepAlive, ended }: WatchStreamOptions<Event>,
+  { request, scheduler, memory, bytesOf, keepAlive, ended }: WatchStreamOptions<Event>,
 ): ReadableStream<Uint8Array> {
   const { signal } = request;
   let timer: NodeJS.Timeout | undefined;

@@ -34,6 +34,7 @@ const encoder = new TextEncoder();
 export function watch(parts: HttpParts) {
   const encoded = new Encoded();
   const memory = new ResponseMemory(parts.budgets.watches, parts);
+  const shared = { memory, scheduler: parts.scheduler, keepAlive: KEEP_ALIVE };
   return route("GET /watch", WATCH_DOC, (request, query) => {
     // An EventSource reconnects with its original URL, and sends its position in this header.
     const after = request.headers.get("last-event-id") ?? query.get("after");
@@ -47,7 +48,7 @@ export function watch(parts: HttpParts) {
     connections?.disableTimeout(request);
     const bytesOf = (events: readonly WatchEvent[]) => encoded.bytesOf(events);
     const ended = parts.watches.add(request, "stream", printableKey(prefix));
-    const events = streamOf(watching, { request, memory, bytesOf, keepAlive: KEEP_ALIVE, ended });
+    const events = streamOf(watching, { ...shared, request, bytesOf, ended });
     return new Response(events, { headers: HEADERS });
   });
 }

@@ -1,7 +1,7 @@
 /** Collects the subscriptions of all nodes for PUBSUB. Nodes that do not answer are left out. */
 
 import type { Peers } from "../../api/peers.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
+import type { Scheduler } from "../../scheduling/scheduler.ts";
 import type { ChannelKind, Kind } from "./envelope.ts";
 
 /** The subscribers of each name at this node. */
@@ -19,16 +19,18 @@ export class Census {
   #counted = { stamps: "", count: 0 };
   readonly #peers: Peers;
   readonly #local: Local;
+  readonly #scheduler: Scheduler;
 
-  constructor(peers: Peers, local: Local) {
+  constructor(peers: Peers, local: Local, scheduler: Scheduler) {
     this.#peers = peers;
     this.#local = local;
+    this.#scheduler = scheduler;
     peers.serve("subscriptions", (question) => this.#answer(question));
   }
 
   /** The distinct channels or patterns that have a subscriber and start with `prefix`. */
   async names(kind: Kind, prefix: string): Promise<Set<string>> {
-    return unionOf(await this.#askAll([kind, prefix]));
+    return unionOf(await this.#askAll([kind, prefix]), this.#scheduler);
   }
 
   /** Like the size of `names`, but lists them only if several nodes have some and one changed. */
@@ -40,7 +42,7 @@ export class Census {
     const stamps = counts.sort().join();
     if (stamps === this.#counted.stamps) return this.#counted.count;
     const lists = (await this.#askAll(["pattern", ""])).filter(({ length }) => length > 0);
-    const count = (await unionOf(lists)).size;
+    const count = (await unionOf(lists, this.#scheduler)).size;
     if (lists.length === counts.length) this.#counted = { stamps, count };
     return count;
   }
@@ -71,8 +73,8 @@ export class Census {
   }
 }
 
-async function unionOf(lists: readonly (readonly string[])[]): Promise<Set<string>> {
-  const slice = systemClock.scheduler.slice();
+async function unionOf(lists: readonly (readonly string[])[], scheduler: Scheduler) {
+  const slice = scheduler.slice();
   const names = new Set<string>();
   for (const list of lists) {
     for (const name of list) {

@@ -10,6 +10,7 @@ import type { Logger } from "../../base/log.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
 import type { Budget } from "../../memory/budget.ts";
 import type { Budgets } from "../../memory/budgets.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { type Protocol, ReplyError } from "../resp/reply.ts";
@@ -46,6 +47,7 @@ export interface Recipient {
 export interface ChannelsOptions {
   readonly peers: Peers;
   readonly logger: Logger;
+  readonly clock: ProcessClock;
   readonly budgets: Pick<Budgets, "deliveries" | "subscriptions">;
   readonly maxMemoryBytes: number;
 }
@@ -64,11 +66,11 @@ export class Channels {
   readonly #budget: Budget;
 
   constructor(options: ChannelsOptions) {
-    const { peers, logger, budgets, maxMemoryBytes } = options;
+    const { peers, logger, clock, budgets, maxMemoryBytes } = options;
     this.#options = options;
     this.#budget = budgets.subscriptions;
-    this.deliveries = new Deliveries(budgets.deliveries, maxMemoryBytes, logger);
-    this.census = new Census(peers, this.local);
+    this.deliveries = new Deliveries(budgets.deliveries, maxMemoryBytes, logger, clock);
+    this.census = new Census(peers, this.local, clock.scheduler);
     peers.serve("publish", ([channel, message, kind]) => {
       const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;
       if (!isValid || channel.length > TEXT_KEY_BYTES_MAX) return undefined;

@@ -2,7 +2,7 @@
 import { formatBytes, roundBytes } from "../../base/bytes.ts";
 import type { Logger } from "../../base/log.ts";
 import type { Budget } from "../../memory/budget.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
+import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Ledger, Mailbox } from "./mailbox.ts";
 
 /** The limit on one subscriber's unsent messages, as in Redis. */
@@ -17,17 +17,19 @@ export class Deliveries implements Ledger {
   dropped = 0;
   readonly #messageBytesMax: number;
   readonly #logger: Logger;
+  readonly #clock: ProcessClock;
   #due: Mailbox[] = [];
 
-  constructor(budget: Budget, maxMemoryBytes: number, logger: Logger) {
+  constructor(budget: Budget, maxMemoryBytes: number, logger: Logger, clock: ProcessClock) {
     this.budget = budget;
     this.#messageBytesMax = Math.min(UNSENT_BYTES_MAX, maxMemoryBytes / 16);
     this.#logger = logger;
+    this.#clock = clock;
   }
 
   flushSoon(mailbox: Mailbox): void {
     mailbox.isDue = true;
-    if (this.#due.push(mailbox) === 1) systemClock.endOfTurn(this.#flush);
+    if (this.#due.push(mailbox) === 1) this.#clock.endOfTurn(this.#flush);
   }
 
   /** Keeps the total within its limit, by dropping the subscribers that are furthest behind. */
@@ -49,7 +51,7 @@ export class Deliveries implements Ledger {
 
   readonly #flush = (): void => {
     const due = this.#due;
-    const slice = systemClock.scheduler.slice(FLUSH_MS);
+    const slice = this.#clock.scheduler.slice(FLUSH_MS);
     let done = 0;
     do {
       const mailbox = due[done++] as Mailbox;
@@ -60,7 +62,7 @@ export class Deliveries implements Ledger {
       }
     } while (done < due.length && !slice.over);
     this.#due = due.slice(done);
-    if (this.#due.length > 0) systemClock.endOfTurn(this.#flush);
+    if (this.#due.length > 0) this.#clock.endOfTurn(this.#flush);
   };
 
   #drop(mailbox: Mailbox, reason: string): void {

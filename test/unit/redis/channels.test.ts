@@ -29,7 +29,13 @@ function alone(pendingBytes = 64 * MIB, upgraded = true) {
   };
   const budgets = createBudgets({ pendingBytes, maxValueBytes: MIB }, systemClock);
   const maxMemoryBytes = 512 * MIB;
-  const channels = new Channels({ peers, logger: silentLogger, budgets, maxMemoryBytes });
+  const channels = new Channels({
+    peers,
+    logger: silentLogger,
+    clock: systemClock,
+    budgets,
+    maxMemoryBytes,
+  });
   const connect = (kind: Kind, names: readonly string[], room = Number.POSITIVE_INFINITY) => {
     const socket = {
       room,
