@@ -200,6 +200,7 @@ const CONSUMER_GROUPS: Sample = {
       `RENAME ${key("draft")} ${key("bitmap")}`,
       `PFADD ${key("visitors")} a b c`,
       `SET ${key("\xff")} binary`,
+      "CONFIG SET notify-keyspace-events Ee",
     ]);
     expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
   },
@@ -215,6 +216,9 @@ const CONSUMER_GROUPS: Sample = {
       [`GETRANGE ${key("bitmap")} 99999 -1`]: bulk("\x00\x80end"),
       [`PFCOUNT ${key("visitors")}`]: ":3\r\n",
       [`GET ${key("\xff")}`]: bulk("binary"),
+      // These go to a partition, which an older leader finds only by a key.
+      "CONFIG GET notify-keyspace-events": list("notify-keyspace-events", "eE"),
+      "WAIT 1 1": expect.stringMatching(/^:/),
     });
   },
 };
