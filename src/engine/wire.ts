@@ -120,7 +120,7 @@ export const TRANSACTION: Codec<Transaction> = {
   },
 };
 
-const VERSION: Codec<Version> = {
+export const VERSION: Codec<Version> = {
   write(to, { epoch, sequence }) {
     EPOCH.write(to, epoch);
     COUNT.write(to, sequence);
@@ -128,7 +128,7 @@ const VERSION: Codec<Version> = {
   read: (from) => ({ epoch: from.epoch(), sequence: from.count() }),
 };
 
-const OPTIONAL_VERSION = optional(VERSION);
+export const OPTIONAL_VERSION = optional(VERSION);
 const MESSAGES = list(BYTE_STRING, 4);
 const FAILURE = oneOf(FAILURES);
 

@@ -9,19 +9,9 @@ import type {
   Transaction,
   TransactionAnswer,
 } from "../../api/transaction.ts";
-import {
-  COUNT,
-  type Codec,
-  EPOCH,
-  fields,
-  NAME,
-  NUMBER,
-  oneOf,
-  optional,
-} from "../../base/codec.ts";
+import { type Codec, fields, NAME, NUMBER, oneOf, optional } from "../../base/codec.ts";
 import { KEY, VALUE } from "../../engine/operations/handler.ts";
-import { ANSWER, TRANSACTION } from "../../engine/wire.ts";
-import type { Version } from "../../entries/version.ts";
+import { ANSWER, OPTIONAL_VERSION, TRANSACTION, VERSION } from "../../engine/wire.ts";
 import { checkRequestId, checkTransaction } from "./checks.ts";
 
 /** What the callee needs of its node's service. */
@@ -66,8 +56,6 @@ export const EXECUTE: Method<Transaction, TransactionAnswer> = {
   forward: (port, to, transaction) => port.execute(to, transaction),
 };
 
-const VERSION = fields<Version>({ epoch: EPOCH, sequence: COUNT });
-const OPTIONAL_VERSION = optional(VERSION);
 const OUTCOME = oneOf(["applied", "void", "unknown"]);
 
 export const SETTLE: Method<InDoubtRequest, Settled> = {
