@@ -51,11 +51,12 @@ const PURE_REPLICATION =
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
 
-const CORE = ["api", "entries", "scheduling", "memory", "base"];
+const CORE = ["api", "entries", "scheduling", "memory", "logging", "base"];
 
 /** The other folders that each of these may import. `outside` adds packages and runtime modules. */
 const LAYERS = {
   base: { to: [], outside: true },
+  logging: { to: ["base"], outside: true },
   scheduling: { to: ["base"] },
   net: { to: ["scheduling", "base"], outside: true },
   memory: { to: ["net", "scheduling", "base"], outside: true },
@@ -156,7 +157,7 @@ module.exports = {
         inside("api", "entries"),
         PURE_BASE,
         // The slow log formats its times, and the schema of an event lists its types.
-        "^src/base/(words|log-events)\\.ts$",
+        "^src/(base/words|logging/log-events)\\.ts$",
         "^node_modules/@sinclair/typebox/",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
@@ -168,7 +169,7 @@ module.exports = {
       to: [
         inside("engine", "api", "entries"),
         PURE_BASE,
-        "^src/base/(json-text|long-double|same-json)\\.ts$",
+        "^src/base/(json-text|long-double)\\.ts$",
         "^src/scheduling/time-slice\\.ts$",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
@@ -189,10 +190,10 @@ module.exports = {
     ...only({
       name: "security-is-protocol-independent",
       comment:
-        "src/security serves both HTTP and Redis, and may import only api, net, base and key names",
+        "src/security serves both HTTP and Redis, and may import only api, utilities and key names",
       from: { path: inside("security") },
       to: [
-        inside("security", "api", "net", "base"),
+        inside("security", "api", "net", "logging", "base"),
         // A token's prefix applies to a key's name in every database.
         "^src/entries/(databases|internal-keys)\\.ts$",
         ...OUTSIDE,
@@ -255,7 +256,7 @@ module.exports = {
       comment: "src/cli and src/lab reach nodes over HTTP and must not import server code",
       from: { path: inside("cli", "lab") },
       to: [
-        inside("cli", "lab", "diagnosis", "client", "net", "base", "config"),
+        inside("cli", "lab", "diagnosis", "client", "net", "logging", "base", "config"),
         // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/api/(placement|forward-port|backup|idempotency-key|quorum-risk)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
@@ -302,7 +303,7 @@ module.exports = {
     library("@elysiajs", "^src/http/"),
     library("prom-client", "^src/http/"),
     library("commander", [inside("cli", "lab"), "^src/main\\.ts$"]),
-    library("picocolors", [inside("cli", "lab"), "^src/base/log-output\\.ts$"]),
+    library("picocolors", [inside("cli", "lab"), "^src/logging/log-output\\.ts$"]),
   ],
   options: {
     doNotFollow: { path: "node_modules" },

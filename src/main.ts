@@ -4,14 +4,14 @@
 import "./cli/guard/open-files.ts";
 import type { OnLinkRules } from "./api/link-rules.ts";
 import { EXIT } from "./base/exit-code.ts";
-import { countingLogger } from "./base/log.ts";
-import { createLogger, writeLine } from "./base/log-output.ts";
 import { withHttps } from "./base/loopback.ts";
 import { type ProgramParts, runProgram } from "./cli/program.ts";
 import { isSettingOfDetail, type ReadSettings } from "./config/read-settings.ts";
 import { labPage } from "./http/pages/lab-page.ts";
 import { addCluster } from "./lab/cluster.ts";
 import { addProve } from "./lab/prove.ts";
+import { countingLogger } from "./logging/log.ts";
+import { createLogger, writeLine } from "./logging/log-output.ts";
 import { serveController } from "./serving/controller.ts";
 import { serveGroupNode } from "./serving/group-node.ts";
 import { warmUp } from "./serving/warm-up/warm-up.ts";

@@ -3,13 +3,13 @@
 import { bench, do_not_optimize, group, run, summary } from "mitata";
 import type { EntriesMessage } from "../../src/api/messages.ts";
 import type { KvService } from "../../src/api/service.ts";
-import { silentLogger } from "../../src/base/log.ts";
 import { systemRandom } from "../../src/base/random.ts";
 import { createEngine } from "../../src/engine/engine.ts";
 import type { Entry } from "../../src/entries/entry.ts";
 import { stableQuorum } from "../../src/entries/quorum-entry.ts";
 import { Replica } from "../../src/entries/replica.ts";
 import { createApp } from "../../src/http/app.ts";
+import { silentLogger } from "../../src/logging/log.ts";
 import { Follower } from "../../src/replication/follower/follower.ts";
 import { Watermark } from "../../src/replication/follower/watermark.ts";
 import { Leader } from "../../src/replication/leader/leader.ts";

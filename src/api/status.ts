@@ -2,7 +2,7 @@
  * The `/status` responses of group members, workers and controllers. Unless its description says
  * otherwise, a field is optional only because earlier releases lack it.
  */
-import { CLUSTER_EVENTS } from "../base/log-events.ts";
+import { CLUSTER_EVENTS } from "../logging/log-events.ts";
 import { CLUSTER_IDENTITY } from "./assignment.ts";
 import { DISK } from "./disk.ts";
 import { MEMORY } from "./memory.ts";

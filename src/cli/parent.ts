@@ -4,7 +4,7 @@
  * operating system closes the pipe even after SIGKILL.
  */
 import type { LinkRule, OnLinkRules } from "../api/link-rules.ts";
-import { writeLine } from "../base/log-output.ts";
+import { writeLine } from "../logging/log-output.ts";
 
 /** If this variable is 1, the node stops when its parent exits. */
 export const STOP_WITH_STDIN = "KVNODE_STOP_WITH_STDIN";

@@ -5,7 +5,7 @@
  */
 
 import type { RecordChange } from "../api/controller-store.ts";
-import type { ClusterEventType } from "../base/log-events.ts";
+import type { ClusterEventType } from "../logging/log-events.ts";
 
 const EVENTS_KEPT = 200;
 

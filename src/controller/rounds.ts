@@ -7,7 +7,7 @@
 import { StorageError } from "../api/storage.ts";
 import type { Clock } from "../base/clock.ts";
 import type { KvError } from "../base/errors.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 import { stopping, storageFailed } from "./refusals.ts";
 
 /** The delay before a round that could not be stored is retried. */

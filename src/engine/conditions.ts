@@ -3,10 +3,10 @@
 import { INJECTED_BUG } from "../api/injected-bug.ts";
 import type { Condition } from "../api/transaction.ts";
 import { type KvError, refusal } from "../base/errors.ts";
-import { isSameJson } from "../base/same-json.ts";
 import type { Replica } from "../entries/replica.ts";
 import { isCollection, summaryOf, toJson } from "../entries/value.ts";
 import { formatVersion } from "../entries/version.ts";
+import { isSameJson } from "./same-json.ts";
 import { type Item, type View, wrongType } from "./view.ts";
 
 /** Throws `condition_failed` unless all hold. The view must contain no uncommitted writes. */

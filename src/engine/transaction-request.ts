@@ -12,6 +12,7 @@ import { type Entry, versionOf } from "../entries/entry.ts";
 import { isCollection, isText } from "../entries/value.ts";
 import { checkConditions } from "./conditions.ts";
 import { decodeOutcome, encodeError, encodeResults, notKept } from "./once/recorded-outcome.ts";
+import { completeRenewals, forRecord, fromRecord } from "./once/renewals.ts";
 import {
   type Earlier,
   findEarlier,
@@ -22,7 +23,6 @@ import {
 import { forgotten } from "./once/retention.ts";
 import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
 import { readsKey, runOperations } from "./operations/table.ts";
-import { completeRenewals, forRecord, fromRecord } from "./renewals.ts";
 import type { KeyFilter, Outcome, Request } from "./request.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
 import { type View, wrongType } from "./view.ts";

@@ -15,8 +15,8 @@
 
 import type { Server } from "bun";
 import { type KvError, refusal } from "../base/errors.ts";
-import type { Logger } from "../base/log.ts";
 import { hostAndPort, withoutMapping } from "../base/loopback.ts";
+import type { Logger } from "../logging/log.ts";
 import type { Listeners } from "../net/listeners.ts";
 import {
   CLIENT_FILES,

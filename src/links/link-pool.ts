@@ -6,7 +6,7 @@
 
 import { type AnswerMessage, type GroupMessage, isAnswer } from "../api/messages.ts";
 import type { Cancel } from "../base/clock.ts";
-import { silentLogger } from "../base/log.ts";
+import { silentLogger } from "../logging/log.ts";
 import { type ConnectionParts, PeerConnection, type PeerEvents } from "./peer-connection.ts";
 
 /** How long an unused connection stays open. */

@@ -10,8 +10,8 @@ import type { GroupMessage, HelloMessage, PeerMessage, PongMessage } from "../ap
 import { LOADING, REFUSED } from "../api/protocol.ts";
 import { minOf } from "../base/arrays.ts";
 import type { Cancel } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
 import type { Random } from "../base/random.ts";
+import type { Logger } from "../logging/log.ts";
 import { LargestItem } from "../memory/largest-item.ts";
 import type { LongWork } from "../scheduling/long-work.ts";
 import type { ProcessClock } from "../scheduling/process-clock.ts";

@@ -8,7 +8,7 @@
 import type { LabConfig, PendingRevert } from "../api/service.ts";
 import type { Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
-import type { LogFields, Logger } from "../base/log.ts";
+import type { LogFields, Logger } from "../logging/log.ts";
 import type { GroupLeader } from "./leader/group-leader.ts";
 import type { LabSettings } from "./options.ts";
 

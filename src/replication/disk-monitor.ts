@@ -8,7 +8,7 @@
 
 import { type CommitTimes, type DiskStatus, SLOW_COMMIT_MS } from "../api/disk.ts";
 import type { GroupChange } from "../api/storage.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 
 /** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
 export const DISK_WINDOW_MS = 2_000;

@@ -11,8 +11,8 @@ import { INJECTED_BUG } from "../api/injected-bug.ts";
 import { type GroupChange, type Storage, StorageError } from "../api/storage.ts";
 import { pushAll } from "../base/arrays.ts";
 import type { Clock } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
 import type { Network } from "../links/network.ts";
+import type { Logger } from "../logging/log.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
 
 const RETRY_AFTER_MS = 500;

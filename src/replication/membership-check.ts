@@ -11,12 +11,12 @@
 import type { StateMessage } from "../api/messages.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { poll } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "../base/loopback.ts";
 import { memberAt } from "../entries/membership.ts";
 import { dial } from "../links/handshake.ts";
 import type { Link, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
+import type { Logger } from "../logging/log.ts";
 import { addressesIn } from "./election/pre-vote.ts";
 import { hasMoved } from "./membership/roster.ts";
 import type { Node } from "./node.ts";

@@ -8,7 +8,7 @@
 import type { Eviction, Evictor, MemoryStatus } from "../api/memory.ts";
 import { roundBytes } from "../base/bytes.ts";
 import { type KvError, refusal } from "../base/errors.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 import { workBytesOf } from "../memory/shares.ts";
 
 const MIB = 1024 ** 2;

@@ -19,7 +19,6 @@ import {
 } from "../api/storage.ts";
 import { type Cancel, poll } from "../base/clock.ts";
 import { invariant } from "../base/invariant.ts";
-import type { Logger } from "../base/log.ts";
 import { randomId } from "../base/random.ts";
 import { Builds, instanceOf } from "../links/builds.ts";
 import { CrashProber } from "../links/crash-prober.ts";
@@ -27,6 +26,7 @@ import { LinkPool } from "../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../links/network.ts";
 import { SILENCE_MAX_MS } from "../links/peer-connection.ts";
 import { LinkRefusals } from "../links/refusals.ts";
+import type { Logger } from "../logging/log.ts";
 import type { ProcessClock } from "../scheduling/process-clock.ts";
 import { ConfigRevert } from "./config-revert.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "./disk-monitor.ts";

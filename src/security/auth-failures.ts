@@ -4,7 +4,7 @@
  * share its address.
  */
 import type { Clock } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 
 /** The maximum is below a node's handshake timeout, so that the node learns why it was rejected. */
 const DELAY_MS = { first: 25, most: 750 };

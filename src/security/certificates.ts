@@ -1,7 +1,7 @@
 /** Validates the TLS files at startup, and reloads them whenever they change and are valid. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 import { TRUST_INTERMEDIATES } from "../net/tls-failure.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 

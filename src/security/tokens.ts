@@ -1,5 +1,5 @@
 /** The tokens that a node accepts, from the last valid version of TOKENS_FILE. */
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 import {
   formatTokenLine,

@@ -1,9 +1,9 @@
 /** What Redis commands need on every node. A leader runs them even without a Redis port. */
 
 import type { KvService } from "../api/service.ts";
-import type { Logger } from "../base/log.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { EVENT_FLAGS_KEY } from "../engine/key-events.ts";
+import type { Logger } from "../logging/log.ts";
 import { createBudgets } from "../memory/budgets.ts";
 import { CLIENT_FILES } from "../net/open-files.ts";
 import { createInterpreter } from "../redis/interpreter/interpreter.ts";

@@ -5,7 +5,7 @@
  */
 import { type Storage, StorageError } from "../api/storage.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 import { UnusedMemory } from "../memory/unused-memory.ts";
 import type { YoungGarbage } from "../memory/young-garbage.ts";
 import { residentBytes } from "../net/open-files.ts";

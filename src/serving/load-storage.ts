@@ -1,6 +1,6 @@
 /** Opens a node's storage. A large directory is loaded in slices, so that `/health` answers. */
 import type { Storage, StoredGroup } from "../api/storage.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 import type { YoungGarbage } from "../memory/young-garbage.ts";
 import { loadInSteps } from "../replication/holding.ts";
 import { systemClock } from "../scheduling/system-clock.ts";

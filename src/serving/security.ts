@@ -1,9 +1,9 @@
 /** Sets up a process's TLS, tokens and peer secret from its settings. */
 
-import type { Logger } from "../base/log.ts";
 import { withListeningPort } from "../config/read-settings.ts";
 import { securityWarnings } from "../config/security.ts";
 import type { CommonSettings } from "../config/settings.ts";
+import type { Logger } from "../logging/log.ts";
 import { useDialer } from "../net/dial.ts";
 import { systemClock as clock } from "../scheduling/system-clock.ts";
 import type { Access } from "../security/access.ts";

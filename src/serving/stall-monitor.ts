@@ -7,7 +7,7 @@
  */
 import type { StallStatus } from "../api/status.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 
 const TICK_EVERY_MS = 20;
 const STALL_MS = 100;

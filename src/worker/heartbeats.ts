@@ -17,7 +17,7 @@ import {
 } from "../api/heartbeat.ts";
 import type { Cancel, Clock } from "../base/clock.ts";
 import { KvError } from "../base/errors.ts";
-import type { Logger } from "../base/log.ts";
+import type { Logger } from "../logging/log.ts";
 
 /** The minimum time between two heartbeats. */
 const SPACING_MS = 50;

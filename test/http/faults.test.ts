@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import type { KvService } from "../../src/api/service.ts";
-import { type LogFields, silentLogger } from "../../src/base/log.ts";
 import { createApp } from "../../src/http/app.ts";
+import { type LogFields, silentLogger } from "../../src/logging/log.ts";
 
 const SECRET = "a detail that is nobody's business";
 
@@ -37,7 +37,7 @@ describe("an unexpected error", () => {
 describe("a violated invariant", () => {
   test("becomes an uncaught exception, not just an error response", async () => {
     const program = `
-      import { silentLogger } from "./src/base/log.ts";
+      import { silentLogger } from "./src/logging/log.ts";
       import { invariant } from "./src/base/invariant.ts";
       import { createApp } from "./src/http/app.ts";
       const service = { nodeId: "broken", digest: () => invariant(false, "one is one") };

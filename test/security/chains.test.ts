@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { silentLogger as logger } from "../../src/base/log.ts";
 import { ClientTransport } from "../../src/cli/nodes/transport.ts";
+import { silentLogger as logger } from "../../src/logging/log.ts";
 import { connectTo } from "../../src/net/dial.ts";
 import { Certificates } from "../../src/security/certificates.ts";
 import { SecureDialler } from "../../src/security/secure-dialler.ts";

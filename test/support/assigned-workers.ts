@@ -10,8 +10,8 @@ import {
   replicasOf,
 } from "../../src/api/assignment.ts";
 import type { Storage } from "../../src/api/storage.ts";
-import { silentLogger } from "../../src/base/log.ts";
 import { createEngine } from "../../src/engine/engine.ts";
+import { silentLogger } from "../../src/logging/log.ts";
 import type { Group } from "../../src/replication/group.ts";
 import type { GroupLeader } from "../../src/replication/leader/group-leader.ts";
 import { Node } from "../../src/replication/node.ts";

@@ -1,8 +1,9 @@
 /** The HTTP server of a node that runs in the test's own process. */
-import { type LogFields, type Logger, silentLogger } from "../../src/base/log.ts";
+
 import { Connections } from "../../src/http/connections.ts";
 import { listen } from "../../src/http/server/server.ts";
 import type { AcceptLink } from "../../src/links/network.ts";
+import { type LogFields, type Logger, silentLogger } from "../../src/logging/log.ts";
 import { endServer } from "../../src/serving/process.ts";
 import { createPeerSockets } from "../../src/transport/web-socket-network.ts";
 

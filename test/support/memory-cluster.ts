@@ -4,8 +4,8 @@
  */
 
 import type { DraftFile, Storage } from "../../src/api/storage.ts";
-import { type Logger, silentLogger } from "../../src/base/log.ts";
 import { createEngine } from "../../src/engine/engine.ts";
+import { type Logger, silentLogger } from "../../src/logging/log.ts";
 import { Node } from "../../src/replication/node.ts";
 import type { NodeSettings } from "../../src/replication/options.ts";
 import { createMemoryStorage } from "../../src/storage/memory.ts";

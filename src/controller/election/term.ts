@@ -6,7 +6,7 @@
  */
 import type { RecordChange, StoredRecord } from "../../api/controller-store.ts";
 import type { Leadership } from "../../api/shared-store.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Logger } from "../../logging/log.ts";
 import { Controller, type ControllerParts } from "../controller.ts";
 import { ControllerView } from "../service.ts";
 

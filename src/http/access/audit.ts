@@ -3,7 +3,7 @@
  * keys in bulk.
  */
 import { FORWARDED_HEADER } from "../../api/forward-port.ts";
-import type { LogFields, Logger } from "../../base/log.ts";
+import type { LogFields, Logger } from "../../logging/log.ts";
 import type { Connections } from "../connections.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 import { errorCodeOf } from "../response/answers.ts";

@@ -21,7 +21,7 @@ import {
 } from "../../api/schema.ts";
 import { SLOW_KEYS_KEPT, SLOW_REQUESTS_KEPT } from "../../api/slow-log.ts";
 import { isBinaryKey, keyToBase64, printableKey } from "../../base/binary-keys.ts";
-import { EVENTS_KEPT } from "../../base/recent-events.ts";
+import { EVENTS_KEPT } from "../../logging/recent-events.ts";
 import { answerLike, inQuery, limitInQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { countOf, readLimit } from "../request/query.ts";

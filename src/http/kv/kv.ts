@@ -1,11 +1,11 @@
 /** `PUT`, `GET` and `DELETE /kv/{key}`: the native single-key API, and the hot path. */
 import type { FoundEntry, KeyService, ReadLevel } from "../../api/service.ts";
 import { KvError, refusal } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
 import { wholeBytesIn } from "../../entries/body.ts";
 import { CHUNKED_ABOVE } from "../../entries/chunks.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
+import type { Logger } from "../../logging/log.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
 import { invalidField } from "../request/body.ts";
 import { type Fetch, failWithoutKey, keyOfPath } from "../request/path.ts";

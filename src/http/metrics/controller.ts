@@ -7,8 +7,8 @@ import {
   type PartitionView,
   type StallStatus,
 } from "../../api/status.ts";
-import type { EventCounts } from "../../base/log.ts";
-import { CLUSTER_EVENTS } from "../../base/log-events.ts";
+import type { EventCounts } from "../../logging/log.ts";
+import { CLUSTER_EVENTS } from "../../logging/log-events.ts";
 import { PROCESS } from "./process.ts";
 import { RequestCounts } from "./requests.ts";
 import { defineTable, joined, type MetricTable } from "./table.ts";

@@ -3,7 +3,7 @@
 import type { Traffic } from "../../api/overview.ts";
 import type { RedisCounts, WriteMeter } from "../../api/service.ts";
 import { KvError } from "../../base/errors.ts";
-import type { EventCounts } from "../../base/log.ts";
+import type { EventCounts } from "../../logging/log.ts";
 import { DurationHistogram } from "./duration-histogram.ts";
 import { CONNECTIONS, COUNTERS, type NodeState, REDIS, STATUS } from "./node.ts";
 import { PROCESS } from "./process.ts";

@@ -1,8 +1,8 @@
 /** The Prometheus metrics that nodes and controllers have in common. */
 
 import type { StallStatus } from "../../api/status.ts";
-import type { EventCounts } from "../../base/log.ts";
-import { type EventSource, eventsOf } from "../../base/log-events.ts";
+import type { EventCounts } from "../../logging/log.ts";
+import { type EventSource, eventsOf } from "../../logging/log-events.ts";
 import { heapBytes, residentBytes } from "../../net/open-files.ts";
 import type { RequestCounts } from "./requests.ts";
 import type { MetricTable } from "./table.ts";

@@ -6,7 +6,7 @@ import { FORWARDED_HEADER } from "../../api/forward-port.ts";
 import { keyFields, TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { KvError, withOutcome } from "../../base/errors.ts";
 import { InvariantError } from "../../base/invariant.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Logger } from "../../logging/log.ts";
 
 const JSON_TYPE = "application/json";
 

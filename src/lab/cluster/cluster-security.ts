@@ -4,12 +4,12 @@
  */
 
 import { UsageError } from "../../base/exit-code.ts";
-import { silentLogger as logger } from "../../base/log.ts";
 import { withoutHttps } from "../../base/loopback.ts";
 import { UntrustedError } from "../../cli/nodes/errors.ts";
 import { useTransport } from "../../cli/nodes/transport.ts";
 import type { FetchOptions } from "../../client/exchange.ts";
 import type { SecuritySettings } from "../../config/settings.ts";
+import { silentLogger as logger } from "../../logging/log.ts";
 import { connectTo, DialError, type Dialer } from "../../net/dial.ts";
 import { HttpConnection, requestTo } from "../../net/http-connection.ts";
 import { CertificateError, Certificates } from "../../security/certificates.ts";

@@ -1,7 +1,8 @@
 /** Formats the nodes' log lines for the terminal: shortened, and prefixed with the node's name. */
-import { showField } from "../../base/log-output.ts";
+
 import { colors, printable } from "../../cli/output.ts";
 import { parseObject } from "../../client/exchange.ts";
+import { showField } from "../../logging/log-output.ts";
 
 const LEVELS: Readonly<Record<number, string>> = {
   10: "trace",

@@ -6,8 +6,8 @@
 import type { Peers } from "../../api/peers.ts";
 import { TEXT_KEY_BYTES_MAX } from "../../base/binary-keys.ts";
 import { refusal } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
 import { needsUpgrade } from "../../engine/legacy/old-features.ts";
+import type { Logger } from "../../logging/log.ts";
 import type { Budget } from "../../memory/budget.ts";
 import type { Budgets } from "../../memory/budgets.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";

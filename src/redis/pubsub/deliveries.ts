@@ -1,6 +1,6 @@
 /** Writes to each subscriber once per turn, and disconnects those that do not keep up. */
 import { formatBytes, roundBytes } from "../../base/bytes.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Logger } from "../../logging/log.ts";
 import type { Budget } from "../../memory/budget.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Ledger, Mailbox } from "./mailbox.ts";

@@ -3,8 +3,8 @@
  * which makes them read the keys again. See DESIGN.md.
  */
 import { mayMatchPrefix } from "../../base/glob.ts";
-import type { Logger } from "../../base/log.ts";
 import type { EventPosition } from "../../engine/key-events.ts";
+import type { Logger } from "../../logging/log.ts";
 
 const CHANNEL_PREFIXES = ["__keyspace@", "__keyevent@"];
 /** Checks are counted instead of seconds, so that a pause of this node blames no other. */

@@ -5,7 +5,7 @@ import { TOUCHED_BYTES_MAX } from "../../api/transaction.ts";
 import { formatBytes } from "../../base/bytes.ts";
 import { formatDuration } from "../../base/duration.ts";
 import { type KvError, refusal } from "../../base/errors.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Logger } from "../../logging/log.ts";
 import { type ShareSettings, sharesOf } from "../../memory/shares.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import { Lua } from "../lua/lua.ts";

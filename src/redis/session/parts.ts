@@ -4,7 +4,7 @@ import type { Peers } from "../../api/peers.ts";
 import type { KvService, WriteMeter } from "../../api/service.ts";
 import type { SlowLog } from "../../api/slow-log.ts";
 import type { ReadStalls } from "../../api/status.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Logger } from "../../logging/log.ts";
 import type { Budgets } from "../../memory/budgets.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";
 import type { Access } from "../../security/access.ts";

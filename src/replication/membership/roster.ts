@@ -5,7 +5,6 @@
 import type { GroupRecord, KnownPositions } from "../../api/group-record.ts";
 import type { AnnounceMessage } from "../../api/messages.ts";
 import type { VoteState } from "../../api/replica-state.ts";
-import type { Logger } from "../../base/log.ts";
 import { isLoopback, isSamePlace } from "../../base/loopback.ts";
 import {
   type GroupMember,
@@ -16,6 +15,7 @@ import {
 } from "../../entries/membership.ts";
 import type { QuorumState } from "../../entries/quorum-entry.ts";
 import type { Member } from "../../links/peer-link.ts";
+import type { Logger } from "../../logging/log.ts";
 import { founders } from "./steps.ts";
 
 export const REMOVED =

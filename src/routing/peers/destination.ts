@@ -1,6 +1,6 @@
 /** The messages for one address, and the link that is dialed when there are any. */
 import type { Cancel } from "../../base/clock.ts";
-import type { Logger } from "../../base/log.ts";
+import type { Logger } from "../../logging/log.ts";
 import { Backlog } from "./backlog.ts";
 import { type LinkParts, OutgoingLink } from "./outgoing-link.ts";
 import { type Answer, type Message, PROBE } from "./records.ts";

@@ -3,9 +3,9 @@
 import type { HelloMessage } from "../../api/messages.ts";
 import type { AskOptions, Isolation, Peers, Topic, TopicHandler } from "../../api/peers.ts";
 import { InvariantError } from "../../base/invariant.ts";
-import type { Logger } from "../../base/log.ts";
 import { helloFor } from "../../links/builds.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
+import type { Logger } from "../../logging/log.ts";
 import { peerBytesOf } from "../../memory/shares.ts";
 import type { Node } from "../../replication/node.ts";
 import type { ProcessClock } from "../../scheduling/process-clock.ts";

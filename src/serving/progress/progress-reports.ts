@@ -1,7 +1,7 @@
 /** Has a thread report this node's long work. The thread exists only while it is needed. */
 
-import type { Logger } from "../../base/log.ts";
 import { observeProgress } from "../../base/progress.ts";
+import type { Logger } from "../../logging/log.ts";
 import { systemClock } from "../../scheduling/system-clock.ts";
 import type { DialCredentials } from "../../security/secure-dialler.ts";
 import type { Recipient, ReportOrder } from "./thread.ts";

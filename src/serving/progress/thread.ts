@@ -1,6 +1,6 @@
 /** The program of the thread that reports progress to other nodes while the main thread works. */
 import { PEER_PATH, PROGRESS_HEADER } from "../../api/forward-port.ts";
-import { silentLogger } from "../../base/log.ts";
+import { silentLogger } from "../../logging/log.ts";
 import { dialDirectly, useDialer } from "../../net/dial.ts";
 import { HttpConnection, requestTo } from "../../net/http-connection.ts";
 import { REPORT_EVERY_MS } from "../../scheduling/long-work.ts";

@@ -7,10 +7,10 @@
  * the same functions as the real one, and the load is varied.
  */
 
-import { countingLogger, type Logger, silentLogger } from "../../base/log.ts";
 import { stopSignals } from "../../base/stop-signals.ts";
 import { readSettings } from "../../config/read-settings.ts";
 import type { GroupNodeSettings, WorkerSettings } from "../../config/settings.ts";
+import { countingLogger, type Logger, silentLogger } from "../../logging/log.ts";
 import { serveGroupNode } from "../group-node.ts";
 import type { Endpoints } from "../process.ts";
 import { HTTP_CALLS, load, REDIS_CALLS, writeDirectly } from "./load.ts";

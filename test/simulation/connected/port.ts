@@ -2,9 +2,9 @@
 import type { SocketHandler } from "bun";
 import type { KvService } from "../../../src/api/service.ts";
 import { SlowLog } from "../../../src/api/slow-log.ts";
-import { silentLogger } from "../../../src/base/log.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import type { GroupNodeSettings } from "../../../src/config/settings.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { RedisListener } from "../../../src/redis/connection/listener.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import type { Directory } from "../../../src/routing/peers/directory.ts";

@@ -1,8 +1,8 @@
 /** Forwarding between the members of a simulated group, over real call links. */
 import type { LeaderForward } from "../../../src/api/forward-port.ts";
 import type { KvService } from "../../../src/api/service.ts";
-import { silentLogger } from "../../../src/base/log.ts";
 import type { Network } from "../../../src/links/network.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import type { Node } from "../../../src/replication/node.ts";
 import { Callee } from "../../../src/routing/calls/callee.ts";
 import { createForwardingService } from "../../../src/routing/group/service.ts";

@@ -1,5 +1,5 @@
 /** Adds the log output of simulated processes to the trace. */
-import type { Logger } from "../../../src/base/log.ts";
+import type { Logger } from "../../../src/logging/log.ts";
 import type { Trace } from "../trace.ts";
 
 /** Creates the logger for the process with this name. */

@@ -2,13 +2,13 @@
 import { expect, test } from "bun:test";
 import { resolve } from "node:path";
 import type { NodeStatus } from "../../../src/api/status.ts";
-import { countingLogger, silentLogger } from "../../../src/base/log.ts";
-import { CLUSTER_EVENTS, eventsOf } from "../../../src/base/log-events.ts";
 import { systemRandom } from "../../../src/base/random.ts";
 import { Controller } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
 import { ControllerMetrics } from "../../../src/http/metrics/controller.ts";
 import { Metrics } from "../../../src/http/metrics/metrics.ts";
+import { countingLogger, silentLogger } from "../../../src/logging/log.ts";
+import { CLUSTER_EVENTS, eventsOf } from "../../../src/logging/log-events.ts";
 import { systemClock } from "../../../src/scheduling/system-clock.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../support/memory-controller-store.ts";
@@ -29,7 +29,7 @@ test("docs/reference/events.md lists every event with its meaning", async () => 
 
 test("every listed event is logged somewhere in the source", async () => {
   const files = [...new Bun.Glob("**/*.ts").scanSync(SRC)].filter((file) => {
-    return file !== "base/log-events.ts" && !file.startsWith("console/");
+    return file !== "logging/log-events.ts" && !file.startsWith("console/");
   });
   const texts = await Promise.all(files.map((file) => Bun.file(resolve(SRC, file)).text()));
   const code = texts.join("\n");

@@ -1,6 +1,6 @@
 /** The JSON and human-readable formats of a log line. */
 import { describe, expect, test } from "bun:test";
-import { createLogger, type LoggerOptions } from "../../../src/base/log-output.ts";
+import { createLogger, type LoggerOptions } from "../../../src/logging/log-output.ts";
 
 function linesOf(
   options: Partial<LoggerOptions>,

@@ -1,7 +1,7 @@
 /** The log events that `GET /events` reports on a node. */
 import { expect, test } from "bun:test";
-import { countingLogger, silentLogger } from "../../../src/base/log.ts";
-import { EVENTS_KEPT } from "../../../src/base/recent-events.ts";
+import { countingLogger, silentLogger } from "../../../src/logging/log.ts";
+import { EVENTS_KEPT } from "../../../src/logging/recent-events.ts";
 
 test("notable events become sentences, and debug and security events are left out", () => {
   const logger = countingLogger(silentLogger);

@@ -9,10 +9,10 @@ import { type Heartbeat, type HeartbeatAnswer, WORKER_BUILD } from "../../../src
 import { FEATURE_LEVEL_MAX, PROTOCOL } from "../../../src/api/protocol.ts";
 import { StorageError } from "../../../src/api/storage.ts";
 import { KvError } from "../../../src/base/errors.ts";
-import { silentLogger } from "../../../src/base/log.ts";
 import { Controller, type ControllerOptions } from "../../../src/controller/controller.ts";
 import { ControllerView } from "../../../src/controller/service.ts";
 import { FIRST_EPOCH_MS } from "../../../src/entries/epoch.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { versionOf } from "../../../src/storage/schema.ts";
 import { openControllerStore } from "../../../src/storage/sqlite-controller.ts";
 import { CONTROLLER_OPTIONS } from "../../support/http-controller.ts";

@@ -1,13 +1,13 @@
 /** The links that all groups of a node share, and how each group sees them. */
 import { beforeEach, describe, expect, test } from "bun:test";
 import type { GroupMessage, HelloMessage, PeerMessage } from "../../../src/api/messages.ts";
-import { type Logger, silentLogger } from "../../../src/base/log.ts";
 import { Builds } from "../../../src/links/builds.ts";
 import { LinkPool } from "../../../src/links/link-pool.ts";
 import { answerToProbe, isProbe } from "../../../src/links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../../../src/links/network.ts";
 import type { Member } from "../../../src/links/peer-link.ts";
 import { PeerLinks } from "../../../src/links/peer-links.ts";
+import { type Logger, silentLogger } from "../../../src/logging/log.ts";
 import { MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { createMemoryNetwork } from "../../support/memory-network.ts";
 import { createSeededRandom } from "../../support/seeded-random.ts";

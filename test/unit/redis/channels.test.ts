@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import type { Peers } from "../../../src/api/peers.ts";
 import { compileGlob } from "../../../src/base/glob.ts";
-import { silentLogger } from "../../../src/base/log.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { createBudgets } from "../../../src/memory/budgets.ts";
 import { Channels } from "../../../src/redis/pubsub/channels.ts";
 import type { Kind } from "../../../src/redis/pubsub/envelope.ts";

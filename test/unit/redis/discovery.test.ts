@@ -1,7 +1,7 @@
 /** Discovery on real nodes and topic links, with a virtual clock. */
 import { describe, expect, test } from "bun:test";
-import { silentLogger as logger } from "../../../src/base/log.ts";
 import { parseRedisAddress } from "../../../src/config/address.ts";
+import { silentLogger as logger } from "../../../src/logging/log.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
 import { errorReply } from "../../../src/redis/resp/errors.ts";
 import { type Endpoint, endpointOf } from "../../../src/redis/sentinel/endpoint.ts";

@@ -3,7 +3,6 @@
  * in this process runs each row at two sizes, while its follower is away so that tombstones stay.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { countingLogger, silentLogger } from "../../../src/base/log.ts";
 import { readSettings } from "../../../src/config/read-settings.ts";
 import type { GroupNodeSettings } from "../../../src/config/settings.ts";
 import { ByKey } from "../../../src/engine/by-key.ts";
@@ -12,6 +11,7 @@ import { bodyLength } from "../../../src/entries/body.ts";
 import { CHUNK_BYTES } from "../../../src/entries/chunks.ts";
 import type { Write } from "../../../src/entries/entry.ts";
 import { Records } from "../../../src/entries/store/records.ts";
+import { countingLogger, silentLogger } from "../../../src/logging/log.ts";
 import { MANUAL } from "../../../src/redis/commands/catalog.ts";
 import { Clients } from "../../../src/replication/leader/clients.ts";
 import { serveGroupNode } from "../../../src/serving/group-node.ts";

@@ -1,6 +1,6 @@
 /** When a disk counts as slow, and when it no longer does. */
 import { describe, expect, test } from "bun:test";
-import { silentLogger } from "../../../src/base/log.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { DiskMonitor, slowDiskAdvice } from "../../../src/replication/disk-monitor.ts";
 
 const WINDOW_MS = 2_000;

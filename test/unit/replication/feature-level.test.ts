@@ -3,8 +3,8 @@
 import { describe, expect, test } from "bun:test";
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import { FEATURE_LEVEL_MAX } from "../../../src/api/protocol.ts";
-import { type Logger, silentLogger } from "../../../src/base/log.ts";
 import type { Link } from "../../../src/links/network.ts";
+import { type Logger, silentLogger } from "../../../src/logging/log.ts";
 import { type KeptStorages, keptStorages } from "../../support/kept-storages.ts";
 import { type Member, MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { startPartitioned } from "../../support/memory-partitioned.ts";

@@ -1,6 +1,6 @@
 /** How long a turn lasts while it collects client writes. */
 import { beforeEach, describe, expect, test } from "bun:test";
-import { silentLogger } from "../../../src/base/log.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { Journal, type Participant } from "../../../src/replication/journal.ts";
 import { createMemoryStorage } from "../../../src/storage/memory.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

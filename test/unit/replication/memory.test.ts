@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { Writes } from "../../../src/api/service.ts";
 import { transactionOf } from "../../../src/api/transaction.ts";
 import { KvError } from "../../../src/base/errors.ts";
-import type { Logger } from "../../../src/base/log.ts";
+import type { Logger } from "../../../src/logging/log.ts";
 import { limitFor, type MemorySettings } from "../../../src/replication/memory.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";

@@ -1,6 +1,6 @@
 /** Nodes whose settings, or whose memory, still name members that have been removed. */
 import { describe, expect, spyOn, test } from "bun:test";
-import { silentLogger } from "../../../src/base/log.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { MembershipCheck } from "../../../src/replication/membership-check.ts";
 import type { NodeSettings } from "../../../src/replication/options.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from "bun:test";
 import { transactionOf } from "../../../src/api/transaction.ts";
-import { silentLogger } from "../../../src/base/log.ts";
 import { readBatch } from "../../../src/http/request/batch-body.ts";
 import type { Link } from "../../../src/links/network.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { Disk } from "../../simulation/world/disk.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { type Member, startMemoryCluster } from "../../support/memory-cluster.ts";

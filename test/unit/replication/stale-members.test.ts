@@ -1,6 +1,6 @@
 /** The limits on tombstones, and what a long absence costs the member that returns. */
 import { afterEach, describe, expect, test } from "bun:test";
-import type { Logger } from "../../../src/base/log.ts";
+import type { Logger } from "../../../src/logging/log.ts";
 import { limitFor } from "../../../src/replication/memory.ts";
 import type { NodeSettings } from "../../../src/replication/options.ts";
 import { KeptStorages } from "../../support/kept-storages.ts";

@@ -1,6 +1,6 @@
 /** What counts as a stall, how long it stays recent, and how often it is logged. */
 import { expect, test } from "bun:test";
-import { type Logger, silentLogger } from "../../../src/base/log.ts";
+import { type Logger, silentLogger } from "../../../src/logging/log.ts";
 import { StallMonitor } from "../../../src/serving/stall-monitor.ts";
 
 function startMonitor() {

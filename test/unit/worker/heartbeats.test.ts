@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { Heartbeat, HeartbeatAnswer, ReplicaReport } from "../../../src/api/heartbeat.ts";
 import { KvError } from "../../../src/base/errors.ts";
-import { silentLogger } from "../../../src/base/log.ts";
+import { silentLogger } from "../../../src/logging/log.ts";
 import { Heartbeats } from "../../../src/worker/heartbeats.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -2,8 +2,8 @@
 
 import type { ForwardPort, Sent } from "../../../../src/api/forward-port.ts";
 import type { KvService } from "../../../../src/api/service.ts";
-import { silentLogger } from "../../../../src/base/log.ts";
 import type { Version } from "../../../../src/entries/version.ts";
+import { silentLogger } from "../../../../src/logging/log.ts";
 import type { Node } from "../../../../src/replication/node.ts";
 import { Callee } from "../../../../src/routing/calls/callee.ts";
 import { linkedForward } from "../../../support/linked-forward.ts";

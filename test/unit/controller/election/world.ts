@@ -9,10 +9,10 @@ import type {
 import { StorageError } from "../../../../src/api/storage.ts";
 import type { Clock } from "../../../../src/base/clock.ts";
 import { KvError } from "../../../../src/base/errors.ts";
-import { silentLogger } from "../../../../src/base/log.ts";
 import type { Random } from "../../../../src/base/random.ts";
 import { ElectedController } from "../../../../src/controller/election/service.ts";
 import { fromRecords } from "../../../../src/controller/records.ts";
+import { silentLogger } from "../../../../src/logging/log.ts";
 import { type ProcessClock, withScheduling } from "../../../../src/scheduling/process-clock.ts";
 import { Decisions } from "../../../simulation/partitioned/invariants/decisions.ts";
 import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";

@@ -1,6 +1,6 @@
 import type { Transaction } from "../../../../src/api/transaction.ts";
 import { KvError } from "../../../../src/base/errors.ts";
-import { silentLogger } from "../../../../src/base/log.ts";
+import { silentLogger } from "../../../../src/logging/log.ts";
 import { type KeptStorages, keptStorages } from "../../../support/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../../support/memory-cluster.ts";
 

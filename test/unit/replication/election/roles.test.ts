@@ -2,7 +2,7 @@
  * After the leader fails: which nodes may become leader, and how possible data loss is reported.
  */
 import { describe, expect, test } from "bun:test";
-import { type LogFields, silentLogger } from "../../../../src/base/log.ts";
+import { type LogFields, silentLogger } from "../../../../src/logging/log.ts";
 import { kvErrorOf } from "../../../support/kv-error.ts";
 import {
   MemoryCluster,

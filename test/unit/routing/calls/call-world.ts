@@ -3,9 +3,9 @@
 import type { KeyForward } from "../../../../src/api/forward-port.ts";
 import type { PeerMessage } from "../../../../src/api/messages.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
-import { type Logger, silentLogger } from "../../../../src/base/log.ts";
 import { createEngine } from "../../../../src/engine/engine.ts";
 import type { Link, Network } from "../../../../src/links/network.ts";
+import { type Logger, silentLogger } from "../../../../src/logging/log.ts";
 import { Node } from "../../../../src/replication/node.ts";
 import { Callee } from "../../../../src/routing/calls/callee.ts";
 import { Caller } from "../../../../src/routing/calls/caller.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Operation } from "../../../../src/api/operations.ts";
 import type { Transaction } from "../../../../src/api/transaction.ts";
-import { silentLogger } from "../../../../src/base/log.ts";
+import { silentLogger } from "../../../../src/logging/log.ts";
 import { startPartitioned } from "../../../support/memory-partitioned.ts";
 import { byTier } from "../../../support/tier.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { silentLogger } from "../../../../src/base/log.ts";
+import { silentLogger } from "../../../../src/logging/log.ts";
 import type { Node } from "../../../../src/replication/node.ts";
 import { CONGESTED_BYTES, SILENT_BYTES_MAX } from "../../../../src/routing/peers/destination.ts";
 import { type Directory, groupDirectory } from "../../../../src/routing/peers/directory.ts";

@@ -2,8 +2,9 @@
  * The most recent log events that tell a node's story, for `GET /events`. Any token with the `read`
  * role may see them, so audit lines, failed logins, security gaps and stack traces are left out.
  */
+
+import { duration } from "../base/words.ts";
 import type { LogEvent } from "./log-events.ts";
-import { duration } from "./words.ts";
 
 export const EVENTS_KEPT = 200;
 

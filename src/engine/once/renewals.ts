@@ -3,12 +3,12 @@
  * would replicate the value each time, so it leaves out one that is in chunks. A retry finds it
  * under its key again.
  */
-import type { Transaction } from "../api/transaction.ts";
-import { CHUNK_BYTES, joined } from "../entries/chunks.ts";
-import type { Write } from "../entries/entry.ts";
-import { compareVersions } from "../entries/version.ts";
-import type { DraftResult } from "./results.ts";
-import type { View } from "./view.ts";
+import type { Transaction } from "../../api/transaction.ts";
+import { CHUNK_BYTES, joined } from "../../entries/chunks.ts";
+import type { Write } from "../../entries/entry.ts";
+import { compareVersions } from "../../entries/version.ts";
+import type { DraftResult } from "../results.ts";
+import type { View } from "../view.ts";
 
 /** Gives renewals their whole value. No Redis command needs it. */
 export function completeRenewals(results: DraftResult[], asked: Transaction, view: View): void {
