@@ -45,8 +45,9 @@ export class InputThrottle {
 
   /** The runtime keeps reading a socket within one turn, so this can't wait for `update`. */
   received(waitingBytes: number): void {
-    if (waitingBytes <= READ_AHEAD_BYTES.usual) return;
-    if (waitingBytes > this.#client.input.expectedBytes) this.#pause(true);
+    if (waitingBytes <= Math.max(READ_AHEAD_BYTES.least, this.#client.input.expectedBytes)) return;
+    this.#hold(this.heldBytes, waitingBytes - this.#client.input.expectedBytes);
+    if (this.#exceeds(waitingBytes)) this.#pause(true);
   }
 
   /** Whether the MULTI may grow, or a command of this size arrive. If not, it waits for room. */
