@@ -21,6 +21,7 @@ export function createBudgets(settings: ShareSettings, { longWork }: ProcessCloc
     watches: of(replies),
     // With one budget, a client's watch could wait for room that its own sources hold.
     watchSources: of(replies),
+    backups: of(replies, replies.bytes / 4),
     deliveries: of(messages),
     events: of(messages),
     subscriptions: of(messages),

@@ -30,6 +30,7 @@ import { invalidField, readBody } from "../request/body.ts";
 import { parseBody } from "../request/json-body.ts";
 import { countOf, type Query } from "../request/query.ts";
 import { jsonOf, LINES_HEADERS, STREAMED } from "../response/answers.ts";
+import { ResponseMemory } from "../response/response-memory.ts";
 import { route } from "../route.ts";
 import { delayedLine, keyLine, memberLine, packedLines } from "./backup-lines.ts";
 import { localBackup, type Source, type SourceEvent } from "./backup-local.ts";
@@ -43,12 +44,16 @@ const CLUSTER_PAUSE = { times: 80, msMax: 1_000 };
 /** The longest that a backup runs at a time while it catches up with writes. */
 const CHASE_MS_MAX = 50;
 
+/** While a backup gains on heavy writes, each of its pages holds tens of thousands of entries. */
+const BACKUP_BYTES = 6 * 1024 * 1024;
+
 const encoder = new TextEncoder();
 
 export function backup(parts: HttpParts) {
   const { service, connections, watches, responses, forwardTimeoutMs, madeGarbage } = parts;
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
+  const backups = new ResponseMemory(parts.budgets.backups, parts);
 
   function respond(request: Request, { watch: moment, format }: Source, stale: boolean): Response {
     const headers = { ...LINES_HEADERS, [FORMAT_HEADER]: String(format) };
@@ -65,7 +70,9 @@ export function backup(parts: HttpParts) {
 
   async function save(request: Request, query: Query): Promise<Response> {
     const { isLocal, partition } = readQuery(query);
-    await responses.reserve(request, STREAMED);
+    // Other workers fetch single partitions, which must not wait for the backups of this one.
+    if (partition === undefined) await backups.reserve(request, BACKUP_BYTES);
+    else await responses.reserve(request, STREAMED);
     connections?.disableTimeout(request);
     if (isLocal) {
       return respond(request, await localBackup({ service, request, proxy, partition }), true);
