@@ -72,7 +72,7 @@ export function backup(parts: HttpParts) {
     const { isLocal, partition } = readQuery(query);
     // Other workers fetch single partitions, which must not wait for the backups of this one.
     if (partition === undefined) await backups.reserve(request, BACKUP_BYTES);
-    else await responses.reserve(request, STREAMED);
+    await responses.reserve(request, STREAMED);
     connections?.disableTimeout(request);
     if (isLocal) {
       return respond(request, await localBackup({ service, request, proxy, partition }), true);
