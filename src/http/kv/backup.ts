@@ -20,8 +20,7 @@ import { RECORDS } from "../../entries/collections/group-records.ts";
 import { isGroupRecord, isMemberKey, shortNameIn } from "../../entries/collections/member-entry.ts";
 import { databaseOf } from "../../entries/databases.ts";
 import type { ReadEntry } from "../../entries/reading.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
-import { SLICE_MS } from "../../scheduling/time-slice.ts";
+import { SLICE_MS, type TimeSlice } from "../../scheduling/time-slice.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
 import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
@@ -50,7 +49,7 @@ const BACKUP_BYTES = 6 * 1024 * 1024;
 const encoder = new TextEncoder();
 
 export function backup(parts: HttpParts) {
-  const { service, connections, watches, responses, forwardTimeoutMs, madeGarbage } = parts;
+  const { service, connections, watches, responses, forwardTimeoutMs } = parts;
   const proxy = createProxy(forwardTimeoutMs, { bodyMsMax: null });
   const orAtLeader = createLeaderFallback(service, proxy);
   const backups = new ResponseMemory(parts.budgets.backups, parts);
@@ -64,7 +63,7 @@ export function backup(parts: HttpParts) {
     request.signal.addEventListener("abort", () => moment.close());
     const pause = service.partitioned === undefined ? PAUSE : CLUSTER_PAUSE;
     const currentPause = () => (connections?.isBusy(watches.size) ? pause : undefined);
-    const text = new BackupText(moment, service.backupLines(), currentPause, madeGarbage);
+    const text = new BackupText(moment, service.backupLines(), currentPause, parts);
     return new Response(text.stream(format, stale), { headers });
   }
 
@@ -87,7 +86,8 @@ export function backup(parts: HttpParts) {
       // Only a confirmed leader knows that there are no keys: a follower may lag.
       const leading = service.here ?? service;
       await leading.readLinearizable("restore");
-      if ((await databasesInUse(leading)).length === 0) return jsonOf({ empty: true });
+      const inUse = await databasesInUse(leading, parts.scheduler.slice());
+      if (inUse.length === 0) return jsonOf({ empty: true });
       throw refusal(
         "not_empty",
         "The store already contains keys; restore the backup into an empty group or cluster.",
@@ -125,8 +125,8 @@ class BackupText {
   readonly #currentPause: () => typeof PAUSE | undefined;
   /** Any lines beyond these are what clients have written since the start. */
   #firstLines: number;
-  readonly #madeGarbage: HttpParts["madeGarbage"];
-  #slice = systemClock.scheduler.slice();
+  readonly #parts: HttpParts;
+  #slice: TimeSlice;
   #entries = 0;
   #others = 0;
   #binary = 0;
@@ -140,9 +140,10 @@ class BackupText {
     moment: Source["watch"],
     firstLines: number,
     currentPause: () => typeof PAUSE | undefined,
-    madeGarbage: HttpParts["madeGarbage"],
+    parts: HttpParts,
   ) {
-    this.#madeGarbage = madeGarbage;
+    this.#parts = parts;
+    this.#slice = parts.scheduler.slice();
     this.#firstLines = firstLines;
     this.#moment = moment;
     this.#currentPause = currentPause;
@@ -180,7 +181,7 @@ class BackupText {
   /** Leaves most of the node's time for reads and writes. */
   async #pause(): Promise<void> {
     const pause = this.#currentPause();
-    if (pause === undefined) return systemClock.scheduler.slice().next();
+    if (pause === undefined) return this.#parts.scheduler.slice().next();
     const pauseMs = Math.min(pause.msMax, pause.times * this.#pageMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
   }
@@ -191,12 +192,12 @@ class BackupText {
     const fromMs = performance.now();
     await this.#slice.next();
     const lengthMs = SLICE_MS + 2 * (performance.now() - fromMs);
-    this.#slice = systemClock.scheduler.slice(Math.min(CHASE_MS_MAX, lengthMs));
+    this.#slice = this.#parts.scheduler.slice(Math.min(CHASE_MS_MAX, lengthMs));
   }
 
   #bytes(text: string): Uint8Array {
     // Each large value has been copied several times by now.
-    this.#madeGarbage?.(text.length);
+    this.#parts.madeGarbage?.(text.length);
     const bytes = encoder.encode(text);
     this.#checksum.update(bytes);
     return bytes;

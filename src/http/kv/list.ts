@@ -23,7 +23,6 @@ import type { ListOptions } from "../../entries/replica.ts";
 import { isCollection } from "../../entries/value.ts";
 import { formatVersion } from "../../entries/version.ts";
 import { sharesOf } from "../../memory/shares.ts";
-import { systemClock } from "../../scheduling/system-clock.ts";
 import type { TimeSlice } from "../../scheduling/time-slice.ts";
 import { scopeService } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
@@ -202,10 +201,7 @@ export function databases(parts: HttpParts) {
 }
 
 /** Looks for the first key of each database. */
-export async function databasesInUse(
-  service: KeyService,
-  slice = systemClock.scheduler.slice(),
-): Promise<number[]> {
+export async function databasesInUse(service: KeyService, slice: TimeSlice): Promise<number[]> {
   const found: number[] = [];
   for (const database of ALL_DATABASES) {
     try {
