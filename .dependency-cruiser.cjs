@@ -67,6 +67,19 @@ const LAYERS = {
   replication: { to: ["links", "watching", ...CORE] },
   routing: { to: ["replication", "engine", "links", ...CORE] },
   worker: { to: ["routing", "replication", "engine", "links", "watching", ...CORE] },
+  simulation: {
+    to: [
+      "worker",
+      "controller",
+      "routing",
+      "replication",
+      "links",
+      "transport",
+      "storage",
+      ...CORE,
+    ],
+    outside: true,
+  },
   "redis/lua": { to: ["base"], outside: true },
   "lab/linearizability": { to: [] },
 };

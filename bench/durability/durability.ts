@@ -1,6 +1,6 @@
 /** `npm run bench:durability`: counts the acknowledged writes that survive killed nodes. */
 import { join } from "node:path";
-import { createSeededRandom } from "../../test/support/seeded-random.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
 import { defineBenchmark } from "../runner/benchmark.ts";
 import { describeEnvironment } from "../runner/environment.ts";

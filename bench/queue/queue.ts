@@ -1,8 +1,8 @@
 /** `npm run bench:queue`: job queues through failovers, on kvnode and on Redis with Sentinel. */
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { succeeds } from "../../test/support/needs.ts";
-import { createSeededRandom } from "../../test/support/seeded-random.ts";
 import { DelayingProxy } from "../cluster/delaying-proxy.ts";
 import { nodeCommand } from "../cluster/node-process.ts";
 import { BenchError } from "../runner/bench-error.ts";

@@ -7,6 +7,7 @@ import type { HelloMessage } from "../api/messages.ts";
 import type { ReadLevel } from "../api/service.ts";
 import type { CreateFile, Storage, StoredGroup } from "../api/storage.ts";
 import type { Random } from "../base/random.ts";
+import type { Entry } from "../entries/entry.ts";
 import type { Builds } from "../links/builds.ts";
 import type { LinkPool } from "../links/link-pool.ts";
 import type { Logger } from "../logging/log.ts";
@@ -79,7 +80,20 @@ export interface Environment {
   readonly createFile?: CreateFile | undefined;
   /** Called for each leadership. */
   readonly createEngine: CreateEngine;
+  /** Replaces the timer of the simulated delay, so that the playground can hold single writes. */
+  readonly createDelayLine?: CreateDelayLine | undefined;
 }
+
+/** A write that waits for its simulated delay to the follower with this index. */
+export interface DelayedWrite {
+  readonly lane: { readonly follower: number };
+  /** One entry, or all entries of a batch. */
+  readonly entries: readonly Entry[];
+}
+
+export type CreateDelayLine = <Write extends DelayedWrite>(
+  deliver: (due: Write[]) => void,
+) => { hold(deadlineMs: number, write: Write): void; clear(): void };
 
 export interface GroupOptions extends GroupSettings, Environment {
   readonly group: number;

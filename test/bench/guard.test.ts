@@ -4,7 +4,7 @@ import { analyze } from "../../bench/guard/verdicts.ts";
 import { toSeries } from "../../bench/runner/samples.ts";
 import { studentT } from "../../bench/runner/student.ts";
 import type { Random } from "../../src/base/random.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { sampleOf } from "./samples.ts";
 
 describe("Student's t matches published tables", () => {

@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import { PYTHON } from "../../bench/queue/application.ts";
 import { runExperiment, toRounds } from "../../bench/queue/experiment.ts";
 import { startKvnodeStore } from "../../bench/queue/kvnode-store.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { has, succeeds } from "../support/needs.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
 import { temporaryDirectories } from "../support/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();

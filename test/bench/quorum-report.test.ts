@@ -6,8 +6,8 @@ import { estimateChange, sideOf } from "../../bench/quorum/noise.ts";
 import type { Run } from "../../bench/quorum/results.ts";
 import { summaryMarkdown } from "../../bench/quorum/summary.ts";
 import { terminalReport } from "../../bench/quorum/terminal.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { at, results, run } from "../support/quorum-results.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
 
 const TIMED_OUT = { failures: 3, failureKinds: new Map([["504 quorum_timeout", 3]]) };
 

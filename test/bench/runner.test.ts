@@ -8,7 +8,7 @@ import { bytesPerKey } from "../../bench/runner/memory.ts";
 import { emptyResults, toReport } from "../../bench/runner/report.ts";
 import { readSamples, spreadOf, toRows, toSeries } from "../../bench/runner/samples.ts";
 import { planRounds } from "../../bench/runner/session.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { sampleOf } from "./samples.ts";
 
 const ours = (round: number, perSecond: number) =>

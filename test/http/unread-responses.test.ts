@@ -9,9 +9,9 @@ import { PATIENCE, ResponseMemory } from "../../src/http/response/response-memor
 import { streamOf } from "../../src/http/watch/watch-stream.ts";
 import { createBudgets } from "../../src/memory/budgets.ts";
 import { systemClock } from "../../src/scheduling/system-clock.ts";
+import { VirtualClock } from "../../src/simulation/virtual-clock.ts";
 import { call } from "../support/call.ts";
 import { type HttpGroup, MAX_VALUE_BYTES, startHttpGroup } from "../support/http-group.ts";
-import { VirtualClock } from "../support/virtual-clock.ts";
 
 const MIB = 1024 * 1024;
 const VALUE = "x".repeat(MAX_VALUE_BYTES - 2);

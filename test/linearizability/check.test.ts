@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { randomBelow } from "../../src/base/random.ts";
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
 import type { Operation, OperationOutcome } from "../../src/lab/linearizability/history.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { cases } from "../support/tier.ts";
 import { isLinearizableByBruteForce } from "./brute-force.ts";
 import { simulateRegister } from "./simulate-register.ts";

@@ -1,7 +1,7 @@
 /** Inspects the bytes of the executable. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { INJECTED_BUGS } from "../simulation/injected-bugs.ts";
+import { INJECTED_BUGS } from "../../src/simulation/injected-bugs.ts";
 
 const EXECUTABLE = process.env.KVNODE_BINARY ?? "";
 

@@ -1,6 +1,7 @@
 /** A real group's writes, deletes and linearizable reads stay linearizable under faults. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { type Recording, startRecording } from "../linearizability/recorder.ts";
 import { call } from "../support/call.ts";
 import {
@@ -10,7 +11,6 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
 import { waitUntil } from "../support/wait-until.ts";
 
 /** The minimum length of a history. The clients continue until all faults have been injected. */

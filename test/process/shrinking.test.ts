@@ -3,6 +3,7 @@ import { afterEach, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { RUNTIME_ENVIRONMENT } from "../../src/lab/cluster/runtime-environment.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
 import { storedBytes } from "../../src/storage/data-directory.ts";
 import { freePorts } from "../support/free-port.ts";
 import {
@@ -12,7 +13,6 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/kvnode-process.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/temporary-directory.ts";
 import { FULL_SUITE } from "../support/tier.ts";
 import { waitUntil } from "../support/wait-until.ts";

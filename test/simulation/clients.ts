@@ -5,10 +5,10 @@
  */
 import type { Random } from "../../src/base/random.ts";
 import type { OperationOutcome } from "../../src/lab/linearizability/history.ts";
-import { chance, createStream, pick, untilNextMs } from "./draw.ts";
+import { chance, createStream, pick, untilNextMs } from "../../src/simulation/draw.ts";
+import type { NodeMachine } from "../../src/simulation/machine.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
 import type { Rule } from "./invariants/violation.ts";
-import type { NodeMachine } from "./world/machine.ts";
 import { type CallEnd, callNode } from "./world/node-call.ts";
 import type { ProcessOf, SimulatedWorld } from "./world/simulated-world.ts";
 

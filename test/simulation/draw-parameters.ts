@@ -1,5 +1,5 @@
 /** Draws the parameters of a run, including whether it starts with a scripted schedule. */
-import { chance, createStream } from "./draw.ts";
+import { chance, createStream } from "../../src/simulation/draw.ts";
 import { drawFreely, type Parameters, scheduleOf, withMemberChanges } from "./parameters.ts";
 import { SCHEDULES, type Schedule, type ScheduleName } from "./schedules/schedules.ts";
 

@@ -1,5 +1,6 @@
 /** How soon a group replaces its leader, in simulated time, and when it must not. */
 import { describe, expect, test } from "bun:test";
+import type { Process } from "../../src/simulation/machine.ts";
 import { byTier } from "../support/tier.ts";
 import {
   CRASHES,
@@ -10,7 +11,6 @@ import {
   SILENCES,
   Trial,
 } from "./failover-trials.ts";
-import type { Process } from "./world/machine.ts";
 
 const SEEDS = Array.from({ length: byTier({ quick: 1, all: 3 }) }, (_, index) => index + 1);
 

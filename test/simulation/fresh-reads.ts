@@ -9,9 +9,10 @@ import type { Freshness } from "../../src/api/service.ts";
 import type { Random } from "../../src/base/random.ts";
 import type { Entry } from "../../src/entries/entry.ts";
 import { compareVersions, formatVersion } from "../../src/entries/version.ts";
-import { between, chance, createStream, pick } from "./draw.ts";
+import { between, chance, createStream, pick } from "../../src/simulation/draw.ts";
+import type { SimulatedProcess } from "../../src/simulation/group-machine.ts";
 import type { AcknowledgedWrite } from "./invariants/acknowledgements.ts";
-import type { Member, SimulatedProcess } from "./world/member.ts";
+import type { Member } from "./world/member.ts";
 import { callNode } from "./world/node-call.ts";
 import { readShown, type World } from "./world/world.ts";
 

@@ -7,7 +7,7 @@
 import type { Operation } from "../../src/api/operations.ts";
 import type { Random } from "../../src/base/random.ts";
 import { type Memory, marginOf } from "../../src/replication/memory.ts";
-import { between, chance, createStream, pick, untilNextMs } from "./draw.ts";
+import { between, chance, createStream, pick, untilNextMs } from "../../src/simulation/draw.ts";
 import { memorySettingsOf } from "./world/memory-limits.ts";
 import { callNode } from "./world/node-call.ts";
 import type { World } from "./world/world.ts";

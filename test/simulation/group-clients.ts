@@ -1,10 +1,11 @@
 /** The plain clients of a group. Each prefers the node that it believes to be the leader. */
 
+import type { SimulatedProcess } from "../../src/simulation/group-machine.ts";
 import { deleteAt, putAt, type WriteAnswer } from "../support/writes.ts";
 import { Clients } from "./clients.ts";
 import type { LoggedOperation } from "./invariants/operation-log.ts";
 import { isSame } from "./invariants/state-watch.ts";
-import type { Member, SimulatedProcess } from "./world/member.ts";
+import type { Member } from "./world/member.ts";
 import { isClientError } from "./world/node-call.ts";
 import type { World } from "./world/world.ts";
 

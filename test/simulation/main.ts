@@ -6,13 +6,13 @@
  * the injected bug was not found), 2 for invalid usage.
  */
 import { INJECTED_BUG } from "../../src/api/injected-bug.ts";
+import { CLUSTER_BUGS, INJECTED_BUGS } from "../../src/simulation/injected-bugs.ts";
 import { readOptions, type SimulateOptions } from "./command/options.ts";
 import { runPool } from "./command/pool.ts";
 import { ProgressLine } from "./command/progress.ts";
 import { count, formatRun, formatSums } from "./command/report.ts";
 import { serveSeeds } from "./command/worker.ts";
 import { drawParameters } from "./draw-parameters.ts";
-import { CLUSTER_BUGS, INJECTED_BUGS } from "./injected-bugs.ts";
 import { drawClusterParameters } from "./partitioned/draw-parameters.ts";
 import { runClusterSeed } from "./partitioned/run.ts";
 import { CLUSTER_SCHEDULES } from "./partitioned/schedules/schedules.ts";

@@ -6,23 +6,11 @@
 
 import { defaultWriteQuorum } from "../../src/api/default-quorum.ts";
 import type { Random } from "../../src/base/random.ts";
+import { between, chance, createStream, logUniform, pick } from "../../src/simulation/draw.ts";
+import type { NetworkParameters } from "../../src/simulation/faulty-network.ts";
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
-import { between, chance, createStream, logUniform, pick } from "./draw.ts";
 import { FAULTS, type FaultKind, type FaultName } from "./faults/names.ts";
 import { drawForwarded, type ForwardedParameters } from "./forwarded/parameters.ts";
-
-export interface NetworkParameters {
-  /** The typical delay of a message. */
-  readonly delayMs: number;
-  /** The approximate ratio of the longest delay to the typical one. */
-  readonly spread: number;
-  /** Arrival times are rounded up to multiples of this, so that messages share turns. 0: off. */
-  readonly gridMs: number;
-  /** Per-message probabilities of noise; see faulty-network.ts. */
-  readonly loss: number;
-  readonly duplication: number;
-  readonly reordering: number;
-}
 
 export interface ClientParameters {
   readonly count: number;

@@ -1,13 +1,13 @@
 /** The liveness checks: a group must form, and must recover and converge after faults heal. */
 
 import type { KvError } from "../../src/base/errors.ts";
+import { createStream } from "../../src/simulation/draw.ts";
+import type { SimulatedProcess } from "../../src/simulation/group-machine.ts";
 import { lastOf } from "../support/last-of.ts";
 import { type Clients, isInFlight, RETRY_EVERY_MS } from "./clients.ts";
-import { createStream } from "./draw.ts";
 import { GroupVictims } from "./faults/group-victims.ts";
 import { Operators } from "./faults/operators.ts";
 import { type LoggedOperation, nameOf } from "./invariants/operation-log.ts";
-import type { SimulatedProcess } from "./world/member.ts";
 import { PROBE_KEY, readShown, type World } from "./world/world.ts";
 
 /** How long the group may be without a leader before an operator promotes a node. */

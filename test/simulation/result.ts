@@ -1,10 +1,10 @@
 /** The result of a run, for groups and clusters alike, and the final checks on its history. */
 
 import { checkLinearizable } from "../../src/lab/linearizability/check.ts";
+import type { TraceLine } from "../../src/simulation/trace.ts";
 import { findLoss } from "./invariants/final-state.ts";
 import type { Violation } from "./invariants/violation.ts";
 import { formatParameters } from "./parameters.ts";
-import type { TraceLine } from "./trace.ts";
 import type { SimulatedWorld } from "./world/simulated-world.ts";
 
 export interface SimulatedRun {

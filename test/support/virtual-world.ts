@@ -4,10 +4,10 @@
  */
 
 import type { Random } from "../../src/base/random.ts";
+import { createSeededRandom } from "../../src/simulation/seeded-random.ts";
+import { VirtualClock } from "../../src/simulation/virtual-clock.ts";
 import { createMemoryNetwork } from "./memory-network.ts";
-import { createSeededRandom } from "./seeded-random.ts";
 import { StallableNetwork } from "./stallable-network.ts";
-import { VirtualClock } from "./virtual-clock.ts";
 
 export class VirtualWorld {
   readonly clock = new VirtualClock();

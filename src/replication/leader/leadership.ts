@@ -64,7 +64,7 @@ type OfGroup = "group" | "lab" | "pace" | "memory" | "hello" | "clock" | "random
 
 export interface GroupLeaderOptions
   extends GroupSettings,
-    Pick<GroupOptions, OfGroup | "changed" | "createEngine"> {
+    Pick<GroupOptions, OfGroup | "changed" | "createEngine" | "createDelayLine"> {
   readonly links: PeerLinks;
   readonly disk: Pick<DiskMonitor, "status" | "nextCommit">;
   readonly host: LeaderHost;

@@ -6,6 +6,7 @@
 import { maxOf, pushAll } from "../../base/arrays.ts";
 import type { Entry } from "../../entries/entry.ts";
 import { LargestItem } from "../../memory/largest-item.ts";
+import type { DelayedWrite } from "../options.ts";
 import { DelayLine } from "./delay-line.ts";
 import type { LeaderParts } from "./leadership.ts";
 import { sizeOfAll, writesOf } from "./message-batches.ts";
@@ -24,16 +25,14 @@ interface Lane {
 }
 
 /** A write that is delayed for one follower. */
-interface Held {
+interface Held extends DelayedWrite {
   readonly lane: Lane;
   /** The connection it was meant for. On a later connection, catch-up delivers the entries. */
   readonly connection: number;
-  /** One entry, or all entries of a batch. */
-  readonly entries: readonly Entry[];
   readonly dueMs: number;
 }
 
-interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab"> {
+interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab" | "createDelayLine"> {
   readonly tracer: WriteTracer;
   /** Called with the entries that are due. */
   deliver(entries: readonly Entry[], follower: number): void;
@@ -41,13 +40,14 @@ interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab"> {
 
 export class SimulatedDelay {
   readonly #parts: DelayParts;
-  readonly #line: DelayLine<Held>;
+  readonly #line: Pick<DelayLine<Held>, "hold" | "clear">;
   /** Indexed by follower and created on first use. */
   readonly #lanes: Lane[] = [];
 
   constructor(parts: DelayParts) {
     this.#parts = parts;
-    this.#line = new DelayLine(parts.clock, (due) => this.#deliver(due));
+    const deliver = (due: Held[]) => this.#deliver(due);
+    this.#line = parts.createDelayLine?.(deliver) ?? new DelayLine(parts.clock, deliver);
   }
 
   /**

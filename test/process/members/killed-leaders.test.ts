@@ -1,10 +1,10 @@
 /** Leaders are killed in the middle of each change, while clients record a history. */
 import { expect, test } from "bun:test";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import type { Answer } from "../../support/call.ts";
 import type { GroupNode } from "../../support/kvnode-process.ts";
 import { processFleet } from "../../support/process-fleet.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { waitUntil } from "../../support/wait-until.ts";
 import { checkHistory } from "../torture/checks.ts";
 import { Counts } from "../torture/counts.ts";

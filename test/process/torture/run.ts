@@ -3,7 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Random } from "../../../src/base/random.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import type { Counts } from "./counts.ts";
 import type { TortureOptions } from "./options.ts";
 import type { Scenario, Tortured } from "./tortured.ts";

@@ -1,8 +1,8 @@
 /** A short run of `npm run torture`, and a check that it detects violations. */
 
 import { expect, test } from "bun:test";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { temporaryDirectories } from "../../support/temporary-directory.ts";
 import { killScenario } from "./kill-round.ts";
 import { readOptions, UsageError } from "./options.ts";

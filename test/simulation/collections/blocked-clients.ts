@@ -7,7 +7,14 @@ import type { RedisCall } from "../../../src/api/operations.ts";
 import type { Transaction, TransactionAnswer } from "../../../src/api/transaction.ts";
 import type { Wait } from "../../../src/api/wait.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
+import {
+  between,
+  chance,
+  createStream,
+  logUniform,
+  pick,
+  untilNextMs,
+} from "../../../src/simulation/draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { anySite, type CollectionWorld, type Site } from "./sites.ts";
 import { call, requestOf } from "./workload.ts";

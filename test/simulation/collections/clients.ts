@@ -5,7 +5,7 @@
 
 import type { Transaction } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { between, createStream, untilNextMs } from "../draw.ts";
+import { between, createStream, untilNextMs } from "../../../src/simulation/draw.ts";
 import { isClientError } from "../world/node-call.ts";
 import { BlockedClients } from "./blocked-clients.ts";
 import { Consumers } from "./consumers.ts";

@@ -4,7 +4,7 @@
  * stream holds only pending and undelivered ones.
  */
 import type { RedisCall } from "../../../src/api/operations.ts";
-import { chance, pick } from "../draw.ts";
+import { chance, pick } from "../../../src/simulation/draw.ts";
 import { BlockedClients, type Sent } from "./blocked-clients.ts";
 import type { Site } from "./sites.ts";
 import { call, requestOf } from "./workload.ts";

@@ -2,8 +2,8 @@
 import type { KvService } from "../../../src/api/service.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { Group } from "../../../src/replication/group.ts";
-import { pick } from "../draw.ts";
-import type { ProcessGate } from "../world/process-gate.ts";
+import { pick } from "../../../src/simulation/draw.ts";
+import type { ProcessGate } from "../../../src/simulation/process-gate.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { CollectionChecks } from "./checks.ts";
 

@@ -6,7 +6,7 @@ import type { Random } from "../../../src/base/random.ts";
 import { CHUNK_BYTES, CHUNKED_ABOVE } from "../../../src/entries/chunks.ts";
 import { INLINE_LENGTH } from "../../../src/entries/collections/member-entry.ts";
 import { commandOf } from "../../../src/redis/commands/table.ts";
-import { between, chance, createStream, logUniform, pick } from "../draw.ts";
+import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
 
 /**
  * Two lists, a set, a hash and a sorted set, until one is renamed or overwritten. The last two are

@@ -1,7 +1,7 @@
 /** The options and help text of `npm run simulate`. */
 import { availableParallelism } from "node:os";
 import { Command, InvalidArgumentError, Option } from "commander";
-import { CLUSTER_BUGS } from "../injected-bugs.ts";
+import { CLUSTER_BUGS } from "../../../src/simulation/injected-bugs.ts";
 
 export interface SimulateOptions {
   readonly seed: number;

@@ -4,8 +4,8 @@
  */
 import { delay } from "../../../src/base/clock.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { between, chance, logUniform, pick, shuffled } from "../draw.ts";
-import type { NodeMachine } from "../world/machine.ts";
+import { between, chance, logUniform, pick, shuffled } from "../../../src/simulation/draw.ts";
+import type { NodeMachine } from "../../../src/simulation/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { type AbandonedWrites, isCutOff } from "./abandoned-writes.ts";
 import { DEFAULTS, type Port } from "./port.ts";

@@ -2,10 +2,11 @@
  * Random faults end too soon, and overlap too much, to show whether clients find their way around
  * one. So after the recovery, one node fails until every connected client has been served.
  */
-import { chance, createStream, logUniform, pick } from "../draw.ts";
+
+import { routesBetween } from "../../../src/simulation/cuts.ts";
+import { chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { NodeMachine } from "../../../src/simulation/machine.ts";
 import { keepBusy } from "../faults/busy.ts";
-import { routesBetween } from "../world/cuts.ts";
-import type { NodeMachine } from "../world/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { ConnectedClients } from "./clients.ts";
 

@@ -11,7 +11,7 @@ import type { Directory } from "../../../src/routing/peers/directory.ts";
 import { Mesh } from "../../../src/routing/peers/mesh.ts";
 import type { Certificates } from "../../../src/security/certificates.ts";
 import { createCommands, watchGroup } from "../../../src/serving/commands.ts";
-import type { Process } from "../world/machine.ts";
+import type { Process } from "../../../src/simulation/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
 const ENV = { REDIS_PORT: "6379", MAX_MEMORY: "1GiB" };

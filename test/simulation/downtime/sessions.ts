@@ -4,7 +4,7 @@
  * idempotency keys.
  */
 import { recordKeyOf } from "../../../src/engine/once/request-record.ts";
-import type { SimulatedProcess } from "../world/member.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
 import { callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
 import { WRONG_CLOCK } from "./outage.ts";

@@ -7,8 +7,8 @@
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import { nextEpoch } from "../../../src/entries/epoch.ts";
 import { isStable } from "../../../src/entries/quorum-entry.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
-import { chance, pick } from "../draw.ts";
+import { chance, pick } from "../../../src/simulation/draw.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { Group } from "./group.ts";
 import { Violation } from "./invariants.ts";
 import type { LeaderState } from "./leader-state.ts";

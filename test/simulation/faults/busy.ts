@@ -10,9 +10,9 @@ import { REPORT_EVERY_MS } from "../../../src/scheduling/long-work.ts";
 import { Account } from "../../../src/scheduling/scheduler.ts";
 import { runInSlices } from "../../../src/scheduling/time-slice.ts";
 import { TurnWatch } from "../../../src/serving/progress/turn-watch.ts";
-import { between, chance, logUniform, pick } from "../draw.ts";
-import type { Host, LinkEnd } from "../world/faulty-link.ts";
-import type { NodeMachine, Process } from "../world/machine.ts";
+import { between, chance, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { Host, LinkEnd } from "../../../src/simulation/faulty-link.ts";
+import type { NodeMachine, Process } from "../../../src/simulation/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { FaultInjector } from "./injector.ts";
 

@@ -1,7 +1,7 @@
 /** Network partition patterns. Each returns the routes to cut. */
 import type { Random } from "../../../src/base/random.ts";
-import { chance, logUniform, pick } from "../draw.ts";
-import { type Route, routesBetween } from "../world/cuts.ts";
+import { type Route, routesBetween } from "../../../src/simulation/cuts.ts";
+import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
 
 /** Splits the nodes into two sides. */
 export function halves(random: Random, slots: readonly number[]): Route[] {

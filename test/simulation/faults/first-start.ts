@@ -4,10 +4,10 @@
  */
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { Random } from "../../../src/base/random.ts";
+import { routesBetween } from "../../../src/simulation/cuts.ts";
+import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { Machine, NodeMachine } from "../../../src/simulation/machine.ts";
 import type { Clients } from "../clients.ts";
-import { between, chance, createStream, logUniform, pick } from "../draw.ts";
-import { routesBetween } from "../world/cuts.ts";
-import type { Machine, NodeMachine } from "../world/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { FaultInjector } from "./injector.ts";
 import type { Victims } from "./victims.ts";

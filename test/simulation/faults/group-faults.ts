@@ -1,11 +1,11 @@
 /** The faults of a group; see names.ts. */
 
+import { routesBetween } from "../../../src/simulation/cuts.ts";
+import { createStream, logUniform } from "../../../src/simulation/draw.ts";
 import { stepWallClock, switchOff } from "../downtime/outage.ts";
-import { createStream, logUniform } from "../draw.ts";
 import { Interruptions } from "../members/interruptions.ts";
 import { MemberOperators } from "../members/member-operators.ts";
 import { isKnownRollback } from "../rollback/known-rollback.ts";
-import { routesBetween } from "../world/cuts.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { narrowed } from "./cut-patterns.ts";

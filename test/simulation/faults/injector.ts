@@ -3,10 +3,10 @@
  * fault ends after a random time, or when all faults heal.
  */
 import type { Random } from "../../../src/base/random.ts";
-import { chance, logUniform, pick } from "../draw.ts";
-import { formatRoutes, type Route } from "../world/cuts.ts";
-import type { DiskConditions } from "../world/disk.ts";
-import type { Death, Machine, NodeMachine } from "../world/machine.ts";
+import { formatRoutes, type Route } from "../../../src/simulation/cuts.ts";
+import type { DiskConditions } from "../../../src/simulation/disk.ts";
+import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { Death, Machine, NodeMachine } from "../../../src/simulation/machine.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { Victims } from "./victims.ts";
 

@@ -2,8 +2,8 @@
 
 import type { KvError } from "../../../src/base/errors.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { between, logUniform, pick } from "../draw.ts";
-import type { SimulatedProcess } from "../world/member.ts";
+import { between, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
 import { isClientError } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 import type { GroupVictims } from "./group-victims.ts";

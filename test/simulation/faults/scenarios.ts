@@ -17,10 +17,10 @@
  */
 
 import type { Random } from "../../../src/base/random.ts";
-import { between, chance, logUniform, pick, shuffled } from "../draw.ts";
-import { routesBetween } from "../world/cuts.ts";
+import { routesBetween } from "../../../src/simulation/cuts.ts";
+import { between, chance, logUniform, pick, shuffled } from "../../../src/simulation/draw.ts";
+import { NOWHERE } from "../../../src/simulation/names.ts";
 import type { Member } from "../world/member.ts";
-import { NOWHERE } from "../world/names.ts";
 import type { World } from "../world/world.ts";
 import type { GroupVictims } from "./group-victims.ts";
 import type { FaultInjector } from "./injector.ts";

@@ -5,9 +5,9 @@
 
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { chance, createStream, pick } from "../draw.ts";
-import { routesBetween } from "../world/cuts.ts";
-import type { NodeMachine } from "../world/machine.ts";
+import { routesBetween } from "../../../src/simulation/cuts.ts";
+import { chance, createStream, pick } from "../../../src/simulation/draw.ts";
+import type { NodeMachine } from "../../../src/simulation/machine.ts";
 import type { FaultInjector } from "./injector.ts";
 
 export interface Targeting {

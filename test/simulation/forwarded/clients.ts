@@ -11,7 +11,14 @@ import {
 } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { bytesOf } from "../../../src/entries/value.ts";
-import { between, chance, createStream, logUniform, pick, untilNextMs } from "../draw.ts";
+import {
+  between,
+  chance,
+  createStream,
+  logUniform,
+  pick,
+  untilNextMs,
+} from "../../../src/simulation/draw.ts";
 import { type CallEnd, callNode } from "../world/node-call.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import { KINDS, type Kind, Ledger, type LedgerRequest, outcomeOf } from "./ledger.ts";

@@ -4,7 +4,7 @@ import type { Operation } from "../../../src/api/operations.ts";
 import type { Transaction } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { PresentValue } from "../../../src/entries/value.ts";
-import { between, chance, pick } from "../draw.ts";
+import { between, chance, pick } from "../../../src/simulation/draw.ts";
 import type { HotKeyParameters } from "../parameters.ts";
 
 export const HOT_KEYS = ["h0", "h1"] as const;

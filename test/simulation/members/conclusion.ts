@@ -3,8 +3,8 @@
  * must complete, all members must agree, and removed nodes must know that they were.
  */
 import { isRemoved, type Membership } from "../../../src/entries/membership.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
 import type { Recovery } from "../recovery.ts";
-import type { SimulatedProcess } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { type MemberOperators, machineAt } from "./member-operators.ts";
 

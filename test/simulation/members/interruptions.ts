@@ -3,10 +3,10 @@
  * trip, so faults at random times would rarely hit it.
  */
 import { changingMember, type Membership } from "../../../src/entries/membership.ts";
-import { chance, logUniform, pick } from "../draw.ts";
+import { routesBetween } from "../../../src/simulation/cuts.ts";
+import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
 import type { ScenarioParts } from "../faults/scenarios.ts";
-import { routesBetween } from "../world/cuts.ts";
-import type { SimulatedProcess } from "../world/member.ts";
 import { type MemberOperators, machineAt } from "./member-operators.ts";
 
 export class Interruptions {

@@ -3,9 +3,10 @@
  * for each other, and they leave a removed node running until they need its machine again.
  */
 import { type GroupMember, isVoter } from "../../../src/entries/membership.ts";
-import { chance, logUniform, pick } from "../draw.ts";
+import { chance, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
 import type { ScenarioParts } from "../faults/scenarios.ts";
-import type { Member, SimulatedProcess } from "../world/member.ts";
+import type { Member } from "../world/member.ts";
 
 const REVIEW_EVERY_MS = 100;
 

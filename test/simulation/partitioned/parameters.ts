@@ -4,8 +4,8 @@
  */
 
 import type { Random } from "../../../src/base/random.ts";
+import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
 import { drawCollections } from "../collections/workload.ts";
-import { between, chance, createStream, logUniform, pick } from "../draw.ts";
 import { drawForwarded } from "../forwarded/parameters.ts";
 import {
   drawClients,

@@ -4,8 +4,8 @@
  * controller.
  */
 
+import { createStream, pick } from "../../../src/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
-import { createStream, pick } from "../draw.ts";
 import type { Rule } from "../invariants/violation.ts";
 import { findMisplaced } from "./invariants/placement.ts";
 import type { ClusterWorld } from "./world/cluster-world.ts";

@@ -7,10 +7,10 @@
  * for its seed.
  */
 
+import { createStream, pick } from "../../../src/simulation/draw.ts";
 import type { Clients } from "../clients.ts";
 import { CollectionClients } from "../collections/clients.ts";
 import { playLastingFaults } from "../connected/lasting-faults.ts";
-import { createStream, pick } from "../draw.ts";
 import { drawFirstStart, interruptFirstStart } from "../faults/first-start.ts";
 import { judge, resultOf, type SimulatedRun } from "../result.ts";
 import { restoreDisks } from "../rollback/restores.ts";

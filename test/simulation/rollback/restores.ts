@@ -7,11 +7,11 @@
 import type { Writes } from "../../../src/api/service.ts";
 import type { Random } from "../../../src/base/random.ts";
 import type { Group } from "../../../src/replication/group.ts";
+import type { Disk } from "../../../src/simulation/disk.ts";
+import { between, chance, createStream, logUniform, pick } from "../../../src/simulation/draw.ts";
+import type { NodeMachine } from "../../../src/simulation/machine.ts";
+import type { ProcessGate } from "../../../src/simulation/process-gate.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";
-import { between, chance, createStream, logUniform, pick } from "../draw.ts";
-import type { Disk } from "../world/disk.ts";
-import type { NodeMachine } from "../world/machine.ts";
-import type { ProcessGate } from "../world/process-gate.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
 /** The fraction of the runs with disks that end this way. */

@@ -3,8 +3,8 @@
  * `--define KVNODE_SHORTCUT='"NAME"'` to inject a bug that one of them detects.
  */
 import type { InjectedBug } from "../../../src/api/injected-bug.ts";
+import { formatTrace } from "../../../src/simulation/trace.ts";
 import type { SimulatedRun } from "../result.ts";
-import { formatTrace } from "../trace.ts";
 
 const SEED = 1;
 

@@ -4,14 +4,14 @@
  * course of events long before it causes a violation.
  */
 
+import { formatRoutes, type Route } from "../../../src/simulation/cuts.ts";
+import type { Machine, NodeMachine, Process } from "../../../src/simulation/machine.ts";
+import { NOWHERE } from "../../../src/simulation/names.ts";
 import type { Clients } from "../clients.ts";
 import { keepBusy, type Load } from "../faults/busy.ts";
 import type { ForwardedClients } from "../forwarded/clients.ts";
 import type { Kind, LedgerRequest } from "../forwarded/ledger.ts";
 import { type LoggedOperation, nameOf } from "../invariants/operation-log.ts";
-import { formatRoutes, type Route } from "../world/cuts.ts";
-import type { Machine, NodeMachine, Process } from "../world/machine.ts";
-import { NOWHERE } from "../world/names.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
 /** Thrown to abandon a schedule. */

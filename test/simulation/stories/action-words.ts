@@ -1,5 +1,5 @@
 /** Describes faults and operator actions in words. */
-import type { Route } from "../world/cuts.ts";
+import type { Route } from "../../../src/simulation/cuts.ts";
 import type { FaultAction, NodeAction } from "./events.ts";
 import { type Cast, capital, listOf, namesOf } from "./names.ts";
 

@@ -3,7 +3,7 @@
  * of all nodes at that time. shorten.ts merges beats into steps.
  */
 import type { NodeState, Tone } from "../../../src/console/stories/story.ts";
-import type { Route } from "../world/cuts.ts";
+import type { Route } from "../../../src/simulation/cuts.ts";
 import type { Answer, Question } from "./events.ts";
 import type { Cast } from "./names.ts";
 import type { Words } from "./words.ts";

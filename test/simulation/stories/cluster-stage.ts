@@ -1,11 +1,11 @@
 /** A ClusterStage that records its schedule for a story; see story-stage.ts. */
 
+import type { Route } from "../../../src/simulation/cuts.ts";
 import type { Clients } from "../clients.ts";
 import type { LoggedOperation } from "../invariants/operation-log.ts";
 import { ClusterStage } from "../partitioned/schedules/stage.ts";
 import type { ClusterWorld } from "../partitioned/world/cluster-world.ts";
 import type { Heal } from "../schedules/play-stage.ts";
-import type { Route } from "../world/cuts.ts";
 import type { NodeAction } from "./events.ts";
 import { plainConversation } from "./questions.ts";
 import type { Recorder } from "./recorder.ts";

@@ -1,7 +1,7 @@
 /**
  * Tracks which links are cut. Cuts may overlap, so a link opens only when all of them have ended.
  */
-import type { Route } from "../world/cuts.ts";
+import type { Route } from "../../../src/simulation/cuts.ts";
 
 export class CutLinks {
   readonly #depth = new Map<string, number>();

@@ -2,8 +2,8 @@
 import type { Assignment } from "../../../src/api/assignment.ts";
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { NodeState } from "../../../src/console/stories/story.ts";
+import type { Route } from "../../../src/simulation/cuts.ts";
 import type { Violation } from "../invariants/violation.ts";
-import type { Route } from "../world/cuts.ts";
 
 /** A fault or operator action on one node. */
 export type NodeAction =

@@ -1,6 +1,7 @@
 /** Runs one scripted schedule without any other faults, and records it. */
 
 import type { NodeState } from "../../../src/console/stories/story.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
 import { drawParameters } from "../draw-parameters.ts";
 import { LEDGER } from "../forwarded/clients.ts";
 import { GroupClients } from "../group-clients.ts";
@@ -13,7 +14,6 @@ import { SCHEDULES, type ScheduleName } from "../schedules/schedules.ts";
 import { TransactionClients } from "../transactions/clients.ts";
 import { PAIR } from "../transactions/requests.ts";
 import { MIXED, PLAIN, READ_ALL } from "../transactions/workload.ts";
-import type { SimulatedProcess } from "../world/member.ts";
 import { readShown, World } from "../world/world.ts";
 import { CLASSICS, type ClassicName } from "./classics.ts";
 import type { RecordedEvent } from "./events.ts";

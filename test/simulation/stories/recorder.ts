@@ -5,9 +5,9 @@
 
 import type { PeerMessage } from "../../../src/api/messages.ts";
 import type { NodeState } from "../../../src/console/stories/story.ts";
-import type { Route } from "../world/cuts.ts";
-import type { Packet } from "../world/faulty-link.ts";
-import type { FaultyNetwork } from "../world/faulty-network.ts";
+import type { Route } from "../../../src/simulation/cuts.ts";
+import type { Packet } from "../../../src/simulation/faulty-link.ts";
+import type { FaultyNetwork } from "../../../src/simulation/faulty-network.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 import type { DecisionMessage, FaultAction, RecordedEvent } from "./events.ts";
 import type { Conversation } from "./questions.ts";

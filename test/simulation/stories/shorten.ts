@@ -4,7 +4,7 @@
  * rules apply to every story, and nothing is invented.
  */
 import type { Arrow, StoryRun } from "../../../src/console/stories/story.ts";
-import type { Route } from "../world/cuts.ts";
+import type { Route } from "../../../src/simulation/cuts.ts";
 import { wordsOfAction, wordsOfWays } from "./action-words.ts";
 import { type Beat, type BeatOf, type Draft, isBeat } from "./beats.ts";
 import { calmAt, calmText } from "./calm.ts";

@@ -8,7 +8,7 @@ import {
   type Story,
   type StoryRun,
 } from "../../../src/console/stories/story.ts";
-import { FORWARDING_BUGS } from "../injected-bugs.ts";
+import { FORWARDING_BUGS } from "../../../src/simulation/injected-bugs.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import { gatherStories, STORIES_FILE, textOf } from "./gather.ts";

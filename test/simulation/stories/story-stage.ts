@@ -1,5 +1,6 @@
 /** A Stage that records every action of its schedule for a story. */
 
+import type { Route } from "../../../src/simulation/cuts.ts";
 import type { Clients } from "../clients.ts";
 import { LEDGER } from "../forwarded/clients.ts";
 import type { Kind, LedgerRequest } from "../forwarded/ledger.ts";
@@ -9,7 +10,6 @@ import { Stage } from "../schedules/stage.ts";
 import type { TransactionClients } from "../transactions/clients.ts";
 import type { Request } from "../transactions/requests.ts";
 import type { RequestSpec } from "../transactions/workload.ts";
-import type { Route } from "../world/cuts.ts";
 import type { World } from "../world/world.ts";
 import type { Answer } from "./events.ts";
 import { jointConversation, plainConversation } from "./questions.ts";

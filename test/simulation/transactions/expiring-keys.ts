@@ -5,8 +5,9 @@
  */
 
 import type { Random } from "../../../src/base/random.ts";
-import { createStream, logUniform, untilNextMs } from "../draw.ts";
-import type { Member, SimulatedProcess } from "../world/member.ts";
+import { createStream, logUniform, untilNextMs } from "../../../src/simulation/draw.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import type { Member } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 

@@ -7,7 +7,7 @@
 import type { Operation } from "../../../src/api/operations.ts";
 import type { Condition, TransactionAnswer } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { createStream, logUniform } from "../draw.ts";
+import { createStream, logUniform } from "../../../src/simulation/draw.ts";
 import type { Member } from "../world/member.ts";
 import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";

@@ -3,7 +3,7 @@
 import type { Operation } from "../../../src/api/operations.ts";
 import type { Condition } from "../../../src/api/transaction.ts";
 import type { Random } from "../../../src/base/random.ts";
-import { chance, pick } from "../draw.ts";
+import { chance, pick } from "../../../src/simulation/draw.ts";
 import { type KeyValue, PAIR } from "./requests.ts";
 
 const [ONE, OTHER] = PAIR;

@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import { blankRecord } from "../../../src/api/group-record.ts";
 import { StorageError } from "../../../src/api/storage.ts";
+import { Disk } from "../../../src/simulation/disk.ts";
+import { ProcessKilled } from "../../../src/simulation/process-gate.ts";
 import { describeStorage } from "../../unit/storage/storage-contract.ts";
-import { Disk } from "./disk.ts";
-import { ProcessKilled } from "./process-gate.ts";
 
 const ENTRY = { key: "k", value: "1", epoch: 1, sequence: 1 };
 const RECORD = { ...blankRecord("memory"), synced: 1, watermark: 1 };

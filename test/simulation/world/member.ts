@@ -3,42 +3,35 @@
  * once members change.
  */
 
-import type { KvService } from "../../../src/api/service.ts";
 import { MembershipCheck } from "../../../src/replication/membership-check.ts";
-import { Node } from "../../../src/replication/node.ts";
+import type { Node, NodeParts } from "../../../src/replication/node.ts";
 import type { NodeSettings } from "../../../src/replication/options.ts";
-import { type GroupService, groupServiceOf } from "../../support/group-service.ts";
+import {
+  GroupMachine,
+  type GroupWorld,
+  type Program,
+  type SimulatedProcess,
+} from "../../../src/simulation/group-machine.ts";
+import { createTraceLogger } from "../../../src/simulation/trace-logger.ts";
 import type { CollectionChecks } from "../collections/checks.ts";
 import type { Candidates } from "../invariants/candidates.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
-import type { FaultyNetwork } from "./faulty-network.ts";
-import { startForwarding } from "./forwarding.ts";
-import { type MachineWorld, NodeMachine, type Process } from "./machine.ts";
 import { memorySettingsOf } from "./memory-limits.ts";
-import { createTraceLogger } from "./trace-logger.ts";
-
-export interface SimulatedProcess extends Process {
-  readonly node: Node;
-  readonly service: GroupService;
-  readonly forwarding: KvService;
-}
 
 /** The parts of the world that a member uses. */
-export interface Surroundings extends MachineWorld {
+export interface Surroundings extends GroupWorld {
   readonly parameters: Parameters;
-  readonly network: FaultyNetwork;
   readonly proposals: Proposals;
   readonly collections: CollectionChecks;
   readonly candidates: Candidates;
   readonly hasLostFounder: boolean;
-  stepped(process: SimulatedProcess): void;
   died(member: Member): void;
   logged(event: string, member: Member): void;
   broken(rule: "settled", message: string): void;
 }
 
-export class Member extends NodeMachine<SimulatedProcess> {
+export class Member extends GroupMachine {
   readonly #world: Surroundings;
   /** Whether some node may rely on its data or its votes. */
   counts: boolean;
@@ -65,12 +58,14 @@ export class Member extends NodeMachine<SimulatedProcess> {
     return this.process?.service.status().blank ?? this.disk?.blank ?? true;
   }
 
-  start(): void {
-    if (this.retired) return;
+  override start(): void {
+    if (!this.retired) super.start();
+  }
+
+  protected programOf(process: SimulatedProcess): Program {
     const world = this.#world;
-    const process = this.createProcess((stepped) => world.stepped(stepped));
-    const { name, gate, clock, random } = process;
-    const network = world.network.endpoint(process);
+    const { name, gate, clock } = process;
+    process.received = (message) => world.candidates.received(process, message);
     let ledAtMs = 0;
     const logger = createTraceLogger(world.trace, name, (event) => {
       const ledMs = clock.nowMs() - ledAtMs;
@@ -80,43 +75,23 @@ export class Member extends NodeMachine<SimulatedProcess> {
       }
       world.logged(event, this);
     });
-    const node = new Node({
+    return {
       createEngine(leader) {
         world.proposals.observe(leader);
         return world.collections.createEngine(leader, gate);
       },
       settings: settingsOf(world, this),
-      clock,
-      random,
-      network,
       logger,
-      storage: this.openStorage(process),
-      createFile: this.disk?.createFile,
-    });
-    const forwarding = startForwarding(node, network, (stack) =>
-      world.unexpectedError(name, stack),
-    );
-    Object.assign(process, { node, forwarding, service: groupServiceOf(node) });
-    process.received = (message) => world.candidates.received(process, message);
-    this.started(process);
-    world.network.listen(this.address, process, node.accept);
-    gate.run(() => {
-      node.start();
-      if (world.parameters.membership)
-        new MembershipCheck({ node, network, clock, logger }).start();
-    });
+    };
   }
 
-  leave(): void {
-    const { process } = this;
-    process?.gate.run(() => {
-      process.node.stop();
-      this.exit(process);
-    });
+  protected override run(node: Node, parts: NodeParts): void {
+    super.run(node, parts);
+    if (this.#world.parameters.membership) new MembershipCheck({ ...parts, node }).start();
   }
 
-  protected died(process: SimulatedProcess): void {
-    this.#world.network.died(process);
+  protected override died(process: SimulatedProcess): void {
+    super.died(process);
     this.#world.died(this);
   }
 }

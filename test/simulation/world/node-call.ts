@@ -3,7 +3,7 @@
  * no response, because the node may crash or take too long.
  */
 import { KvError } from "../../../src/base/errors.ts";
-import type { NodeMachine } from "./machine.ts";
+import type { NodeMachine } from "../../../src/simulation/machine.ts";
 import type { ProcessOf, SimulatedWorld } from "./simulated-world.ts";
 
 /** The maximum time that a request takes to reach its node. */

@@ -3,14 +3,14 @@
  * client history and the first violation.
  */
 import type { PeerMessage } from "../../../src/api/messages.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import type { FaultyNetwork } from "../../../src/simulation/faulty-network.ts";
+import type { Machine, NodeMachine } from "../../../src/simulation/machine.ts";
+import { Trace } from "../../../src/simulation/trace.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { OperationLog } from "../invariants/operation-log.ts";
 import type { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule, Violation } from "../invariants/violation.ts";
 import type { RunParameters } from "../parameters.ts";
-import { Trace } from "../trace.ts";
-import type { FaultyNetwork } from "./faulty-network.ts";
-import type { Machine, NodeMachine } from "./machine.ts";
 
 /** How often `pollUntil` checks its condition. */
 const POLL_MS = 20;

@@ -5,11 +5,13 @@
 import type { Writes } from "../../../src/api/service.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import type { Entry } from "../../../src/entries/entry.ts";
-import type { GroupService } from "../../support/group-service.ts";
+import { createStream } from "../../../src/simulation/draw.ts";
+import { FaultyNetwork, type Tamper } from "../../../src/simulation/faulty-network.ts";
+import type { SimulatedProcess } from "../../../src/simulation/group-machine.ts";
+import type { GroupService } from "../../../src/simulation/group-service.ts";
 import { CollectionChecks } from "../collections/checks.ts";
 import type { Site } from "../collections/sites.ts";
 import { COLLECTION_KEYS } from "../collections/workload.ts";
-import { createStream } from "../draw.ts";
 import { ForwardedClients } from "../forwarded/clients.ts";
 import { Acknowledgements } from "../invariants/acknowledgements.ts";
 import { Bounds } from "../invariants/bounds.ts";
@@ -18,8 +20,7 @@ import { Proposals } from "../invariants/proposals.ts";
 import { StateWatch } from "../invariants/state-watch.ts";
 import type { Rule } from "../invariants/violation.ts";
 import type { Parameters } from "../parameters.ts";
-import { FaultyNetwork, type Tamper } from "./faulty-network.ts";
-import { Member, type SimulatedProcess } from "./member.ts";
+import { Member } from "./member.ts";
 import { withOldProtocol } from "./old-protocol.ts";
 import { SimulatedWorld } from "./simulated-world.ts";
 

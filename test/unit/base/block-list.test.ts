@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
 import { countWhile } from "../../../src/base/arrays.ts";
 import { BlockList } from "../../../src/base/block-list.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 
 test("a block list agrees with an array while it grows to several blocks and empties", () => {
   const random = createSeededRandom(SEED);

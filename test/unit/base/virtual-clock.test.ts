@@ -1,6 +1,6 @@
 /** The clock used in tests. Other tests depend on the order in which it runs callbacks. */
 import { describe, expect, test } from "bun:test";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 
 describe("a virtual clock", () => {
   test("runs callbacks by time, then by insertion, and never advances on its own", async () => {

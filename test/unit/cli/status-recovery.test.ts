@@ -7,7 +7,7 @@ import type { Group, Member as Seen } from "../../../src/diagnosis/group.ts";
 import { recoveryAdvice } from "../../../src/diagnosis/group-advice.ts";
 import { rolledBackOf, votersOf } from "../../../src/diagnosis/recovery.ts";
 import { readinessFields, statusFields } from "../../../src/http/admin/status.ts";
-import { Disk } from "../../simulation/world/disk.ts";
+import { Disk } from "../../../src/simulation/disk.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 import { putAt } from "../../support/writes.ts";

@@ -1,7 +1,7 @@
 /** Reports that are no longer true change nothing: late heartbeats, and withdrawn warnings. */
 import { describe, expect, test } from "bun:test";
 import type { Heartbeat } from "../../../src/api/heartbeat.ts";
-import { Disk } from "../../simulation/world/disk.ts";
+import { Disk } from "../../../src/simulation/disk.ts";
 import { MemoryPartitioned, type WorkerPlace } from "../../support/memory-partitioned.ts";
 
 const SETTLED_MS = 20_000;

@@ -8,8 +8,8 @@ import type { View } from "../../../src/engine/view.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
 import { Recent } from "../../../src/entries/recent.ts";
 import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { UnpackedLeader } from "./view-leader.ts";
 
 const names = (count: number) => Array.from({ length: count }, (_, index) => `m${index}`);

@@ -5,6 +5,7 @@ import type { Entry } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { createInterpreter } from "../../../src/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "../../../src/redis/interpreter/script-session.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { HASHES } from "../../redis/collections/hashes.ts";
 import { LISTS } from "../../redis/collections/lists.ts";
 import { key, line, of, often } from "../../redis/collections/random-lines.ts";
@@ -12,7 +13,6 @@ import { SETS } from "../../redis/collections/sets.ts";
 import { SORTED_SETS } from "../../redis/collections/sorted-sets.ts";
 import { STREAMS } from "../../redis/collections/streams.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { cases } from "../../support/tier.ts";
 import { ManualLeader } from "./manual-leader.ts";
 

@@ -5,9 +5,9 @@ import { Collection } from "../../../src/engine/types/collection.ts";
 import { PACKED_MAX } from "../../../src/entries/collections/packed-members.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
 import { packedLines } from "../../../src/http/kv/backup-lines.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { times } from "../../redis/wire.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { UnpackedLeader, ViewLeader } from "./view-leader.ts";
 
 const TOO_LONG = "x".repeat(PACKED_MAX.bytes);

@@ -6,7 +6,7 @@ import { collectionId } from "../../../src/entries/collections/metadata.ts";
 import type { Entry, Write } from "../../../src/entries/entry.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { buildInBulk } from "../../../src/entries/store/bulk-sort.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 
 const ALL = Number.POSITIVE_INFINITY;
 

@@ -7,7 +7,7 @@ import { INTERNAL_PREFIX } from "../../../src/entries/internal-keys.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { EntryStore } from "../../../src/entries/store/entry-store.ts";
 import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { FULL_SUITE } from "../../support/tier.ts";
 
 const ALL = Number.POSITIVE_INFINITY;

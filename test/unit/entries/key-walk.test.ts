@@ -8,8 +8,8 @@ import { collectionId } from "../../../src/entries/collections/metadata.ts";
 import { toSortable } from "../../../src/entries/collections/sortable.ts";
 import { Replica } from "../../../src/entries/replica.ts";
 import { runAtOnce } from "../../../src/scheduling/time-slice.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 
 const PREFIXES = COLLECTION_TYPES.map((type) => prefixOf(collectionId(type, 1, 0)));
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { randomBelow } from "../../../src/base/random.ts";
 import { VersionIndex } from "../../../src/entries/version-index.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { cases } from "../../support/tier.ts";
 
 interface Known {

@@ -8,11 +8,11 @@ import type { Link, LinkEvents } from "../../../src/links/network.ts";
 import type { Member } from "../../../src/links/peer-link.ts";
 import { PeerLinks } from "../../../src/links/peer-links.ts";
 import { type Logger, silentLogger } from "../../../src/logging/log.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { MemoryCluster, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { createMemoryNetwork } from "../../support/memory-network.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { StallableNetwork } from "../../support/stallable-network.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const HEARTBEAT_EVERY_MS = 500;
 const HELLO: HelloMessage = {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { Budget } from "../../../src/memory/budget.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 
 const PATIENCE = { stuckMs: 1_000, usedMs: 0 };
 

@@ -3,7 +3,7 @@ import type { TopicHandler } from "../../../src/api/peers.ts";
 import type { EventPosition } from "../../../src/engine/key-events.ts";
 import { createBudgets } from "../../../src/memory/budgets.ts";
 import { Notifier } from "../../../src/redis/pubsub/notifier.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 
 const OF_KEYS = ["__keyevent@0__:del", "*", "__key*", "?_key[s]pace@*", "*:del"];
 const OTHERS = ["news", "news.*", "__key", "[ab]*"];

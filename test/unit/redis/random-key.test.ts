@@ -3,8 +3,8 @@ import { fromKeyCursor, toKeyCursor } from "../../../src/base/binary-keys.ts";
 import { randomId } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import { pickKey, type Seek } from "../../../src/redis/commands/random-key.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { times } from "../../redis/wire.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 
 function seekIn(sorted: readonly string[]): Seek {
   return async (prefix, after, limit) => {

@@ -1,12 +1,12 @@
 /** Checks the guarantee that all nodes have the same keys, values and versions once writes stop. */
 import { describe, expect, test } from "bun:test";
 import { randomBelow } from "../../../src/base/random.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import {
   type MemoryCluster,
   type MemoryClusterOptions,
   startMemoryCluster,
 } from "../../support/memory-cluster.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { deleteAt, type RemoveAnswer, type WriteAnswer } from "../../support/writes.ts";
 
 function cluster(options: Partial<MemoryClusterOptions> = {}): Promise<MemoryCluster> {

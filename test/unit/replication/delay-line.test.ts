@@ -3,8 +3,8 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { DelayLine } from "../../../src/replication/leader/delay-line.ts";
 import { systemClock } from "../../../src/scheduling/system-clock.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 
 function virtualLine() {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 /** A first start can be interrupted anywhere, and a real loss is not mistaken for one. */
 import { describe, expect, test } from "bun:test";
 import { silentLogger } from "../../../src/logging/log.ts";
-import { Disk } from "../../simulation/world/disk.ts";
+import { Disk } from "../../../src/simulation/disk.ts";
 import { type Member, MemoryCluster } from "../../support/memory-cluster.ts";
 import { putAt } from "../../support/writes.ts";
 

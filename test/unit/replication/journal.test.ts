@@ -2,8 +2,8 @@
 import { beforeEach, describe, expect, test } from "bun:test";
 import { silentLogger } from "../../../src/logging/log.ts";
 import { Journal, type Participant } from "../../../src/replication/journal.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { createMemoryStorage } from "../../../src/storage/memory.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 
 let clock: VirtualClock;
 let journal: Journal;

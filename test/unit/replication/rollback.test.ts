@@ -5,7 +5,7 @@ import { transactionOf } from "../../../src/api/transaction.ts";
 import { readBatch } from "../../../src/http/request/batch-body.ts";
 import type { Link } from "../../../src/links/network.ts";
 import { silentLogger } from "../../../src/logging/log.ts";
-import { Disk } from "../../simulation/world/disk.ts";
+import { Disk } from "../../../src/simulation/disk.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { type Member, startMemoryCluster } from "../../support/memory-cluster.ts";
 import { deleteAt, putAt } from "../../support/writes.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { ConnectionOrigin } from "../../../src/redis/session/origin.ts";
 import { Outages } from "../../../src/routing/outages.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 
 type Parts = ConstructorParameters<typeof Outages>[0];
 

@@ -13,8 +13,8 @@ import { measureUsage } from "../../../src/routing/prefixes/usage.ts";
 import { usagePage } from "../../../src/routing/prefixes/usage-page.ts";
 import { withScheduling } from "../../../src/scheduling/process-clock.ts";
 import { systemClock } from "../../../src/scheduling/system-clock.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { TurnClock } from "../../support/turn-clock.ts";
 
 const NOW_MS = 1_000;

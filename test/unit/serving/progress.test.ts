@@ -4,8 +4,8 @@ import { Writable } from "node:stream";
 import { EXCUSED_MS_MAX } from "../../../src/scheduling/long-work.ts";
 import { ProgressCheck } from "../../../src/serving/progress/progress-check.ts";
 import { TurnWatch } from "../../../src/serving/progress/turn-watch.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { PIECE_BYTES, PieceWriter } from "../../../src/transport/piece-writer.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 
 function setUp() {
   const clock = new VirtualClock();

@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import type { HeartbeatAnswer } from "../../../src/api/heartbeat.ts";
 import { refusal } from "../../../src/base/errors.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { ControllerList } from "../../../src/worker/controller-list.ts";
 import { ScriptedWorker } from "../../support/scripted-worker.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 
 type State = "leader" | "standby" | "dead" | "frozen" | "refusing";
 

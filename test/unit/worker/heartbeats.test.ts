@@ -4,8 +4,8 @@ import type { Assignment } from "../../../src/api/assignment.ts";
 import type { Heartbeat, HeartbeatAnswer, ReplicaReport } from "../../../src/api/heartbeat.ts";
 import { KvError } from "../../../src/base/errors.ts";
 import { silentLogger } from "../../../src/logging/log.ts";
+import { VirtualClock } from "../../../src/simulation/virtual-clock.ts";
 import { Heartbeats } from "../../../src/worker/heartbeats.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const ANSWER: HeartbeatAnswer = {
   cluster: { id: "c", name: "test", partitions: 4, replicas: 3, writeQuorum: 2 },

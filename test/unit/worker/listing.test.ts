@@ -4,10 +4,10 @@ import type { KvService } from "../../../src/api/service.ts";
 import { randomBelow } from "../../../src/base/random.ts";
 import { compareKeys } from "../../../src/entries/key-order.ts";
 import { mergeOrdered } from "../../../src/routing/ordered-merge.ts";
+import { createSeededRandom } from "../../../src/simulation/seeded-random.ts";
 import { kvErrorOf } from "../../support/kv-error.ts";
 import { type MemoryPartitioned, startPartitioned } from "../../support/memory-partitioned.ts";
 import { SEED } from "../../support/seed.ts";
-import { createSeededRandom } from "../../support/seeded-random.ts";
 import { putAt } from "../../support/writes.ts";
 
 const LETTERS = ["a", "b", "ö", "z", "𝄞"];

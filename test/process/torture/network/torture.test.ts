@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
 import { has } from "../../../support/needs.ts";
-import { createSeededRandom } from "../../../support/seeded-random.ts";
 import { temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { waitUntil } from "../../../support/wait-until.ts";
 import { whyNoNamespaces } from "./namespaces.ts";

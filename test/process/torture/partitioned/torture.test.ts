@@ -1,8 +1,8 @@
 /** A short torture run with a cluster, and a check that it detects violations. */
 import { describe, expect, test } from "bun:test";
+import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
 import type { Answered } from "../../../linearizability/recorder.ts";
 import { SEED } from "../../../support/seed.ts";
-import { createSeededRandom } from "../../../support/seeded-random.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/temporary-directory.ts";
 import { Acknowledgers } from "./acknowledgers.ts";
 import type { ClusterStatus } from "./cluster-nodes.ts";

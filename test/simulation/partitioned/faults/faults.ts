@@ -1,10 +1,17 @@
 /** The faults of a cluster; see names.ts. */
-import { between, chance, createStream, logUniform, pick } from "../../draw.ts";
+
+import { routesBetween } from "../../../../src/simulation/cuts.ts";
+import {
+  between,
+  chance,
+  createStream,
+  logUniform,
+  pick,
+} from "../../../../src/simulation/draw.ts";
+import type { Death } from "../../../../src/simulation/machine.ts";
 import { off } from "../../faults/cut-patterns.ts";
 import { Faults } from "../../faults/faults.ts";
 import type { Targeting } from "../../faults/targeted.ts";
-import { routesBetween } from "../../world/cuts.ts";
-import type { Death } from "../../world/machine.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";
 import type { FaultName } from "./names.ts";

@@ -5,8 +5,8 @@
  */
 import { type Assignment, replicasOf } from "../../../../src/api/assignment.ts";
 import type { Entry } from "../../../../src/entries/entry.ts";
+import type { Disk } from "../../../../src/simulation/disk.ts";
 import { MAP_GROUP } from "../../../../src/worker/worker-map.ts";
-import type { Disk } from "../../world/disk.ts";
 
 /** Checks one worker's disk. */
 export class DroppedReplicas {

@@ -1,7 +1,7 @@
 /** Each injected cluster bug is detected by the schedule that was written for it. */
 import { expect, test } from "bun:test";
 import type { InjectedBug } from "../../../../src/api/injected-bug.ts";
-import { CLUSTER_BUGS } from "../../injected-bugs.ts";
+import { CLUSTER_BUGS } from "../../../../src/simulation/injected-bugs.ts";
 import { outputOf } from "../../schedules/play-alone.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 

@@ -8,11 +8,11 @@
 import type { Assignment } from "../../../../src/api/assignment.ts";
 import { Candidates } from "../../../../src/api/placement.ts";
 import type { Group } from "../../../../src/replication/group.ts";
+import { routesBetween } from "../../../../src/simulation/cuts.ts";
+import type { Machine } from "../../../../src/simulation/machine.ts";
 import type { Clients } from "../../clients.ts";
 import { type LoggedOperation, nameOf } from "../../invariants/operation-log.ts";
 import { type Heal, PlayStage } from "../../schedules/play-stage.ts";
-import { routesBetween } from "../../world/cuts.ts";
-import type { Machine } from "../../world/machine.ts";
 import { drain } from "../faults/operators.ts";
 import type { ClusterWorld } from "../world/cluster-world.ts";
 import type { WorkerMachine } from "../world/worker-machine.ts";

@@ -5,10 +5,10 @@
  * executed after its caller has timed out.
  */
 import type { Random } from "../../../../src/base/random.ts";
-import type { VirtualClock } from "../../../support/virtual-clock.ts";
-import { chance, logUniform } from "../../draw.ts";
-import type { Cuts } from "../../world/cuts.ts";
-import type { Host } from "../../world/faulty-link.ts";
+import type { Cuts } from "../../../../src/simulation/cuts.ts";
+import { chance, logUniform } from "../../../../src/simulation/draw.ts";
+import type { Host } from "../../../../src/simulation/faulty-link.ts";
+import type { VirtualClock } from "../../../../src/simulation/virtual-clock.ts";
 import type { CallParameters } from "../parameters.ts";
 
 /** The result of a call as its caller sees it. */

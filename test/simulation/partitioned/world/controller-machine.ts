@@ -3,10 +3,15 @@
 import type { ControllerStore } from "../../../../src/api/controller-store.ts";
 import { StorageError } from "../../../../src/api/storage.ts";
 import { Controller, type ControllerOptions } from "../../../../src/controller/controller.ts";
+import {
+  commitUnder,
+  type DiskConditions,
+  type DiskUser,
+  diskUserOf,
+} from "../../../../src/simulation/disk.ts";
+import { Machine } from "../../../../src/simulation/machine.ts";
+import { createTraceLogger } from "../../../../src/simulation/trace-logger.ts";
 import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
-import { commitUnder, type DiskConditions, type DiskUser, diskUserOf } from "../../world/disk.ts";
-import { Machine } from "../../world/machine.ts";
-import { createTraceLogger } from "../../world/trace-logger.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import type { ControllerProcess, Surroundings } from "./surroundings.ts";
 

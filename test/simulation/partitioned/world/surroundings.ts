@@ -6,10 +6,15 @@ import type { Writes } from "../../../../src/api/service.ts";
 import type { Transaction, TransactionAnswer } from "../../../../src/api/transaction.ts";
 import type { Controller } from "../../../../src/controller/controller.ts";
 import type { Callee } from "../../../../src/routing/calls/callee.ts";
+import type { FaultyNetwork } from "../../../../src/simulation/faulty-network.ts";
+import type {
+  Machine,
+  MachineWorld,
+  NodeMachine,
+  Process,
+} from "../../../../src/simulation/machine.ts";
 import type { Worker } from "../../../../src/worker/worker.ts";
 import type { CollectionChecks } from "../../collections/checks.ts";
-import type { FaultyNetwork } from "../../world/faulty-network.ts";
-import type { Machine, MachineWorld, NodeMachine, Process } from "../../world/machine.ts";
 import type { Decisions } from "../invariants/decisions.ts";
 import type { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";

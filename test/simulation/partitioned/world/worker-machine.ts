@@ -1,9 +1,9 @@
 /** A worker's machine, and the port through which it sends heartbeats. */
 
 import type { ControllerPort, Heartbeat, HeartbeatAnswer } from "../../../../src/api/heartbeat.ts";
+import { NodeMachine } from "../../../../src/simulation/machine.ts";
+import { createTraceLogger } from "../../../../src/simulation/trace-logger.ts";
 import { Worker, type WorkerSettings } from "../../../../src/worker/worker.ts";
-import { NodeMachine } from "../../world/machine.ts";
-import { createTraceLogger } from "../../world/trace-logger.ts";
 import { DroppedReplicas } from "../invariants/dropped-replicas.ts";
 import type { ClusterParameters } from "../parameters.ts";
 import { createCallee, createForwardPort } from "./forward-port.ts";

@@ -14,12 +14,12 @@ import { ElectedController } from "../../../../src/controller/election/service.t
 import { fromRecords } from "../../../../src/controller/records.ts";
 import { silentLogger } from "../../../../src/logging/log.ts";
 import { type ProcessClock, withScheduling } from "../../../../src/scheduling/process-clock.ts";
+import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
+import { VirtualClock } from "../../../../src/simulation/virtual-clock.ts";
 import { Decisions } from "../../../simulation/partitioned/invariants/decisions.ts";
 import { CONTROLLER_OPTIONS } from "../../../support/http-controller.ts";
 import { MemoryControllerStore } from "../../../support/memory-controller-store.ts";
 import { ScriptedWorker } from "../../../support/scripted-worker.ts";
-import { createSeededRandom } from "../../../support/seeded-random.ts";
-import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 const SETTINGS = { ...CONTROLLER_OPTIONS, heartbeatTimeoutMs: 6_000, checkIntervalMs: 500 };
 

@@ -6,7 +6,7 @@ import type { Entry } from "../../../../src/entries/entry.ts";
 import { compareKeys } from "../../../../src/entries/key-order.ts";
 import { EntryStore } from "../../../../src/entries/store/entry-store.ts";
 import { NO_RECORD } from "../../../../src/entries/store/places.ts";
-import { createSeededRandom } from "../../../support/seeded-random.ts";
+import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
 import { cases } from "../../../support/tier.ts";
 
 const byKey = (a: Entry, b: Entry) => compareKeys(a.key, b.key);

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { randomBelow } from "../../../../src/base/random.ts";
 import { LazyIndex } from "../../../../src/entries/store/lazy-index.ts";
-import { createSeededRandom } from "../../../support/seeded-random.ts";
+import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
 
 /** Orders record numbers by their keys in a map. */
 function createIndex() {

@@ -7,7 +7,7 @@ import { expect } from "bun:test";
 import { rmSync } from "node:fs";
 import { StorageError } from "../../../../src/api/storage.ts";
 import type { Random } from "../../../../src/base/random.ts";
-import { createSeededRandom } from "../../../support/seeded-random.ts";
+import { createSeededRandom } from "../../../../src/simulation/seeded-random.ts";
 import { EmulatedDisk } from "./disk.ts";
 
 export interface OpenStore<Changes> {

@@ -1,5 +1,5 @@
 /** Randomness for reproducible runs. */
-import type { Random } from "../../src/base/random.ts";
+import type { Random } from "../base/random.ts";
 
 /**
  * Produces the same sequence for the same seed on every machine. It uses Mulberry32 (Tommy

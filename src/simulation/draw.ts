@@ -3,8 +3,8 @@
  * component does not affect the others.
  */
 
-import { type Random, randomBelow } from "../../src/base/random.ts";
-import { createSeededRandom } from "../support/seeded-random.ts";
+import { type Random, randomBelow } from "../base/random.ts";
+import { createSeededRandom } from "./seeded-random.ts";
 
 /** The named stream for this seed. The name is hashed, so changing it changes every run. */
 export function createStream(seed: number, name: string): Random {

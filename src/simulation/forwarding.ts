@@ -1,12 +1,12 @@
 /** Forwarding between the members of a simulated group, over real call links. */
-import type { LeaderForward } from "../../../src/api/forward-port.ts";
-import type { KvService } from "../../../src/api/service.ts";
-import type { Network } from "../../../src/links/network.ts";
-import { silentLogger } from "../../../src/logging/log.ts";
-import type { Node } from "../../../src/replication/node.ts";
-import { Callee } from "../../../src/routing/calls/callee.ts";
-import { createForwardingService } from "../../../src/routing/group/service.ts";
-import { linkedForward } from "../../support/linked-forward.ts";
+import type { LeaderForward } from "../api/forward-port.ts";
+import type { KvService } from "../api/service.ts";
+import type { Network } from "../links/network.ts";
+import { silentLogger } from "../logging/log.ts";
+import type { Node } from "../replication/node.ts";
+import { Callee } from "../routing/calls/callee.ts";
+import { createForwardingService } from "../routing/group/service.ts";
+import { linkedForward } from "./linked-forward.ts";
 
 /** Serves the calls to this node, and returns the service that forwards its own writes. */
 export function startForwarding(

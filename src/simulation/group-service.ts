@@ -1,7 +1,7 @@
-/** The service of a group member in a test. */
-import type { ReadEntry } from "../../src/entries/reading.ts";
-import type { Node } from "../../src/replication/node.ts";
-import { createGroupService } from "../../src/routing/group/service.ts";
+/** The service of a simulated group member. */
+import type { ReadEntry } from "../entries/reading.ts";
+import type { Node } from "../replication/node.ts";
+import { createGroupService } from "../routing/group/service.ts";
 
 /** A group member always has its own replica, so its local reads never return a promise. */
 export type GroupService = Omit<ReturnType<typeof createGroupService>, "readLocal"> & {

@@ -1,6 +1,6 @@
 /** Real calls between the workers of an in-memory cluster. */
-import type { KeyForward } from "../../src/api/forward-port.ts";
-import { Caller, type CallerOptions } from "../../src/routing/calls/caller.ts";
+import type { KeyForward } from "../api/forward-port.ts";
+import { Caller, type CallerOptions } from "../routing/calls/caller.ts";
 
 const unreachable = () => {
   throw new Error("every node of an in-memory cluster speaks the current protocol");

@@ -4,15 +4,16 @@
  * commit (which loses the transaction), or just after it.
  */
 
-import type { GroupRecord } from "../../../src/api/group-record.ts";
+import type { GroupRecord } from "../api/group-record.ts";
 import {
   type CreateFile,
   type GroupChange,
   type Storage,
   StorageError,
   type StoredGroup,
-} from "../../../src/api/storage.ts";
-import type { Entry } from "../../../src/entries/entry.ts";
+} from "../api/storage.ts";
+import { maxOf } from "../base/arrays.ts";
+import type { Entry } from "../entries/entry.ts";
 import { type ProcessGate, ProcessKilled } from "./process-gate.ts";
 
 /** Whether the process crashes before or after its next commit takes effect. */
@@ -74,7 +75,10 @@ export class Disk {
   /** The highest sequence number among the stored entries of this group. */
   newest(group: number): number {
     const entries = [...(this.#groups.get(group)?.current.values() ?? [])];
-    return Math.max(0, ...entries.map(({ sequence }) => sequence));
+    return maxOf(
+      entries.map(({ sequence }) => sequence),
+      0,
+    );
   }
 
   readonly createFile: CreateFile = (name) => {

@@ -4,7 +4,7 @@
  * paused or waiting for its disk, and is dropped once it is dead.
  */
 import { drainMicrotasks } from "bun:jsc";
-import type { VirtualClock } from "../../support/virtual-clock.ts";
+import type { VirtualClock } from "./virtual-clock.ts";
 
 /** Thrown to unwind a node's code when its process dies. It does not indicate a bug. */
 export class ProcessKilled extends Error {

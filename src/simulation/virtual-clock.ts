@@ -9,11 +9,11 @@
  */
 
 import { drainMicrotasks } from "bun:jsc";
-import type { Cancel } from "../../src/base/clock.ts";
-import { FIRST_EPOCH_MS } from "../../src/entries/epoch.ts";
-import { LongWork } from "../../src/scheduling/long-work.ts";
-import { type ProcessClock, withScheduling } from "../../src/scheduling/process-clock.ts";
-import { Scheduler } from "../../src/scheduling/scheduler.ts";
+import type { Cancel } from "../base/clock.ts";
+import { FIRST_EPOCH_MS } from "../entries/epoch.ts";
+import { LongWork } from "../scheduling/long-work.ts";
+import { type ProcessClock, withScheduling } from "../scheduling/process-clock.ts";
+import { Scheduler } from "../scheduling/scheduler.ts";
 import { type Due, DueQueue } from "./due-queue.ts";
 
 /** More steps than this indicate an endless loop. */

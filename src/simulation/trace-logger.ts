@@ -1,6 +1,6 @@
 /** Adds the log output of simulated processes to the trace. */
-import type { Logger } from "../../../src/logging/log.ts";
-import type { Trace } from "../trace.ts";
+import type { Logger } from "../logging/log.ts";
+import type { Trace } from "./trace.ts";
 
 /** Creates the logger for the process with this name. */
 export function createTraceLogger(

@@ -160,6 +160,6 @@ export const INJECTED_BUGS = {
   ...CLUSTER_BUGS,
 };
 
-declare module "../../src/api/injected-bug.ts" {
+declare module "../api/injected-bug.ts" {
   interface InjectedBugs extends Record<keyof typeof INJECTED_BUGS, string> {}
 }

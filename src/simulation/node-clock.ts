@@ -2,9 +2,9 @@
  * One node's clock. It can run slightly fast or slow, and can jump forward as after a suspend. Its
  * timers do not fire while the process is paused.
  */
-import type { Cancel, Clock } from "../../../src/base/clock.ts";
-import type { VirtualClock } from "../../support/virtual-clock.ts";
+import type { Cancel, Clock } from "../base/clock.ts";
 import type { ProcessGate } from "./process-gate.ts";
+import type { VirtualClock } from "./virtual-clock.ts";
 
 const SHORTEST_WAIT_MS = 1e-5;
 

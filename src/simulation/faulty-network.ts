@@ -12,16 +12,28 @@
  * nodes until the link is closed, but must never make them violate an invariant.
  */
 
-import type { PeerMessage } from "../../../src/api/messages.ts";
-import { REFUSED } from "../../../src/api/protocol.ts";
-import type { Random } from "../../../src/base/random.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "../../../src/links/network.ts";
-import type { VirtualClock } from "../../support/virtual-clock.ts";
-import { chance, logUniform } from "../draw.ts";
-import type { NetworkParameters } from "../parameters.ts";
+import type { PeerMessage } from "../api/messages.ts";
+import { REFUSED } from "../api/protocol.ts";
+import type { Random } from "../base/random.ts";
+import type { AcceptLink, Link, LinkEvents, Network } from "../links/network.ts";
 import { Cuts, type Route } from "./cuts.ts";
+import { chance, logUniform } from "./draw.ts";
 import { type Carrier, type Host, LinkEnd, type Packet, type Wire } from "./faulty-link.ts";
 import { Names } from "./names.ts";
+import type { VirtualClock } from "./virtual-clock.ts";
+
+export interface NetworkParameters {
+  /** The typical delay of a message. */
+  readonly delayMs: number;
+  /** The approximate ratio of the longest delay to the typical one. */
+  readonly spread: number;
+  /** Arrival times are rounded up to multiples of this, so that messages share turns. 0: off. */
+  readonly gridMs: number;
+  /** Per-message probabilities of noise. */
+  readonly loss: number;
+  readonly duplication: number;
+  readonly reordering: number;
+}
 
 /** Intercepts each message as it is sent. It can change it, or return undefined to drop it. */
 export type Tamper = (message: PeerMessage, from: number, to: number) => PeerMessage | undefined;
@@ -255,6 +267,11 @@ export class FaultyNetwork implements Carrier {
 
   #carry(wire: Wire, packet: Packet): void {
     wire.packets.push(packet);
+    this.travel(wire, packet);
+  }
+
+  /** Decides when `arrive` is called for a packet that was just put on this wire. */
+  protected travel(wire: Wire, packet: Packet): void {
     this.#arriveLater(wire, packet.sentAtMs);
   }
 
@@ -264,10 +281,10 @@ export class FaultyNetwork implements Carrier {
     const dueMs = fromMs + this.delayMs(wire.from.host.slot, wire.to.host.slot);
     const atMs = gridMs > 0 ? Math.ceil(dueMs / gridMs) * gridMs : dueMs;
     wire.lastArrivalMs = Math.max(wire.lastArrivalMs, atMs);
-    clock.at(wire.lastArrivalMs, () => this.#arrive(wire));
+    clock.at(wire.lastArrivalMs, () => this.arrive(wire));
   }
 
-  #arrive(wire: Wire): void {
+  protected arrive(wire: Wire): void {
     const { from, to } = wire;
     if (this.#isBlocked(wire)) {
       wire.blocked += 1;

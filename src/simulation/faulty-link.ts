@@ -3,10 +3,10 @@
  * direction. Messages go through the real encoder and decoder.
  */
 
-import type { PeerMessage } from "../../../src/api/messages.ts";
-import { OLD_PROTOCOL, type Protocol } from "../../../src/api/protocol.ts";
-import type { Link, LinkEvents } from "../../../src/links/network.ts";
-import { decodeFrame, type FrameEncoder } from "../../../src/transport/frames.ts";
+import type { PeerMessage } from "../api/messages.ts";
+import { OLD_PROTOCOL, type Protocol } from "../api/protocol.ts";
+import type { Link, LinkEvents } from "../links/network.ts";
+import { decodeFrame, type FrameEncoder } from "../transport/frames.ts";
 import type { ProcessGate } from "./process-gate.ts";
 
 /** A process as the network sees it. */

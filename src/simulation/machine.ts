@@ -3,19 +3,18 @@
  * worker or controller with simulated dependencies, so its code is unaware of the simulation.
  */
 
-import type { Storage } from "../../../src/api/storage.ts";
-import type { Random } from "../../../src/base/random.ts";
-import { type ProcessClock, withScheduling } from "../../../src/scheduling/process-clock.ts";
-import { createMemoryStorage } from "../../../src/storage/memory.ts";
-import { FrameEncoder } from "../../../src/transport/frames.ts";
-import type { VirtualClock } from "../../support/virtual-clock.ts";
-import { createStream } from "../draw.ts";
-import type { RunParameters } from "../parameters.ts";
-import type { Trace } from "../trace.ts";
+import type { Storage } from "../api/storage.ts";
+import type { Random } from "../base/random.ts";
+import { type ProcessClock, withScheduling } from "../scheduling/process-clock.ts";
+import { createMemoryStorage } from "../storage/memory.ts";
+import { FrameEncoder } from "../transport/frames.ts";
 import { Disk, diskUserOf } from "./disk.ts";
+import { createStream } from "./draw.ts";
 import type { Host } from "./faulty-link.ts";
 import { NodeClock } from "./node-clock.ts";
 import { ProcessGate } from "./process-gate.ts";
+import type { Trace } from "./trace.ts";
+import type { VirtualClock } from "./virtual-clock.ts";
 
 /** What fails: only the process, so that peers see a reset, or the whole machine, silently. */
 export type Death = "process" | "machine";
@@ -29,9 +28,13 @@ export interface Process extends Host {
   readonly unanswered: Set<() => void>;
 }
 
-/** The parts of SimulatedWorld that every machine uses. */
+/** What every machine needs from the simulation around it. */
 export interface MachineWorld {
-  readonly parameters: RunParameters;
+  readonly parameters: {
+    readonly seed: number;
+    readonly durable: boolean;
+    readonly clockDrift: number;
+  };
   readonly clock: VirtualClock;
   readonly trace: Trace;
   readonly skippedMs: number;
