@@ -51,6 +51,9 @@ const PURE_REPLICATION =
 
 const OUTSIDE = ["^node_modules/", "^node:", "^bun(:|$)", "^[a-z_/]+$"];
 
+/** The playground's bundler substitutes these for the runtime's modules and globals. */
+const SHIMS = inside("playground/browser");
+
 const CORE = ["api", "entries", "scheduling", "memory", "logging", "base"];
 
 /** The other folders that each of these may import. `outside` adds packages and runtime modules. */
@@ -98,7 +101,7 @@ module.exports = {
       name: "no-orphans",
       comment: "this file is not imported and is not an entry point",
       severity: "error",
-      from: { orphan: true, path: "^src/", pathNot: ["^src/main\\.ts$", "\\.d\\.ts$"] },
+      from: { orphan: true, path: "^src/", pathNot: ["^src/main\\.ts$", SHIMS, "\\.d\\.ts$"] },
       to: {},
     },
     {
@@ -239,7 +242,7 @@ module.exports = {
     ...only({
       name: "the-page-stands-alone",
       comment: "src/console runs in a browser and may import only Preact and the listed helpers",
-      from: { path: inside("console") },
+      from: { path: inside("console"), pathNot: inside("console/playground") },
       to: [
         inside("console"),
         "^src/base/(arrays|databases|json-text|words|collection-types|duration|order-statistic)\\.ts$",
@@ -250,6 +253,30 @@ module.exports = {
       // Response types.
       toTypes: [inside("api")],
     }),
+    ...only({
+      name: "the-playground-page-only-draws",
+      comment: "src/console/playground reaches the nodes only through the simulation",
+      from: { path: inside("console/playground") },
+      to: [inside("console", "playground", "simulation", "api", "base"), "^node_modules/preact/"],
+      toTypes: ["^src/"],
+    }),
+    ...only({
+      name: "the-playground-runs-anywhere",
+      comment: "src/playground runs in Bun and in browsers, so it has neither UI nor I/O",
+      from: { path: inside("playground"), pathNot: [SHIMS, inside("playground/build")] },
+      to: [
+        inside("playground", "simulation", "lab/linearizability", ...CORE),
+        inside("controller", "worker", "routing", "replication", "engine", "links", "transport"),
+        "^package\\.json$",
+      ],
+    }),
+    {
+      name: "only-its-page-runs-the-playground",
+      comment: "a node serves the playground as a finished document, and never loads its code",
+      severity: "error",
+      from: { path: "^src/", pathNot: inside("playground", "console/playground") },
+      to: { path: inside("playground", "console/playground") },
+    },
     {
       name: "the-server-runs-no-page-code",
       comment: "the console's styles are served as they are, and its script as a bundle",
@@ -312,6 +339,8 @@ module.exports = {
       toTypes: [inside("api", "base")],
     }),
 
+    library("acorn", inside("playground/build")),
+    library("@noble", SHIMS),
     library("elysia", "^src/http/"),
     library("@elysiajs", "^src/http/"),
     library("prom-client", "^src/http/"),

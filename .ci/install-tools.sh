@@ -2,8 +2,8 @@
 # sourced because it extends PATH. It uses apt-get and micromamba, if the machine has them.
 
 debian_packages=(
-  chromium curl etcd-client etcd-server faketime gcc haproxy iproute2 nftables openssl php-cli
-  php-predis php-redis php-symfony-event-dispatcher php-symfony-redis-messenger
+  chromium curl etcd-client etcd-server faketime firefox-esr gcc haproxy iproute2 nftables openssl
+  php-cli php-predis php-redis php-symfony-event-dispatcher php-symfony-redis-messenger
   php-symfony-service-contracts procps prometheus prometheus-redis-exporter python3-redis
   redis-server ruby-activesupport ruby-redis ruby-sidekiq spin systemd zip zsh zstd
 )

@@ -17,6 +17,7 @@ const CHECKS = [
   ["types", BUN, TYPES],
   ["types-scripts", BUN, [...TYPES, "-p", "scripts"]],
   ["types-page", BUN, [...TYPES, "-p", "src/console"]],
+  ["types-play", BUN, [...TYPES, "-p", "src/console/playground"]],
   ["types-client", BUN, [...TYPES, "-p", "src/client"]],
   ["lint", process.execPath, LINT],
   ["architecture", process.execPath, ARCHITECTURE],

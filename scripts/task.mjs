@@ -53,6 +53,7 @@ const TASKS = {
   "bench:micro": (args) => runInForeground(BUN, ["bench/micro/main.ts", ...args]),
   model: () => runInForeground(BUN, ["test/model/main.ts"]),
   simulate: (args) => runInForeground(BUN, ["test/simulation/main.ts", ...args]),
+  playground: () => runInForeground(BUN, ["src/playground/build/main.ts", "dist/playground.html"]),
   stories: (args) => runInForeground(BUN, ["test/simulation/stories/main.ts", ...args]),
   fuzz: (args) => runAfterBuild(["test/fuzz/main.ts", ...args]),
   torture: (args) => runAfterBuild(["test/process/torture/main.ts", ...args]),

@@ -1,0 +1,58 @@
+/** Bundles code that runs the simulator, with the shims of ../browser in place of the runtime. */
+import { dirname, join, relative } from "node:path";
+import type { BunPlugin } from "bun";
+import { lowerAsync } from "./lower-async.ts";
+
+const ROOT = join(import.meta.dir, "../../..");
+const SHIMS = join(import.meta.dir, "../browser");
+/** These keep the browser's promises. Paths are relative, as ROOT may be in a node_modules. */
+const UNCHANGED = /^src.(console|playground.browser)\b|node_modules/;
+
+const MODULES: Readonly<Record<string, string>> = {
+  "bun:jsc": "promise.ts",
+  "node:buffer": "buffer.ts",
+  "node:crypto": "crypto.ts",
+};
+
+/** Imports shadow the globals in each file, so the rest of the page is not affected. */
+const GLOBALS = Object.entries({
+  "promise.ts": "{ DrainablePromise as Promise, runAsync as $runAsync }",
+  "buffer.ts": "{ Buffer }",
+  "bun.ts": "* as Bun",
+})
+  .map(([file, names]) => `import ${names} from ${JSON.stringify(join(SHIMS, file))};`)
+  .join("");
+
+const transpiler = new Bun.Transpiler({ loader: "ts", target: "bun" });
+
+const shims: BunPlugin = {
+  name: "browser-shims",
+  setup(build) {
+    build.onResolve({ filter: /^(node|bun):/ }, ({ path, importer }) => {
+      // bun:wrap holds the bundler's own helpers.
+      if (dirname(importer) === SHIMS || path === "bun:wrap") return undefined;
+      const shim = MODULES[path];
+      // The bundler would substitute an empty module, which fails only when it is used.
+      if (shim === undefined) throw new Error(`${importer} imports ${path}, which browsers lack.`);
+      return { path: join(SHIMS, shim) };
+    });
+    build.onLoad({ filter: /\.ts$/ }, async ({ path }) => {
+      if (UNCHANGED.test(relative(ROOT, path))) return undefined;
+      const text = await Bun.file(path).text();
+      const code = /\basync\b/.test(text) ? lowerAsync(transpiler.transformSync(text)) : text;
+      return { contents: GLOBALS + code, loader: "ts" };
+    });
+  },
+};
+
+/** Returns one ES module. */
+export async function bundleForBrowser(entry: string): Promise<string> {
+  const { outputs } = await Bun.build({
+    entrypoints: [entry],
+    target: "browser",
+    jsx: { runtime: "automatic", importSource: "preact", development: false },
+    minify: true,
+    plugins: [shims],
+  });
+  return new Blob(outputs).text();
+}

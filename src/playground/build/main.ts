@@ -1,0 +1,53 @@
+/** Builds the playground as one HTML document. Writes it to the given file, or prints it. */
+import { hash } from "node:crypto";
+import { join } from "node:path";
+import { bundleForBrowser } from "./bundle.ts";
+
+const CONSOLE = join(import.meta.dir, "../../console");
+/** Later style sheets override earlier ones. */
+const STYLES = ["base", "forms", "frame", "tables", "playground", "experiment"];
+
+const read = (path: string) => Bun.file(join(CONSOLE, path)).text();
+/** A browser normalizes line endings before it hashes. */
+const hashOf = (text: string) => `'sha256-${hash("sha256", text.replaceAll("\r", ""), "base64")}'`;
+
+const icon = encodeURIComponent(await read("icon.svg"));
+const style = (await Promise.all(STYLES.map((name) => read(`styles/${name}.css`)))).join("\n");
+const bundle = await bundleForBrowser(join(CONSOLE, "playground/main.tsx"));
+// The HTML parser acts on these even inside a string.
+const script = bundle.replace(/<(?=\/script|!--)/gi, "\\x3c");
+
+const policy = [
+  "default-src 'none'",
+  `script-src ${hashOf(script)}`,
+  `style-src ${hashOf(style)}`,
+  // The icon, and a chart on its way to a PNG.
+  "img-src data: blob:",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "require-trusted-types-for 'script'",
+  "trusted-types 'none'",
+].join("; ");
+
+const html = `<!doctype html>
+<html lang="en">
+  <head>
+    <meta charset="utf-8">
+    <meta http-equiv="content-security-policy" content="${policy}">
+    <meta name="viewport" content="width=device-width, initial-scale=1">
+    <meta name="color-scheme" content="light dark">
+    <title>Replication playground – kvnode</title>
+    <link rel="icon" href="data:image/svg+xml,${icon}">
+    <style>${style}</style>
+  </head>
+  <body>
+    <noscript>This page requires JavaScript.</noscript>
+    <div id="app"></div>
+    <script type="module">${script}</script>
+  </body>
+</html>
+`;
+
+const [file] = process.argv.slice(2);
+if (file !== undefined) await Bun.write(file, html);
+process.stdout.write(file === undefined ? html : `${file}\n`);
