@@ -24,6 +24,7 @@ export interface WriteAttempt {
   readonly partition: number;
   /** The epoch of this node's leader if the write goes there, and undefined if it is forwarded. */
   readonly epoch?: number | undefined;
+  readonly isRetry?: boolean;
 }
 
 interface Outage {
@@ -97,8 +98,11 @@ export class Outages {
   affects(attempt: WriteAttempt, nowMs = this.#clock.nowMs()): boolean {
     if (INJECTED_BUG === "outlives-client") return false;
     this.#noticeFreeze(nowMs);
+    const { origin, isRetry = false } = attempt;
     return (
-      attempt.origin.isAbandoned ||
+      origin.isAbandoned ||
+      // A busy node makes too few attempts for their failures to add up to an outage.
+      (isRetry && origin.hasEnded && nowMs - origin.waitsSinceMs >= OUTAGE_MS) ||
       covers(this.#freeze, attempt) ||
       covers(this.#isolation, attempt) ||
       covers(this.#failures[attempt.partition] ?? NONE, attempt)

@@ -125,7 +125,8 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, Sender 
 
   #writeAttempt(leader: GroupLeader | undefined): WriteAttempt | undefined {
     const origin = this.#timing?.origin;
-    return origin && { origin, partition: this.#partition, epoch: leader?.epoch };
+    const isRetry = this.#retries > 0;
+    return origin && { origin, partition: this.#partition, epoch: leader?.epoch, isRetry };
   }
 
   #mayBeAbandoned(leader: GroupLeader | undefined, nowMs: number): boolean {

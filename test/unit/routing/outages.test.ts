@@ -96,3 +96,12 @@ test("a partition that fails for a second affects its own writes, until one succ
   outages.succeeded(1);
   expect(affected()).toEqual([]);
 });
+
+test("a write that waited for a second at a busy node is not retried without its client", () => {
+  const { clock, outages } = setUp();
+  const origin = { openAtMs: 0, waitsSinceMs: clock.nowMs(), hasEnded: true } as ConnectionOrigin;
+  const affects = (isRetry: boolean) => outages.affects({ origin, partition: 1, isRetry });
+  expect(affects(true)).toBe(false);
+  clock.advanceNow(1_000);
+  expect([affects(false), affects(true)]).toEqual([false, true]);
+});
