@@ -1,6 +1,6 @@
 /**
  * Promises whose callbacks can be run on demand, as `drainMicrotasks` of bun:jsc does for native
- * ones. Jobs are queued exactly as ECMAScript specifies, so a run has the same history as in Bun.
+ * ones. Jobs are queued in the same order as in Bun, so a run has the same history.
  */
 
 type Settle = (value: unknown) => void;
@@ -28,7 +28,7 @@ function enqueue(job: () => void): void {
   });
 }
 
-/** The inherited methods, such as `all` and `finally`, use only the constructor and `then`. */
+/** The inherited methods, such as `all` and `catch`, use only the constructor and `then`. */
 export class DrainablePromise<T> extends Promise<T> {
   #state: "pending" | "fulfilled" | "rejected" = "pending";
   #value: unknown;
@@ -38,6 +38,31 @@ export class DrainablePromise<T> extends Promise<T> {
   constructor(executor: (resolve: Settle, reject: Settle) => void) {
     super(() => {});
     this.#execute(executor);
+  }
+
+  /** Bun passes on a promise that `run` returns. Browsers wrap it, which takes two more jobs. */
+  static override try<T, U extends unknown[]>(run: (...args: U) => T | PromiseLike<T>, ...args: U) {
+    try {
+      return DrainablePromise.resolve(run(...args));
+    } catch (error) {
+      return DrainablePromise.reject(error);
+    }
+  }
+
+  /** In Bun, this takes fewer jobs than ECMAScript specifies. */
+  override finally(onSettled?: (() => unknown) | null): Promise<T> {
+    return new DrainablePromise((resolve, reject) => {
+      const before = (settle: Settle) => (value: unknown) => {
+        try {
+          const result = onSettled?.();
+          if (result instanceof Promise) result.then(() => settle(value), reject);
+          else settle(value);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      this.then(before(resolve), before(reject));
+    });
   }
 
   // biome-ignore lint/suspicious/noThenProperty: this is a promise

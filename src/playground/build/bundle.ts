@@ -39,7 +39,7 @@ const shims: BunPlugin = {
     build.onLoad({ filter: /\.ts$/ }, async ({ path }) => {
       if (UNCHANGED.test(relative(ROOT, path))) return undefined;
       const text = await Bun.file(path).text();
-      const code = /\basync\b/.test(text) ? lowerAsync(transpiler.transformSync(text)) : text;
+      const code = /async|await/.test(text) ? lowerAsync(transpiler.transformSync(text)) : text;
       return { contents: GLOBALS + code, loader: "ts" };
     });
   },
